@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use rebound_batch::baseline::{
-    FindingStatus, ReportFindings, TrackedFinding, check_scenario, follow,
+    FindingBaselineStatus, FindingWithStatus, FindingsOfReport, check_scenario, follow,
 };
 use rebound_sim::results::SweepReport;
 
@@ -48,7 +48,7 @@ impl BaselineArguments {
     ///
     /// # Errors
     /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
-    pub fn load(&self, scenario: &str) -> Result<Vec<ReportFindings>, Failure> {
+    pub fn load(&self, scenario: &str) -> Result<Vec<FindingsOfReport>, Failure> {
         if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
             return Err(Failure::usage(
                 "--exit-zero-on-findings=known: expected --since FILE with the known findings",
@@ -61,9 +61,12 @@ impl BaselineArguments {
     }
 
     /// Returns whether a flagged sweep with these findings fails the command.
-    pub fn fails(&self, statuses: &[TrackedFinding]) -> bool {
-        let is_new = |it: &TrackedFinding| {
-            matches!(it.course, FindingStatus::New | FindingStatus::Regressed)
+    pub fn fails(&self, statuses: &[FindingWithStatus]) -> bool {
+        let is_new = |it: &FindingWithStatus| {
+            matches!(
+                it.course,
+                FindingBaselineStatus::New | FindingBaselineStatus::Regressed
+            )
         };
         match self.exit_zero_on_findings {
             None => true,
@@ -75,14 +78,14 @@ impl BaselineArguments {
 
 /// Labels each finding as new, ongoing, regressed or resolved. The result is empty if there is no
 /// earlier report.
-pub fn classify(earlier: &[ReportFindings], report: &SweepReport) -> Vec<TrackedFinding> {
+pub fn classify(earlier: &[FindingsOfReport], report: &SweepReport) -> Vec<FindingWithStatus> {
     match earlier {
         [] => Vec::new(),
         earlier => follow(earlier, &report.into()),
     }
 }
 
-fn read_findings(path: &Path) -> Result<ReportFindings, Failure> {
+fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
     match read_input(path)? {
         ReportInput::Document(document) => findings_of(&document, path),
         ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
@@ -93,7 +96,7 @@ fn read_findings(path: &Path) -> Result<ReportFindings, Failure> {
 }
 
 /// Returns the findings of a run or a sweep. Any other document is an error.
-pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<ReportFindings, Failure> {
+pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfReport, Failure> {
     match document {
         ReportDocument::Run(run) => Ok((&run.report).into()),
         ReportDocument::Sweep(report) => Ok((&**report).into()),

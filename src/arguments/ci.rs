@@ -14,7 +14,7 @@ use rebound_batch::files;
 /// `--summary`, the only CI option that `compare` has.
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "For CI")]
-pub struct SummaryArgument {
+pub struct CiSummaryArgument {
     /// Write a summary in Markdown; it is appended if FILE is what GITHUB_STEP_SUMMARY names
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
@@ -34,7 +34,7 @@ pub struct CiArguments {
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     #[command(flatten)]
-    summary: SummaryArgument,
+    summary: CiSummaryArgument,
     /// Print problems as GitHub annotations, on standard error
     #[arg(long)]
     annotations: bool,
@@ -52,7 +52,7 @@ impl CiArguments {
     }
 }
 
-impl SummaryArgument {
+impl CiSummaryArgument {
     /// Returns whether the summary goes to `path`.
     pub fn writes_to(&self, path: &Path) -> bool {
         (self.summary.as_deref()).is_some_and(|summary| files::are_same(summary, path))
@@ -83,7 +83,7 @@ impl SummaryArgument {
 impl CiArguments {
     /// Returns `--summary`, or an error if another format was requested: a comparison has no
     /// verdict to put in one.
-    pub fn summary_only(&self) -> Result<&SummaryArgument, Failure> {
+    pub fn summary_only(&self) -> Result<&CiSummaryArgument, Failure> {
         let other = self.outputs().find(|(option, _)| *option != "--summary");
         let other = other.map(|(option, _)| option);
         match other.or(self.annotations.then_some("--annotations")) {

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::files::BoundedReader;
-use rebound_batch::stored::{CheckpointReport, inspect, is_checkpoint};
+use rebound_batch::stored::{ReportFromCheckpoints, inspect, is_checkpoint};
 use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_serde_error};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -78,8 +78,8 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     };
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
-            CheckpointReport::Sweep(sweep) => ReportDocument::Sweep(Box::new(sweep.report)),
-            CheckpointReport::Comparison(report) => ReportDocument::Compare(report),
+            ReportFromCheckpoints::Sweep(sweep) => ReportDocument::Sweep(Box::new(sweep.report)),
+            ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             _ => return Err(unsupported()),
         })
     } else {
@@ -131,7 +131,8 @@ type JsonFieldNames = BTreeMap<String, IgnoredAny>;
 
 /// The field that names the format of a JSON document.
 #[derive(Deserialize)]
-struct SchemaField {
+#[serde(rename = "SchemaField")]
+struct JsonSchemaTag {
     schema: Option<Value>,
 }
 
@@ -148,7 +149,7 @@ fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
         return Err(format!("has {}: {EXPECTED}", describe_type(&value)));
     }
     let object: JsonFieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
-    let header: SchemaField = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    let header: JsonSchemaTag = serde_json::from_slice(bytes).map_err(syntax_error)?;
     match &header.schema {
         Some(Value::String(schema)) => parse_by_schema(bytes, schema),
         Some(other) => Err(format!(
@@ -351,7 +352,7 @@ mod tests {
 
     #[test]
     fn regressions_are_known_by_their_schema() {
-        let stem = rebound_sim::results::Regressions::SCHEMA.rsplit_once('/');
+        let stem = rebound_sim::results::RegressionSeedFile::SCHEMA.rsplit_once('/');
         assert!(
             OTHER_SCHEMAS
                 .iter()

@@ -24,5 +24,5 @@ pub use load::{
 pub use overrides::{OverrideArguments, check_modelled};
 pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
-pub use servers::{ServerArguments, TargetArguments};
-pub use window::{WindowArguments, parse_wall_time};
+pub use servers::{ModelOrServerArguments, RealServerArguments};
+pub use window::{TimeWindowArguments, parse_wall_time};

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
-use rebound_sim::results::RecordedChoices;
+use rebound_sim::results::RecordedRandomChoices;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
-use super::{OverrideArguments, TargetArguments, session};
+use super::{ModelOrServerArguments, OverrideArguments, session};
 use crate::exit::Failure;
 use crate::output::print_message;
 
@@ -36,7 +36,7 @@ pub struct RunArguments {
     /// A scenario file in JSON or YAML, - for standard input, or the name of a built-in scenario
     pub scenario: PathBuf,
     #[command(flatten)]
-    pub behaviour: TargetArguments,
+    pub behaviour: ModelOrServerArguments,
     /// Replay the random choices saved by `run --record`
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
@@ -101,7 +101,7 @@ impl RunArguments {
     }
 }
 
-fn read_schedule(path: &Path, case: &RunSpec) -> Result<RecordedChoices, Failure> {
+fn read_schedule(path: &Path, case: &RunSpec) -> Result<RecordedRandomChoices, Failure> {
     let loaded = rebound_batch::schedule::read(path, case)?;
     for stream in &loaded.unconverted {
         print_message(&format!(

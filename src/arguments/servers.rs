@@ -20,7 +20,7 @@ use crate::output::{print_message, print_multiline};
 
 /// Real server binaries.
 #[derive(Args, Clone, Default)]
-pub struct ServerArguments {
+pub struct RealServerArguments {
     /// Run this valkey-server or redis-server in virtual time instead of the model; a bare name is
     /// looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary.
     /// Repeat it for a scenario whose restarts name versions
@@ -75,7 +75,7 @@ fn wait_for_debugger(at: Duration, servers: &[(String, i32)]) {
     let _ = stdin().read_line(&mut String::new());
 }
 
-impl ServerArguments {
+impl RealServerArguments {
     /// Returns whether `--server` was given.
     pub fn is_given(&self) -> bool {
         !self.servers.is_empty()
@@ -185,7 +185,7 @@ pub(super) const SEVERAL_SERVERS: &str = "--server PATH is given more than once:
 
 /// The servers of a run: a modelled version, or real binaries.
 #[derive(Args, Clone)]
-pub struct TargetArguments {
+pub struct ModelOrServerArguments {
     /// Server version (and remedies) to simulate; overrides the scenario
     #[arg(
         long,
@@ -197,10 +197,10 @@ pub struct TargetArguments {
     #[command(flatten)]
     pub overrides: OverrideArguments,
     #[command(flatten)]
-    pub servers: ServerArguments,
+    pub servers: RealServerArguments,
 }
 
-impl TargetArguments {
+impl ModelOrServerArguments {
     /// Returns the behaviour that the options select, if any.
     ///
     /// # Errors

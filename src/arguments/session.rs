@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rebound_batch::files;
 use rebound_batch::verify::RunSpec;
-use rebound_serve::{Session, SessionFile, WireTrafficReport};
+use rebound_serve::{ClientRecordingFile, RealClientRecording, WireTrafficReport};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
 
@@ -27,7 +27,7 @@ pub fn is_session(path: &Path) -> bool {
 
 /// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers
 /// do not repeat their recorded replies.
-pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireTrafficReport)> {
+pub fn to_case(session: RealClientRecording, file: &str) -> Option<(RunSpec, WireTrafficReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
     let case = RunSpec::new(plan, behaviour, seed);
@@ -39,7 +39,7 @@ pub fn read(path: &Path) -> Result<RunSpec, Failure> {
     let shown = path.display().to_string();
     let invalid = |why: &str| Failure::usage(format!("{shown}: {why}"));
     // `serve` limits the steps by the scenario's own memory budget, which can be very large.
-    let file: SessionFile = files::read_json_log(path, "a session", "steps")?;
+    let file: ClientRecordingFile = files::read_json_log(path, "a session", "steps")?;
     let model = quoted(file.model());
     let is_current = file.model() == MODEL;
     let mut session = file.session(&shown).map_err(|why| invalid(&why))?;

@@ -14,7 +14,7 @@ pub fn parse_wall_time(text: &str) -> Result<std::time::Duration, String> {
 
 /// A half-open range of virtual time.
 #[derive(Args, Clone, Copy, Default)]
-pub struct WindowArguments {
+pub struct TimeWindowArguments {
     /// Leave out what happens before this time, such as 1.2s
     #[arg(long, value_name = "TIME", value_parser = Duration::parse)]
     pub from: Option<Duration>,
@@ -23,7 +23,7 @@ pub struct WindowArguments {
     pub until: Option<Duration>,
 }
 
-impl WindowArguments {
+impl TimeWindowArguments {
     /// Returns the inclusive start and the exclusive end. An empty range is an error.
     pub fn times(self) -> Result<(Time, Time), Failure> {
         let time = |span: Option<Duration>, other| span.map_or(other, |span| Time(span.as_nanos()));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::bisect::{BehaviourRuns, RuleSwapResult, VersionBoundary};
+use rebound_batch::bisect::{BehaviourFindingRate, BisectedRuleEffect, BisectedVersionPair};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
@@ -95,8 +95,8 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
         )));
         text.push_str(&rules(turn, report.seeds));
     }
-    let is_cure = |tried: &&BehaviourRuns| tried.runs == 0 && tried.inconclusive == 0;
-    let (fixes, others): (Vec<&BehaviourRuns>, Vec<&BehaviourRuns>) =
+    let is_cure = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
+    let (fixes, others): (Vec<&BehaviourFindingRate>, Vec<&BehaviourFindingRate>) =
         report.remedies.iter().partition(is_cure);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
@@ -112,7 +112,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
     text
 }
 
-fn remedy_names(tried: &[&BehaviourRuns]) -> String {
+fn remedy_names(tried: &[&BehaviourFindingRate]) -> String {
     let names = tried
         .iter()
         .filter_map(|it| it.behaviour.rsplit('+').next());
@@ -122,8 +122,8 @@ fn remedy_names(tried: &[&BehaviourRuns]) -> String {
     }
 }
 
-fn version_rows(tried: &[BehaviourRuns], seeds: u64) -> String {
-    let line = |tried: &BehaviourRuns| {
+fn version_rows(tried: &[BehaviourFindingRate], seeds: u64) -> String {
+    let line = |tried: &BehaviourFindingRate| {
         let mut text = format!("{} of {}", grouped(tried.runs), grouped(seeds));
         if tried.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", grouped(tried.inconclusive)));
@@ -134,10 +134,10 @@ fn version_rows(tried: &[BehaviourRuns], seeds: u64) -> String {
 }
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
-fn rules(turn: &VersionBoundary, seeds: u64) -> String {
-    let matters = |rule: &&RuleSwapResult| rule.runs_cured == 0 || rule.runs_broken > 0;
+fn rules(turn: &BisectedVersionPair, seeds: u64) -> String {
+    let matters = |rule: &&BisectedRuleEffect| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);
-    let describe = |rule: &RuleSwapResult| {
+    let describe = |rule: &BisectedRuleEffect| {
         let fixes = match rule.runs_cured {
             0 => format!("this change fixes {with}"),
             left => format!("with this change, {with} still fails in {left} of {seeds} runs"),

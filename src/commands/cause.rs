@@ -1,8 +1,10 @@
 //! `rebound cause`: finds the time at which a finding became inevitable, and the choices behind it.
 
 use clap::Args;
-use rebound_batch::CauseReport;
-use rebound_batch::cause::{ChoiceAblation, CurvePoint, DecisiveInterval, differ_significantly};
+use rebound_batch::RootCauseReport;
+use rebound_batch::cause::{
+    RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, differ_significantly,
+};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 
@@ -36,7 +38,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 ///
 /// # Errors
 /// If the run has no finding, or the model panics.
-pub fn of(case: &RunSpec, out: &Output) -> Result<CauseReport, Failure> {
+pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseReport, Failure> {
     analyse(case, None, rebound_batch::available_threads(), out)
 }
 
@@ -45,12 +47,12 @@ fn analyse(
     check: Option<CheckId>,
     threads: usize,
     out: &Output,
-) -> Result<CauseReport, Failure> {
+) -> Result<RootCauseReport, Failure> {
     session::reject(case, "root cause analysis")?;
     Ok(out.with_spinner(&case.title(), || rebound_batch::cause(case, check, threads))?)
 }
 
-fn text(report: &CauseReport) -> String {
+fn text(report: &RootCauseReport) -> String {
     let mut text = format!(
         "{} under {}, seed {}: root cause of {}\n",
         report.scenario, report.behaviour, report.seed, report.same
@@ -77,8 +79,8 @@ fn text(report: &CauseReport) -> String {
 }
 
 /// Describes the time from which every continuation reproduces the finding.
-fn inevitable_since(report: &CauseReport) -> String {
-    let certain = |point: &&CurvePoint| point.alike == report.futures;
+fn inevitable_since(report: &RootCauseReport) -> String {
+    let certain = |point: &&ReproductionRatePoint| point.alike == report.futures;
     let last_open = report.curve.iter().rposition(|point| !certain(&point));
     let inevitable = match last_open {
         None => return "from the start: every other seed reproduces it".to_owned(),
@@ -92,7 +94,7 @@ fn inevitable_since(report: &CauseReport) -> String {
 }
 
 /// Plots the number of continuations that reproduce the finding, over virtual time.
-fn curve(report: &CauseReport) -> String {
+fn curve(report: &RootCauseReport) -> String {
     let heading = format!(
         "\nrandom continuations that reproduce it, out of {}\n",
         report.futures
@@ -120,7 +122,7 @@ fn curve(report: &CauseReport) -> String {
     heading + &table.render()
 }
 
-fn describe_turn(turn: &DecisiveInterval, futures: u64) -> String {
+fn describe_turn(turn: &RootCauseInterval, futures: u64) -> String {
     let when = match turn.until_ns {
         0 => "before the run".to_owned(),
         _ => format!("at {}", instant(turn.from_ns)),
@@ -133,7 +135,7 @@ fn describe_turn(turn: &DecisiveInterval, futures: u64) -> String {
 }
 
 /// Lists choices that were reset to their defaults: all needed ones, then a few of the others.
-fn describe_choices(heading: &str, choices: &[ChoiceAblation]) -> String {
+fn describe_choices(heading: &str, choices: &[RandomChoiceAblation]) -> String {
     const MAX_UNNEEDED: usize = 3;
     let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
     let mut text = format!("\n{heading}\n");

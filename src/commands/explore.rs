@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
-    CheckVerdict, Counterexample, EarlySearchStop, ExplorationBounds, ExploreOptions,
-    ExploreReport, RequestedBounds, SearchLimit, browse,
+    CheckVerdict, Counterexample, ExplorationBounds, ExploreEarlyStop, ExploreOptions,
+    ExploreReport, ExploreStopReason, RequestedSearchBounds, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{portable_file_name, shell_path};
@@ -64,7 +64,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let options = ExploreOptions {
         plan,
         behaviour,
-        asked: RequestedBounds {
+        asked: RequestedSearchBounds {
             clients: arguments.clients,
             commands: arguments.commands,
             losses: arguments.losses,
@@ -151,11 +151,11 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
 }
 
 /// Explains why the search stopped, and estimates the cost of going deeper.
-fn describe_stop(arguments: &Arguments, stopped: EarlySearchStop) -> String {
+fn describe_stop(arguments: &Arguments, stopped: ExploreEarlyStop) -> String {
     let why = match stopped.by {
-        SearchLimit::States => format!("It reached --states {}.", arguments.states),
-        SearchLimit::Memory => format!("It reached --memory {}.", arguments.memory),
-        SearchLimit::Interrupt => "It was interrupted.".to_owned(),
+        ExploreStopReason::States => format!("It reached --states {}.", arguments.states),
+        ExploreStopReason::Memory => format!("It reached --memory {}.", arguments.memory),
+        ExploreStopReason::Interrupt => "It was interrupted.".to_owned(),
     };
     let states = match stopped.estimate {
         None => return why,

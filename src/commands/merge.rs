@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
-use rebound_batch::stored::{CheckpointReport, combine};
+use rebound_batch::stored::{ReportFromCheckpoints, combine};
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
-use crate::commands::compare::TableArgument;
+use crate::commands::compare::TableFormatArgument;
 use crate::commands::sweep::FinishedSweep;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -26,7 +26,7 @@ pub struct Arguments {
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    table: TableArgument,
+    table: TableFormatArgument,
     #[command(flatten)]
     since: BaselineArguments,
     #[command(flatten)]
@@ -42,10 +42,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
     let outcome = match merged {
         Err(failure) => Err(failure),
-        Ok(CheckpointReport::Comparison(report)) => {
+        Ok(ReportFromCheckpoints::Comparison(report)) => {
             return print_comparison(arguments, &report, out);
         }
-        Ok(CheckpointReport::Sweep(sweep)) => {
+        Ok(ReportFromCheckpoints::Sweep(sweep)) => {
             warn_if_other_model("the result", &sweep.report.model);
             let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {

@@ -24,17 +24,19 @@ pub struct Arguments {
 /// The output of `rebound policies --format json`.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct PolicyList {
+#[serde(rename = "PolicyList")]
+pub struct ClientPolicyList {
     /// Always `rebound.policies/1`.
     schema: &'static str,
     /// All presets, or the named one.
-    policies: Vec<PolicyEntry>,
+    policies: Vec<ClientPolicyEntry>,
 }
 
 /// A preset that models a client library.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct PolicyEntry {
+#[serde(rename = "PolicyEntry")]
+struct ClientPolicyEntry {
     /// The name in scenarios.
     name: &'static str,
     /// Other accepted names.
@@ -50,13 +52,14 @@ struct PolicyEntry {
     /// True for a cluster client, false for a standalone one.
     cluster: bool,
     /// The preset's parameters.
-    parameters: Vec<ParameterEntry>,
+    parameters: Vec<PolicyParameterEntry>,
 }
 
 /// A parameter of a policy.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ParameterEntry {
+#[serde(rename = "ParameterEntry")]
+struct PolicyParameterEntry {
     /// The field in a scenario's `policy`. Nested fields are dotted, as in `cluster.every`.
     name: String,
     /// The value, in scenario syntax.
@@ -68,9 +71,9 @@ struct ParameterEntry {
     place: Option<&'static str>,
 }
 
-impl From<&'static ClientLibraryPreset> for PolicyEntry {
-    fn from(preset: &'static ClientLibraryPreset) -> PolicyEntry {
-        PolicyEntry {
+impl From<&'static ClientLibraryPreset> for ClientPolicyEntry {
+    fn from(preset: &'static ClientLibraryPreset) -> ClientPolicyEntry {
+        ClientPolicyEntry {
             name: preset.name,
             aliases: preset.aliases.to_vec(),
             id: preset.id,
@@ -83,15 +86,15 @@ impl From<&'static ClientLibraryPreset> for PolicyEntry {
     }
 }
 
-impl From<PresetParameter> for ParameterEntry {
-    fn from(parameter: PresetParameter) -> ParameterEntry {
+impl From<PresetParameter> for PolicyParameterEntry {
+    fn from(parameter: PresetParameter) -> PolicyParameterEntry {
         let (origin, place) = match parameter.origin {
             ParameterOrigin::Read(place) => ("read", Some(place)),
             ParameterOrigin::NotLookedUp => ("not-looked-up", None),
             ParameterOrigin::Chosen => ("chosen", None),
             ParameterOrigin::Idle => ("without-effect", None),
         };
-        ParameterEntry {
+        PolicyParameterEntry {
             name: parameter.name,
             value: parameter.value,
             origin,
@@ -105,9 +108,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Some(name) => vec![named(name)?],
         None => PRESETS.iter().collect(),
     };
-    let report = PolicyList {
+    let report = ClientPolicyList {
         schema: "rebound.policies/1",
-        policies: chosen.iter().copied().map(PolicyEntry::from).collect(),
+        policies: chosen
+            .iter()
+            .copied()
+            .map(ClientPolicyEntry::from)
+            .collect(),
     };
     out.report(&report, |out| match chosen[..] {
         [one] => detail(out, one),

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
-use rebound_sim::check::RunHistory;
-use rebound_sim::results::{CauseGroup, CheckId, Finding, RunReport, StepReport, Verdict};
+use rebound_sim::check::OperationHistorySink;
+use rebound_sim::results::{CheckId, Finding, FindingsOfCause, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::{ExpectedVerdict, shell_path};
 use rebound_sim::trace::{NoTrace, Sink};
 
@@ -19,7 +19,7 @@ use crate::render::text::format::{
 };
 use crate::render::text::latency;
 use crate::render::text::summary::warnings;
-use crate::render::text::summary::{ScreenLayout, SummaryOpening, paragraph};
+use crate::render::text::summary::{OneScreenReport, SummaryOpening, paragraph};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -49,12 +49,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
-        let context = RunTextDetails {
+        let context = RunOutputExtras {
             replay: &replay,
             next: next_command(&case, &report),
             warnings: &warnings::of_run(&case, requested, &report),
             verified: arguments.verify,
-            ..RunTextDetails::default()
+            ..RunOutputExtras::default()
         };
         let text = text(out, &report, &context);
         out.text(&text)?;
@@ -81,7 +81,7 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<RunReport, Failure> 
     let ahead = (arguments.verify || may_be_flagged(case)).then(|| case.reproduce_ahead());
     let report = match &arguments.history {
         Some(path) => {
-            let mut history = RunHistory::new(&case.plan);
+            let mut history = OperationHistorySink::new(&case.plan);
             let report = run_and_record(arguments, case, &mut history)?;
             files::write(path, history.edn().as_bytes())?;
             report
@@ -149,7 +149,7 @@ fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
 
 /// The parts of a run's text that its report does not determine.
 #[derive(Default)]
-pub struct RunTextDetails<'a> {
+pub struct RunOutputExtras<'a> {
     /// The command that replays the run. It is the last line of a flagged run.
     pub replay: &'a str,
     /// The command to try next, with its heading.
@@ -165,8 +165,8 @@ pub struct RunTextDetails<'a> {
 const MAX_LINES: usize = 40;
 
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
-pub fn text(out: &Output, report: &RunReport, context: &RunTextDetails<'_>) -> String {
-    let mut layout = ScreenLayout::default();
+pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
+    let mut layout = OneScreenReport::default();
     let verdict = verdict(out, report.verdict);
     layout.required(format!("{}: {verdict}\n", run_title(report)));
     if !out.quiet() {
@@ -187,10 +187,10 @@ pub fn text(out: &Output, report: &RunReport, context: &RunTextDetails<'_>) -> S
 }
 
 fn add_body(
-    layout: &mut ScreenLayout,
+    layout: &mut OneScreenReport,
     out: &Output,
     report: &RunReport,
-    context: &RunTextDetails<'_>,
+    context: &RunOutputExtras<'_>,
 ) {
     let opening = SummaryOpening::of_run(report);
     layout.required(
@@ -248,7 +248,7 @@ fn add_body(
 }
 
 /// Adds the worst finding of the most important cause, and a line for the other checks.
-fn add_causes(layout: &mut ScreenLayout, out: &Output, report: &RunReport) {
+fn add_causes(layout: &mut OneScreenReport, out: &Output, report: &RunReport) {
     let mut causes = report.by_cause();
     // The opening has already said that the run is incomplete.
     causes.retain(|group| group.findings[0].check != CheckId::BudgetExceeded);
@@ -256,7 +256,7 @@ fn add_causes(layout: &mut ScreenLayout, out: &Output, report: &RunReport) {
         return;
     };
     layout.required(truncate(&explain(out, main.worst_first()[0])));
-    let name = |group: &CauseGroup<'_>| {
+    let name = |group: &FindingsOfCause<'_>| {
         let finding = group.findings[0];
         format!("{} ({})", finding.check.name(), finding.cause)
     };

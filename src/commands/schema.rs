@@ -3,19 +3,19 @@
 use clap::{Args, ValueEnum};
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
-use rebound_batch::swarm::SwarmReport;
-use rebound_batch::{BisectReport, CauseReport, MutateReport, ShrinkReport};
+use rebound_batch::swarm::FaultSearchReport;
+use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
-use rebound_serve::{ServerAddresses, SessionFile};
-use rebound_sim::results::{CheckReport, RecordedChoices, RunReport};
-use rebound_view::{StateReport, StoryLine};
+use rebound_serve::{ClientRecordingFile, ServerAddresses};
+use rebound_sim::results::{RecordedRandomChoices, RunReport, ScenarioTestReport};
+use rebound_view::{RunStateReport, StoryLine};
 use schemars::schema_for;
 
 use crate::commands::behaviours::BehaviourList;
 use crate::commands::check_history::HistoriesReport;
-use crate::commands::conform::{ConformList, ConformReport};
+use crate::commands::conform::{ConformReport, LiveSupportList};
 use crate::commands::init::InitReport;
-use crate::commands::policies::PolicyList;
+use crate::commands::policies::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
 use crate::commands::sweep::TimedSweepReport;
@@ -89,27 +89,27 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
         SchemaName::Run => out.json(&schema_for!(RunReport)),
         SchemaName::Sweep => out.json(&schema_for!(TimedSweepReport)),
-        SchemaName::Swarm => out.json(&schema_for!(SwarmReport)),
+        SchemaName::Swarm => out.json(&schema_for!(FaultSearchReport)),
         SchemaName::Compare => out.json(&schema_for!(CompareReport)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
-        SchemaName::State => out.json(&schema_for!(StateReport)),
-        SchemaName::Check => out.json(&schema_for!(CheckReport)),
+        SchemaName::State => out.json(&schema_for!(RunStateReport)),
+        SchemaName::Check => out.json(&schema_for!(ScenarioTestReport)),
         SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
         SchemaName::Conform => out.json(&schema_for!(ConformReport)),
-        SchemaName::ConformList => out.json(&schema_for!(ConformList)),
+        SchemaName::ConformList => out.json(&schema_for!(LiveSupportList)),
         SchemaName::Behaviours => out.json(&schema_for!(BehaviourList)),
-        SchemaName::Policies => out.json(&schema_for!(PolicyList)),
+        SchemaName::Policies => out.json(&schema_for!(ClientPolicyList)),
         SchemaName::Scenarios => out.json(&schema_for!(ScenarioList)),
         SchemaName::Regressions => out.json(&schema_for!(RegressionFile)),
         SchemaName::Bisect => out.json(&schema_for!(BisectReport)),
         SchemaName::Explore => out.json(&schema_for!(ExploreReport)),
         SchemaName::Mutate => out.json(&schema_for!(MutateReport)),
-        SchemaName::Cause => out.json(&schema_for!(CauseReport)),
+        SchemaName::Cause => out.json(&schema_for!(RootCauseReport)),
         SchemaName::Shrink => out.json(&schema_for!(ShrinkReport)),
-        SchemaName::Schedule => out.json(&schema_for!(RecordedChoices)),
+        SchemaName::Schedule => out.json(&schema_for!(RecordedRandomChoices)),
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
-        SchemaName::Session => out.json(&schema_for!(SessionFile)),
+        SchemaName::Session => out.json(&schema_for!(ClientRecordingFile)),
         SchemaName::Init => out.json(&schema_for!(InitReport)),
     }?;
     Ok(Exit::Clean)

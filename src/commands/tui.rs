@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::arguments::{SeededRunArguments, WindowArguments};
+use crate::arguments::{SeededRunArguments, TimeWindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -17,7 +17,7 @@ pub struct Arguments {
     #[arg(long, value_name = "CLIENT")]
     client: Option<String>,
     #[command(flatten)]
-    window: WindowArguments,
+    window: TimeWindowArguments,
     /// Mark the turning points that `rebound cause` finds
     #[arg(long)]
     cause: bool,

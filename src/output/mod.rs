@@ -12,7 +12,7 @@ use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
-use options::Color;
+use options::ColorMode;
 pub use options::{GlobalOptions, OutputFormat};
 
 /// Buffered standard output.
@@ -69,9 +69,9 @@ const STYLE_CODES: [&str; 6] = [
 impl Output {
     pub fn new(global: &GlobalOptions) -> Output {
         let color = match global.color {
-            Color::Always => true,
-            Color::Never => false,
-            Color::Auto => {
+            ColorMode::Always => true,
+            ColorMode::Never => false,
+            ColorMode::Auto => {
                 let set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
                 let dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
                 std::io::stdout().is_terminal() && !set("NO_COLOR") && !dumb

@@ -20,7 +20,7 @@ pub struct GlobalOptions {
     pub git_bisect: bool,
     /// When to use colours; auto respects NO_COLOR
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
-    pub color: Color,
+    pub color: ColorMode,
 }
 
 /// The value of `--format`.
@@ -38,7 +38,7 @@ pub enum OutputFormat {
 
 /// The value of `--color`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Color {
+pub enum ColorMode {
     /// On a terminal, unless NO_COLOR is set.
     Auto,
     /// Always.

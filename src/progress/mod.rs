@@ -3,13 +3,13 @@
 use std::ops::ControlFlow;
 
 use indicatif::ProgressBar;
-use rebound_batch::check::{CheckError, CheckProgress, CheckResults};
+use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
 use rebound_batch::compare::{CompareProgress, CompareResult};
-use rebound_batch::swarm::SwarmResult;
+use rebound_batch::swarm::FaultSearchResult;
 use rebound_batch::{
-    CheckOptions, CompareOptions, MutateOptions, MutateProgress, MutateReport, ProgressListener,
-    ShrinkOptions, ShrinkProgress, ShrinkReport, SwarmOptions, SweepOptions, SweepProgress,
-    SweepResult,
+    CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
+    ProgressListener, RegressionCheckOptions, ShrinkOptions, ShrinkProgress, ShrinkReport,
+    SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
 use rebound_sim::scenario::{ScenarioOverride, escape};
@@ -29,15 +29,15 @@ const SEEDS_TEMPLATE: &str = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
-    let mut observer = ProgressObserver::new(bar, &show_seeds);
+    let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
     Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
-pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<SwarmResult, Failure> {
+pub fn swarm(options: &FaultSearchOptions, out: &Output) -> Result<FaultSearchResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
-    let mut observer = ProgressObserver::new(bar, &show_seeds);
+    let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
     Ok(rebound_batch::swarm(options, &mut observer)?)
 }
 
@@ -55,7 +55,7 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, 
         }
         (progress.resumed, progress.runs)
     };
-    let mut observer = ProgressObserver::new(out.progress(runs, template), &show);
+    let mut observer = ProgressBarUpdater::new(out.progress(runs, template), &show);
     Ok(rebound_batch::compare(options, &mut observer)?)
 }
 
@@ -72,7 +72,7 @@ pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Fai
         (0, progress.trials)
     };
     let template = "{spinner} {pos} runs tried  {msg}";
-    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
+    let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
     Ok(rebound_batch::shrink(options, &mut observer)?)
 }
 
@@ -89,7 +89,7 @@ pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, 
         (0, progress.states)
     };
     let template = "{spinner} {human_pos} states  {msg}";
-    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
+    let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
     Ok(rebound_explore::explore(options, &mut observer)?)
 }
 
@@ -101,19 +101,19 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
         bar.set_length(progress.of);
         (0, progress.tried)
     };
-    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
+    let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
 /// Checks a scenario folder against the model, or against `servers` if given.
 pub fn check(
-    options: &CheckOptions,
+    options: &RegressionCheckOptions,
     servers: Option<&'static Behaviour>,
     overrides: &[ScenarioOverride],
     out: &Output,
-) -> Result<CheckResults, CheckError> {
+) -> Result<RegressionCheckResults, RegressionCheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
-    let show = |bar: &ProgressBar, progress: &CheckProgress| {
+    let show = |bar: &ProgressBar, progress: &RegressionCheckProgress| {
         bar.set_length(progress.of as u64);
         for item in &progress.failed {
             let scenario = escape(&item.scenario);
@@ -121,12 +121,12 @@ pub fn check(
         }
         (0, progress.judged as u64)
     };
-    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
+    let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
     rebound_batch::check::check_with_overrides(options, servers, overrides, &mut observer)
 }
 
 /// Drives a progress bar, and clears it on drop.
-struct ProgressObserver<'a, P> {
+struct ProgressBarUpdater<'a, P> {
     bar: ProgressBar,
     /// Updates the bar's message and length. Returns the work resumed from a checkpoint, which is
     /// excluded from the ETA, and the work done since.
@@ -134,9 +134,9 @@ struct ProgressObserver<'a, P> {
     started: bool,
 }
 
-impl<'a, P> ProgressObserver<'a, P> {
+impl<'a, P> ProgressBarUpdater<'a, P> {
     fn new(bar: ProgressBar, show: &'a dyn Fn(&ProgressBar, &P) -> (u64, u64)) -> Self {
-        ProgressObserver {
+        ProgressBarUpdater {
             bar,
             show,
             started: false,
@@ -144,7 +144,7 @@ impl<'a, P> ProgressObserver<'a, P> {
     }
 }
 
-impl<P> Drop for ProgressObserver<'_, P> {
+impl<P> Drop for ProgressBarUpdater<'_, P> {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
         if !self.bar.is_hidden() {
@@ -153,7 +153,7 @@ impl<P> Drop for ProgressObserver<'_, P> {
     }
 }
 
-impl<P> ProgressListener<P> for ProgressObserver<'_, P> {
+impl<P> ProgressListener<P> for ProgressBarUpdater<'_, P> {
     /// Moves the bar, and breaks after Ctrl-C.
     fn progress(&mut self, progress: &P) -> ControlFlow<()> {
         let (resumed, done) = (self.show)(&self.bar, progress);

@@ -1,6 +1,6 @@
 //! The workload on `rebound-engine`: a world with small events and one random stream per client.
 
-use rebound_engine::{Agenda, Phase, RunLimits, Stop, TieBreak, Time, World};
+use rebound_engine::{Agenda, RunEndPhase, RunLimits, SimulatedSystem, Stop, TieBreak, Time};
 
 use crate::dice::Dice;
 use crate::storm::{Answer, END, Node, Server, Storm};
@@ -41,7 +41,7 @@ impl Cluster {
     }
 }
 
-impl World for Cluster {
+impl SimulatedSystem for Cluster {
     type Event = Event;
 
     fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
@@ -71,7 +71,7 @@ impl World for Cluster {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Agenda<Event>) {}
 
     /// The run has no settling phase after the load ends.
     fn settled(&self) -> bool {

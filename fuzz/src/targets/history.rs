@@ -1,13 +1,13 @@
 //! The `history` target: parses and checks Jepsen histories.
 
-use rebound_history::{History, ObjectKind, ParseOptions};
+use rebound_history::{History, HistoryDataType, HistoryParseOptions};
 
 use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "history",
     body,
-    is_valid: |text| History::read(text, &ParseOptions::default()).is_ok(),
+    is_valid: |text| History::read(text, &HistoryParseOptions::default()).is_ok(),
     files: &[("tests/cli/histories", "", "")],
     generate: Vec::new,
     cases: 1_000,
@@ -15,9 +15,9 @@ pub(super) const TARGET: Target = Target {
 };
 
 fn body(text: &str) {
-    let objects = ObjectKind::ALL.into_iter().map(Some);
+    let objects = HistoryDataType::ALL.into_iter().map(Some);
     for object in objects.chain([None]) {
-        let options = ParseOptions {
+        let options = HistoryParseOptions {
             object,
             initial: None,
         };

@@ -1,8 +1,8 @@
 //! The `report` target: parses reports and regression seeds.
 
-use rebound_batch::baseline::{ReportFindings, follow};
+use rebound_batch::baseline::{FindingsOfReport, follow};
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{CheckReport, Regressions, RunReport, SweepReport};
+use rebound_sim::results::{RegressionSeedFile, RunReport, ScenarioTestReport, SweepReport};
 use rebound_sim::scenario::reword_serde_error;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -21,16 +21,16 @@ pub(super) const TARGET: Target = Target {
 
 fn body(text: &str) {
     if let Some(run) = read::<RunReport>(text) {
-        let seen = ReportFindings::from(&run);
+        let seen = FindingsOfReport::from(&run);
         follow(std::slice::from_ref(&seen), &seen);
     }
     if let Some(sweep) = read::<SweepReport>(text) {
-        let seen = ReportFindings::from(&sweep);
-        follow(&[seen.clone(), ReportFindings::default()], &seen);
+        let seen = FindingsOfReport::from(&sweep);
+        follow(&[seen.clone(), FindingsOfReport::default()], &seen);
     }
     read::<CompareReport>(text);
-    read::<CheckReport>(text);
-    read::<Regressions>(text);
+    read::<ScenarioTestReport>(text);
+    read::<RegressionSeedFile>(text);
 }
 
 fn is_report(text: &str) -> bool {

@@ -5,7 +5,8 @@ use std::sync::{Arc, LazyLock};
 
 use rebound_generate::Draw;
 use rebound_serve::{
-    ClientAction, RequestReader, Session, SessionConfig, SessionEndReason, SessionStep,
+    ClientAction, RealClientRecording, RequestReader, ServeEndReason, SessionConfig,
+    TimedClientAction,
 };
 use rebound_sim::scenario::{Plan, behaviour_named, parse};
 use rebound_sim::trace::Record;
@@ -113,7 +114,7 @@ fn actions(bytes: &[u8], on: u32, piece: usize) -> Vec<ClientAction> {
 }
 
 /// Plays a session in which four connections send the text at random paces, and some close.
-pub(super) fn session(text: &str) -> Session {
+pub(super) fn session(text: &str) -> RealClientRecording {
     let seed = text.bytes().map(u64::from).sum();
     let mut draw = Draw::of(seed, "resp");
     let mut steps = Vec::new();
@@ -137,28 +138,28 @@ pub(super) fn session(text: &str) -> Session {
         all.extend(draw.once_in(3).then_some(ClientAction::Close { on }));
         let mut at_ns = 0;
         for action in all {
-            steps.push(SessionStep { at_ns, action });
+            steps.push(TimedClientAction { at_ns, action });
             at_ns += draw.entry(&[0, 100_000, 2_000_000, 12_000_000]);
         }
     }
     let at_ns = *draw.entry(&[40_000_000, 300_000_000]);
-    steps.push(SessionStep {
+    steps.push(TimedClientAction {
         at_ns,
-        action: ClientAction::End(SessionEndReason::Stopped),
+        action: ClientAction::End(ServeEndReason::Stopped),
     });
     steps.sort_by_key(|step| step.at_ns);
     let behaviour =
         behaviour_named(draw.entry::<&str>(&["6.2", "7.2.7", "8.0.0-rc1", "8.0.1", "9.1"]));
     let plan = Arc::clone(draw.entry(&*PLANS));
     let setting = SessionConfig::new(plan, behaviour.expect("a version"), seed, None);
-    Session::play(setting.expect("no group"), steps)
+    RealClientRecording::play(setting.expect("no group"), steps)
         .expect("steps in order")
         .0
 }
 
 /// Checks a session and formats its story. Returns false if the replies differ from the recorded
 /// ones.
-pub(super) fn replays_identically(session: Session) -> bool {
+pub(super) fn replays_identically(session: RealClientRecording) -> bool {
     let (behaviour, seed) = (session.setting.behaviour, session.setting.seed);
     let Some((plan, _)) = session.judge("session.json") else {
         return false;

@@ -1,13 +1,13 @@
 //! The `session` target: parses the files of `rebound serve --record` and replays them.
 
-use rebound_serve::SessionFile;
+use rebound_serve::ClientRecordingFile;
 
 use super::{MB, Target, assert_explained, resp};
 
 pub(super) const TARGET: Target = Target {
     name: "session",
     body,
-    is_valid: |text| serde_json::from_str::<SessionFile>(text).is_ok(),
+    is_valid: |text| serde_json::from_str::<ClientRecordingFile>(text).is_ok(),
     files: &[],
     generate: || {
         ["SET k 1\nINCR k\n", "SUBSCRIBE c\n*x\r\n"]
@@ -19,7 +19,8 @@ pub(super) const TARGET: Target = Target {
 };
 
 fn body(text: &str) {
-    match serde_json::from_str::<SessionFile>(text).map(|file| file.session("session.json")) {
+    match serde_json::from_str::<ClientRecordingFile>(text).map(|file| file.session("session.json"))
+    {
         Ok(Ok(session)) => drop(resp::replays_identically(session)),
         Ok(Err(why)) => assert_explained(&why),
         Err(_) => {}

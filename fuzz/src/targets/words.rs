@@ -2,7 +2,7 @@
 //! commands, durations, seed ranges and names.
 
 use rebound_batch::{Seeds, Shard};
-use rebound_engine::{ChoiceName, Duration};
+use rebound_engine::{Duration, RandomChoiceName};
 use rebound_sim::scenario::{behaviour_named, parse_command, reword_serde_error};
 use rebound_sim::valkey::AddressBook;
 
@@ -54,7 +54,7 @@ fn body(text: &str) {
     if let Some(span) = explained(Duration::parse(text)) {
         let _ = span.to_string();
     }
-    if let Some(name) = explained(text.parse::<ChoiceName>()) {
+    if let Some(name) = explained(text.parse::<RandomChoiceName>()) {
         assert_eq!(name.to_string(), text);
     }
     let seeds = explained(text.parse::<Seeds>());

@@ -11,7 +11,9 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_batch::rediscover::{FindingHazard, SearchBenchmark, SearchTarget, median, rediscover};
+use rebound_batch::rediscover::{
+    BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, median, rediscover,
+};
 use rebound_batch::swarm::FaultSearchStrategy;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
@@ -60,7 +62,7 @@ struct Row {
 
 /// The targets, with one row each.
 #[derive(Default)]
-struct Wanted(Vec<(SearchBenchmark, Vec<Row>)>);
+struct Wanted(Vec<(FaultSearchBenchmark, Vec<Row>)>);
 
 fn main() -> Result<ExitCode> {
     // Mutants are expected to panic.
@@ -107,7 +109,12 @@ impl Wanted {
             // A defect of one version can be the normal behaviour of an earlier one.
             for sound in ["8.0.1", "9.1"] {
                 if let Some(broken) = behaviour_named(sound)?.broken_by(defect) {
-                    wanted.row(ground, sound, SearchTarget::Broken(broken), defect.name())?;
+                    wanted.row(
+                        ground,
+                        sound,
+                        BenchmarkTargetBug::Broken(broken),
+                        defect.name(),
+                    )?;
                     break;
                 }
             }
@@ -135,7 +142,7 @@ impl Wanted {
             (None, Some(_)) => SENTINEL,
             (None, None) => STANDALONE,
         };
-        let known = SearchTarget::Hazard(FindingHazard::of(&plan, check, cause));
+        let known = BenchmarkTargetBug::Hazard(KnownFailureSignature::of(&plan, check, cause));
         let row = self.row(ground, behaviour, known, &format!("{check}, {cause}"))?;
         row.scenarios.push(name.to_owned());
         Ok(())
@@ -146,18 +153,19 @@ impl Wanted {
         &mut self,
         ground: Ground,
         under: &str,
-        known: SearchTarget,
+        known: BenchmarkTargetBug,
         what: &str,
     ) -> Result<&mut Row> {
         let (searched, most) = ground;
-        let new = SearchBenchmark {
+        let new = FaultSearchBenchmark {
             plan: Arc::new(scenario(searched)?),
             behaviour: behaviour_named(under)?,
             known: Vec::new(),
             most,
         };
-        let is_same =
-            |one: &SearchBenchmark| one.plan.name == searched && one.behaviour == new.behaviour;
+        let is_same = |one: &FaultSearchBenchmark| {
+            one.plan.name == searched && one.behaviour == new.behaviour
+        };
         let place = self.0.iter().position(|(one, _)| is_same(one));
         let place = place.unwrap_or_else(|| {
             self.0.push((new, Vec::new()));

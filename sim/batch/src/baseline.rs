@@ -23,7 +23,7 @@ const UNRECORDED: &str = "an unrecorded cause";
 
 /// The findings of one report, with the frequency of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReportFindings {
+pub struct FindingsOfReport {
     scenario: String,
     runs: u64,
     found: BTreeMap<FindingSignature, FindingFrequency>,
@@ -42,13 +42,13 @@ pub struct FindingFrequency {
     pub seed: String,
 }
 
-impl ReportFindings {
+impl FindingsOfReport {
     fn new(
         scenario: &str,
         model: &str,
         runs: u64,
         found: BTreeMap<FindingSignature, FindingFrequency>,
-    ) -> ReportFindings {
+    ) -> FindingsOfReport {
         let is_current = |same: &FindingSignature| {
             // The cause of a surfaced error is its code, which no model version renames.
             model == MODEL
@@ -59,7 +59,7 @@ impl ReportFindings {
         let unclassified = found.keys();
         let unclassified =
             unclassified.filter(|same| same.cause == UNRECORDED || !is_current(same));
-        ReportFindings {
+        FindingsOfReport {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
@@ -68,7 +68,7 @@ impl ReportFindings {
     }
 
     /// Returns whether this report has the finding `same` of the report `source`.
-    fn has(&self, same: &FindingSignature, source: &ReportFindings) -> bool {
+    fn has(&self, same: &FindingSignature, source: &FindingsOfReport) -> bool {
         let is_of_check = |other: &FindingSignature| other.check == same.check;
         self.found.contains_key(same)
             || self.unclassified.iter().any(is_of_check)
@@ -81,8 +81,8 @@ impl ReportFindings {
     }
 }
 
-impl From<&RunReport> for ReportFindings {
-    fn from(report: &RunReport) -> ReportFindings {
+impl From<&RunReport> for FindingsOfReport {
+    fn from(report: &RunReport) -> FindingsOfReport {
         let frequency = || FindingFrequency {
             runs: 1,
             of: 1,
@@ -96,12 +96,12 @@ impl From<&RunReport> for ReportFindings {
             };
             (same, frequency())
         });
-        ReportFindings::new(&report.scenario, &report.model, 1, found.collect())
+        FindingsOfReport::new(&report.scenario, &report.model, 1, found.collect())
     }
 }
 
-impl From<&SweepReport> for ReportFindings {
-    fn from(report: &SweepReport) -> ReportFindings {
+impl From<&SweepReport> for FindingsOfReport {
+    fn from(report: &SweepReport) -> FindingsOfReport {
         let of = report.seeds.done;
         let mut found = BTreeMap::new();
         for (name, causes) in &report.causes {
@@ -127,7 +127,7 @@ impl From<&SweepReport> for ReportFindings {
                 found.insert(unrecorded(check), FindingFrequency { runs, of, seed });
             }
         }
-        ReportFindings::new(&report.scenario, &report.model, of, found)
+        FindingsOfReport::new(&report.scenario, &report.model, of, found)
     }
 }
 
@@ -153,7 +153,7 @@ fn hop_patterns(swept: &CauseSummary) -> Vec<(Option<String>, u64, &String)> {
 
 /// The status of a finding relative to earlier reports.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FindingStatus {
+pub enum FindingBaselineStatus {
     /// No earlier report has it.
     New,
     /// The previous report lacks it, but an older one has it.
@@ -164,23 +164,23 @@ pub enum FindingStatus {
     Resolved,
 }
 
-impl FindingStatus {
+impl FindingBaselineStatus {
     /// Returns the name that reports use.
     pub const fn name(self) -> &'static str {
         match self {
-            FindingStatus::New => "new",
-            FindingStatus::Regressed => "regressed",
-            FindingStatus::Ongoing => "ongoing",
-            FindingStatus::Resolved => "resolved",
+            FindingBaselineStatus::New => "new",
+            FindingBaselineStatus::Regressed => "regressed",
+            FindingBaselineStatus::Ongoing => "ongoing",
+            FindingBaselineStatus::Resolved => "resolved",
         }
     }
 }
 
 /// A finding with its status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TrackedFinding {
+pub struct FindingWithStatus {
     /// The status relative to earlier reports.
-    pub course: FindingStatus,
+    pub course: FindingBaselineStatus,
     /// The finding's signature.
     pub same: FindingSignature,
     /// The frequency in the current report, or in the previous one if the finding is resolved.
@@ -189,13 +189,13 @@ pub struct TrackedFinding {
     pub runs_now: u64,
 }
 
-impl TrackedFinding {
+impl FindingWithStatus {
     /// Returns the probability, in percent, that the current runs missed a resolved finding
     /// although its rate is unchanged. Returns `None` for any other status.
     pub fn missed_by_chance(&self) -> Option<f64> {
         let share = self.seen.runs as f64 / self.seen.of.max(1) as f64;
         let missed = (1.0 - share).powf(self.runs_now as f64);
-        (self.course == FindingStatus::Resolved).then_some(100.0 * missed)
+        (self.course == FindingBaselineStatus::Resolved).then_some(100.0 * missed)
     }
 }
 
@@ -203,8 +203,8 @@ impl TrackedFinding {
 ///
 /// # Errors
 /// If one belongs to another scenario.
-pub fn check_scenario(reports: &[ReportFindings], scenario: &str) -> Result<(), Error> {
-    let is_other = |one: &&ReportFindings| one.scenario != scenario;
+pub fn check_scenario(reports: &[FindingsOfReport], scenario: &str) -> Result<(), Error> {
+    let is_other = |one: &&FindingsOfReport| one.scenario != scenario;
     match reports.iter().find(is_other) {
         None => Ok(()),
         Some(other) => Err(Error::Input(format!(
@@ -216,21 +216,22 @@ pub fn check_scenario(reports: &[ReportFindings], scenario: &str) -> Result<(), 
 }
 
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
-pub fn follow(earlier: &[ReportFindings], now: &ReportFindings) -> Vec<TrackedFinding> {
+pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<FindingWithStatus> {
     let last = earlier.last();
     let was_last = |same: &FindingSignature| last.is_some_and(|last| last.has(same, now));
     let was_ever = |same: &FindingSignature| earlier.iter().any(|one| one.has(same, now));
-    let tracked = |course, (same, seen): (&FindingSignature, &FindingFrequency)| TrackedFinding {
-        course,
-        same: same.clone(),
-        seen: seen.clone(),
-        runs_now: now.runs,
-    };
+    let tracked =
+        |course, (same, seen): (&FindingSignature, &FindingFrequency)| FindingWithStatus {
+            course,
+            same: same.clone(),
+            seen: seen.clone(),
+            runs_now: now.runs,
+        };
     let present = now.found.iter().map(|found| {
         let course = match (was_last(found.0), was_ever(found.0)) {
-            (true, _) => FindingStatus::Ongoing,
-            (false, true) => FindingStatus::Regressed,
-            (false, false) => FindingStatus::New,
+            (true, _) => FindingBaselineStatus::Ongoing,
+            (false, true) => FindingBaselineStatus::Regressed,
+            (false, false) => FindingBaselineStatus::New,
         };
         tracked(course, found)
     });
@@ -238,8 +239,8 @@ pub fn follow(earlier: &[ReportFindings], now: &ReportFindings) -> Vec<TrackedFi
         let found = last.found.iter();
         found.filter(move |(same, _)| !now.has(same, last))
     });
-    let resolved = resolved.map(|found| tracked(FindingStatus::Resolved, found));
-    let mut all: Vec<TrackedFinding> = present.chain(resolved).collect();
+    let resolved = resolved.map(|found| tracked(FindingBaselineStatus::Resolved, found));
+    let mut all: Vec<FindingWithStatus> = present.chain(resolved).collect();
     all.sort_by(|one, other| (one.course, &one.same).cmp(&(other.course, &other.same)));
     all
 }
@@ -248,11 +249,11 @@ pub fn follow(earlier: &[ReportFindings], now: &ReportFindings) -> Vec<TrackedFi
 mod tests {
     use super::*;
 
-    fn report(causes: &[&str]) -> ReportFindings {
+    fn report(causes: &[&str]) -> FindingsOfReport {
         report_of_model(MODEL, causes)
     }
 
-    fn report_of_model(model: &str, causes: &[&str]) -> ReportFindings {
+    fn report_of_model(model: &str, causes: &[&str]) -> FindingsOfReport {
         let same = |cause: &&str| FindingSignature {
             check: CheckId::Bounce,
             cause: (*cause).to_owned(),
@@ -264,24 +265,24 @@ mod tests {
             seed: "7".to_owned(),
         };
         let found = causes.iter().map(|c| (same(c), seen.clone()));
-        ReportFindings::new("s", model, 100, found.collect())
+        FindingsOfReport::new("s", model, 100, found.collect())
     }
 
     #[test]
     fn findings_without_a_current_cause_are_compared_by_check() {
         let mut causes = Cause::all().filter(|cause| cause.check() == CheckId::Bounce);
         let [one, other] = [(); 2].map(|()| causes.next().expect("two causes").name());
-        let courses = |earlier: &str, now: &[&str]| -> Vec<FindingStatus> {
+        let courses = |earlier: &str, now: &[&str]| -> Vec<FindingBaselineStatus> {
             let tracked = follow(&[report_of_model("1", &[earlier])], &report(now));
             tracked.iter().map(|one| one.course).collect()
         };
         for earlier in [UNRECORDED, "since-renamed"] {
-            assert_eq!(courses(earlier, &[one]), [FindingStatus::Ongoing]);
-            assert_eq!(courses(earlier, &[]), [FindingStatus::Resolved]);
+            assert_eq!(courses(earlier, &[one]), [FindingBaselineStatus::Ongoing]);
+            assert_eq!(courses(earlier, &[]), [FindingBaselineStatus::Resolved]);
         }
         assert_eq!(
             courses(other, &[one]),
-            [FindingStatus::New, FindingStatus::Resolved]
+            [FindingBaselineStatus::New, FindingBaselineStatus::Resolved]
         );
     }
 
@@ -297,10 +298,10 @@ mod tests {
                 of: 1,
                 seed: "7".to_owned(),
             };
-            ReportFindings::new("s", model, 1, BTreeMap::from([(same, seen)]))
+            FindingsOfReport::new("s", model, 1, BTreeMap::from([(same, seen)]))
         };
         let tracked = follow(&[errors("1", "READONLY")], &errors(MODEL, "LOADING"));
-        assert_eq!(tracked[0].course, FindingStatus::New);
+        assert_eq!(tracked[0].course, FindingBaselineStatus::New);
     }
 
     #[test]

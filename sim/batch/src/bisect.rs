@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Behaviour, BehaviourRule, Remedy};
+use rebound_sim::valkey::{Behaviour, BehaviourRuleAccessor, Remedy};
 use rebound_sim::world::ScenarioRunner;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,24 +44,24 @@ pub struct BisectReport {
     /// The scenario's name.
     pub scenario: String,
     /// The starting behaviour, and how many of its runs have the finding.
-    pub under: BehaviourRuns,
+    pub under: BehaviourFindingRate,
     /// The number of seeds run under each behaviour.
     pub seeds: u64,
     /// The finding's signature. Missing if no run has a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub same: Option<FindingSignature>,
     /// The result for each server version, oldest first.
-    pub versions: Vec<BehaviourRuns>,
+    pub versions: Vec<BehaviourFindingRate>,
     /// The pairs of adjacent versions of which only one has the finding.
-    pub turns: Vec<VersionBoundary>,
+    pub turns: Vec<BisectedVersionPair>,
     /// The result for the starting behaviour with each applicable remedy added on its own.
-    pub remedies: Vec<BehaviourRuns>,
+    pub remedies: Vec<BehaviourFindingRate>,
 }
 
 /// The frequency of a finding under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Tried", deny_unknown_fields)]
-pub struct BehaviourRuns {
+pub struct BehaviourFindingRate {
     /// The behaviour's name.
     pub behaviour: String,
     /// The number of runs that have the finding.
@@ -70,9 +70,9 @@ pub struct BehaviourRuns {
     pub inconclusive: u64,
 }
 
-impl BehaviourRuns {
-    fn none(behaviour: &Behaviour) -> BehaviourRuns {
-        BehaviourRuns {
+impl BehaviourFindingRate {
+    fn none(behaviour: &Behaviour) -> BehaviourFindingRate {
+        BehaviourFindingRate {
             behaviour: behaviour.name.to_owned(),
             runs: 0,
             inconclusive: 0,
@@ -88,19 +88,19 @@ impl BehaviourRuns {
 /// Two adjacent versions of which only one has the finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Turned", deny_unknown_fields)]
-pub struct VersionBoundary {
+pub struct BisectedVersionPair {
     /// The version that has the finding.
     pub with: String,
     /// The version that does not.
     pub without: String,
     /// The rules in which they differ.
-    pub rules: Vec<RuleSwapResult>,
+    pub rules: Vec<BisectedRuleEffect>,
 }
 
 /// The effect of swapping one rule between two adjacent versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "RuleTried", deny_unknown_fields)]
-pub struct RuleSwapResult {
+pub struct BisectedRuleEffect {
     /// The rule's name, such as `while_in_progress`.
     pub rule: String,
     /// The rule's value in the version that has the finding.
@@ -130,7 +130,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         try_run(&options.plan, options.behaviour, runner, seed).into()
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (mut same, mut under) = (None, BehaviourRuns::none(options.behaviour));
+    let (mut same, mut under) = (None, BehaviourFindingRate::none(options.behaviour));
     // Runs arrive in seed order, so the first finding does not depend on the threads.
     let mut count = |_: usize, report: RunReport| {
         if same.is_none() {
@@ -176,11 +176,14 @@ struct Bisection<'a> {
 }
 
 impl Bisection<'_> {
-    fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<BehaviourRuns>, Error> {
+    fn try_all(
+        &self,
+        behaviours: &[&'static Behaviour],
+    ) -> Result<Vec<BehaviourFindingRate>, Error> {
         let plan = &self.options.plan;
         self.pool.map(behaviours, |behaviour| {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
-            let mut runs = BehaviourRuns::none(behaviour);
+            let mut runs = BehaviourFindingRate::none(behaviour);
             for seed in self.options.seeds.0.clone() {
                 runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.same);
             }
@@ -193,8 +196,8 @@ impl Bisection<'_> {
     fn find_boundaries(
         &self,
         versions: &[&'static Behaviour],
-        tried: &[BehaviourRuns],
-    ) -> Result<Vec<VersionBoundary>, Error> {
+        tried: &[BehaviourFindingRate],
+    ) -> Result<Vec<BisectedVersionPair>, Error> {
         let mut turns = Vec::new();
         for (pair, tried) in versions.windows(2).zip(tried.windows(2)) {
             let (with, without) = match (tried[0].runs, tried[1].runs) {
@@ -203,17 +206,18 @@ impl Bisection<'_> {
                 (_, 0) => (pair[0], pair[1]),
                 (_, _) => continue,
             };
-            let rules: Vec<&BehaviourRule> = BehaviourRule::between(with, without).collect();
+            let rules: Vec<&BehaviourRuleAccessor> =
+                BehaviourRuleAccessor::between(with, without).collect();
             let swapped: Vec<&Behaviour> = (rules.iter())
                 .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
                 .collect();
             let tried = self.try_all(&swapped)?;
             let rules = rules.iter().zip(tried.chunks_exact(2));
-            turns.push(VersionBoundary {
+            turns.push(BisectedVersionPair {
                 with: with.name.to_owned(),
                 without: without.name.to_owned(),
                 rules: rules
-                    .map(|(rule, tried)| RuleSwapResult {
+                    .map(|(rule, tried)| BisectedRuleEffect {
                         rule: rule.name.to_owned(),
                         with: (rule.value)(with),
                         without: (rule.value)(without),
@@ -227,7 +231,7 @@ impl Bisection<'_> {
     }
 
     /// Tries the starting behaviour with each applicable remedy.
-    fn try_remedies(&self) -> Result<Vec<BehaviourRuns>, Error> {
+    fn try_remedies(&self) -> Result<Vec<BehaviourFindingRate>, Error> {
         let own = self.options.behaviour;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
         let with: Vec<&Behaviour> = (own.compatible_remedies().iter())

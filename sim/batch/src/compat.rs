@@ -1,43 +1,57 @@
 //! Former names of public items.
 
 pub mod root {
+    pub use crate::{
+        FaultSearchOptions as SwarmOptions, RegressionCheckOptions as CheckOptions,
+        RootCauseReport as CauseReport,
+    };
     pub use crate::{MergedCheckpoints as Merged, ProgressListener as Observer};
     pub use crate::{SweepResult as Swept, baseline as across, panics as guard};
 }
 
 pub mod baseline {
     pub use crate::baseline::{
-        FindingFrequency as Sighting, FindingStatus as Course, ReportFindings as Sightings,
-        TrackedFinding as Followed, check_scenario as are_of,
+        FindingBaselineStatus as Course, FindingFrequency as Sighting,
+        FindingWithStatus as Followed, FindingsOfReport as Sightings, check_scenario as are_of,
     };
 }
 
 pub mod bisect {
     pub use crate::bisect::{
-        BehaviourRuns as Tried, RuleSwapResult as RuleTried, VersionBoundary as Turned,
+        BehaviourFindingRate as Tried, BisectedRuleEffect as RuleTried,
+        BisectedVersionPair as Turned,
     };
 }
 
 pub mod cause {
     pub use crate::cause::{
-        ChoiceAblation as ChoiceTried, CurvePoint as Point, DecisiveInterval as Turn,
-        StepAblation as StepTried, differ_significantly as differ,
+        RandomChoiceAblation as ChoiceTried, ReproductionRatePoint as Point,
+        RootCauseInterval as Turn, TimelineStepAblation as StepTried,
+        differ_significantly as differ,
     };
 }
 
 pub mod check {
     pub use crate::check::{
-        CheckResults as Checks, CheckTask as Item, CheckTaskResult as Judged,
-        CheckTaskSubject as What, FileLocation as Location, FileProblem as Mistake,
+        FileLocation as Location, InputFileError as Mistake, RegressionCheckResults as Checks,
+        RegressionTask as Item, RegressionTaskKind as What, RegressionTaskResult as Judged,
+    };
+    pub use crate::check::{
+        RegressionCheckError as CheckError, RegressionCheckProgress as CheckProgress,
     };
 }
 
 pub mod compare {
     pub use crate::compare::DistributionSummary as Spread;
     pub use crate::compare::{
-        BinnedActivity as Course, CheckFindings as CheckFound, CompareResult as Compared,
+        BehaviourComparison as Comparison, BehaviourResults as BehaviourColumn,
+        CompareCompletion as CompareOutcome, ComparisonTallies as SavedComparison,
+        ConfidenceMethod as IntervalMethod,
+    };
+    pub use crate::compare::{
+        CheckFindingCounts as CheckFound, CommandTimeSeries as Course, CompareResult as Compared,
         MeanDifference as Difference, MetricUnit as Unit, MetricsSink as Measures,
-        RunMetrics as RunMeasures, SeriesTally as Series,
+        RunMetrics as RunMeasures, TimeSeriesAccumulator as Series,
     };
 }
 
@@ -57,8 +71,8 @@ pub mod pool {
 }
 
 pub mod rediscover {
-    pub use crate::rediscover::FindingHazard as Hazard;
-    pub use crate::rediscover::{SearchBenchmark as Quarry, SearchTarget as Known};
+    pub use crate::rediscover::KnownFailureSignature as Hazard;
+    pub use crate::rediscover::{BenchmarkTargetBug as Known, FaultSearchBenchmark as Quarry};
 }
 
 pub mod shrink {
@@ -66,8 +80,11 @@ pub mod shrink {
 }
 
 pub mod swarm {
+    pub use crate::swarm::FaultSearchReport as SwarmReport;
+    pub use crate::swarm::{
+        FaultSearchFinding as Find, FaultSearchResult as Swarmed, MinimalFaultSet as Way,
+    };
     pub use crate::swarm::{FaultSearchStrategy as Guide, UncoveredEvents as Unvisited};
-    pub use crate::swarm::{SwarmFinding as Find, SwarmResult as Swarmed, TriggerSet as Way};
 }
 
 pub mod verify {

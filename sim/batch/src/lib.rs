@@ -50,8 +50,8 @@ mod sweep;
 pub mod verify;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};
-pub use cause::{CauseReport, cause};
-pub use check::{CheckOptions, check};
+pub use cause::{RootCauseReport, cause};
+pub use check::{RegressionCheckOptions, check};
 pub use compare::{CompareOptions, compare};
 pub use error::Error;
 pub use merge::{MergedCheckpoints, merge};
@@ -61,7 +61,7 @@ pub use pool::available_threads;
 pub use seeds::Seeds;
 pub use shard::Shard;
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
-pub use swarm::{SwarmOptions, swarm};
+pub use swarm::{FaultSearchOptions, swarm};
 pub use sweep::{SweepOptions, SweepProgress, SweepResult, sweep};
 
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use rebound_sim::results::SweepReport;
 use crate::compare::CompareReport;
 use crate::error::Error;
 
-use crate::stored::{CheckpointReport, combine};
+use crate::stored::{ReportFromCheckpoints, combine};
 use crate::sweep::SweepOptions;
 
 /// The result of [`merge`].
@@ -26,8 +26,8 @@ pub enum MergedCheckpoints {
 /// As [`combine`], and if a scenario file is missing or has changed.
 pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<MergedCheckpoints, Error> {
     match combine(files, out, &|scenario| scenario.load().map(Some))? {
-        CheckpointReport::Comparison(report) => Ok(MergedCheckpoints::Comparison(report)),
-        CheckpointReport::Sweep(sweep) => {
+        ReportFromCheckpoints::Comparison(report) => Ok(MergedCheckpoints::Comparison(report)),
+        ReportFromCheckpoints::Sweep(sweep) => {
             let plan = sweep.plan.expect("the lookup gives a plan or fails");
             let options = SweepOptions {
                 behaviour: sweep.behaviour,

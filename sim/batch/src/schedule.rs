@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use rebound_engine::{RandomStreamValues, Schedule};
-use rebound_sim::results::{RecordedChoices, Regressions};
+use rebound_sim::results::{RecordedRandomChoices, RegressionSeedFile};
 use rebound_sim::scenario::quoted;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -22,7 +22,7 @@ const EXPECTED: &str = "a schedule";
 #[non_exhaustive]
 pub struct LoadedSchedule {
     /// The named choices.
-    pub choices: RecordedChoices,
+    pub choices: RecordedRandomChoices,
     /// One line for each stream of a positional schedule with choices that have no counterpart in
     /// the current model.
     pub unconverted: Vec<String>,
@@ -39,7 +39,8 @@ struct ScheduleFileHeader {
 /// A schedule of release d236899: decimal values by stream name.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct PositionalSchedule {
+#[serde(rename = "PositionalSchedule")]
+struct LegacyScheduleFile {
     streams: BTreeMap<String, Vec<String>>,
 }
 
@@ -63,12 +64,12 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
         return Err(error.into());
     };
     let (choices, unconverted) = match (schema.as_deref(), streams) {
-        (Some(Regressions::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
+        (Some(RegressionSeedFile::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
         (None, Some(_)) => convert(path, files::read_json(path, EXPECTED)?, case)?,
         (_, _) => return Err(error.into()),
     };
-    let choices = RecordedChoices {
-        schema: RecordedChoices::SCHEMA.to_owned(),
+    let choices = RecordedRandomChoices {
+        schema: RecordedRandomChoices::SCHEMA.to_owned(),
         scenario: case.plan.name.clone(),
         behaviour: case.behaviour.name.to_owned(),
         seed: case.seed.to_string(),
@@ -103,7 +104,7 @@ fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> 
 /// Converts a positional schedule to named choices, and lists the choices that are left over.
 fn convert(
     path: &Path,
-    positional: PositionalSchedule,
+    positional: LegacyScheduleFile,
     case: &RunSpec,
 ) -> Result<(Schedule, Vec<String>), Error> {
     let mut streams = BTreeMap::new();

@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
-use rebound_sim::results::SeedSpan;
+use rebound_sim::results::SweepSeedCoverage;
 use rebound_sim::scenario::quoted;
 use serde::{Deserialize, Serialize};
 
@@ -20,9 +20,9 @@ impl Seeds {
     }
 
     /// Returns the range as reports store it, with `done` of its seeds finished.
-    pub(crate) fn span(&self, done: u64) -> SeedSpan {
+    pub(crate) fn span(&self, done: u64) -> SweepSeedCoverage {
         let (from, to) = (self.0.start.to_string(), self.0.end.to_string());
-        SeedSpan { from, to, done }
+        SweepSeedCoverage { from, to, done }
     }
 }
 

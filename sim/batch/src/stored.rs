@@ -11,20 +11,20 @@ use rebound_sim::valkey::Behaviour;
 
 pub use crate::checkpoint::ScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
-use crate::compare::{CompareReport, SavedComparisons};
+use crate::compare::{CompareCheckpointState, CompareReport};
 use crate::error::Error;
 use crate::files;
 use crate::seeds::Seeds;
-use crate::sweep::SavedSweep;
+use crate::sweep::SweepCheckpointState;
 
 const EXPECTED: &str = "the result of a sweep or a comparison (--resume)";
 
 /// The report of one or more checkpoints.
 #[derive(Debug)]
 #[non_exhaustive]
-pub enum CheckpointReport {
+pub enum ReportFromCheckpoints {
     /// A sweep.
-    Sweep(Box<StoredSweep>),
+    Sweep(Box<SweepFromCheckpoints>),
     /// A comparison.
     Comparison(Box<CompareReport>),
 }
@@ -32,7 +32,7 @@ pub enum CheckpointReport {
 /// A sweep that was read from checkpoints.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct StoredSweep {
+pub struct SweepFromCheckpoints {
     /// The report. Its `model` is that of the checkpoints.
     pub report: SweepReport,
     /// The scenario, if it was found.
@@ -52,20 +52,21 @@ pub type ScenarioLookup<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<P
 /// Returns whether `path` is a regular file with the schema of a checkpoint.
 pub fn is_checkpoint(path: &Path) -> bool {
     path.is_file()
-        && files::read_json::<CheckpointHeader>(path, EXPECTED)
-            .is_ok_and(|header| [SavedSweep::KIND, SavedComparisons::KIND].contains(&header.kind()))
+        && files::read_json::<CheckpointHeader>(path, EXPECTED).is_ok_and(|header| {
+            [SweepCheckpointState::KIND, CompareCheckpointState::KIND].contains(&header.kind())
+        })
 }
 
 /// Reports the seeds that the checkpoint at `path` has finished, even if they are not all.
 ///
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
-pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<CheckpointReport, Error> {
+pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckpoints, Error> {
     let file = CheckpointFile::to_report(path);
     if is_sweep(path)? {
         return report_sweep(&file.load()?, find);
     }
-    let mut checkpoint = file.load::<SavedComparisons>()?;
+    let mut checkpoint = file.load::<CompareCheckpointState>()?;
     checkpoint.state.drop_unstarted();
     if checkpoint.state.scenarios.is_empty() {
         return Err(checkpoint.file.refusal("it has no finished seed"));
@@ -82,7 +83,7 @@ pub fn combine(
     files: &[PathBuf],
     out: Option<&Path>,
     find: ScenarioLookup<'_>,
-) -> Result<CheckpointReport, Error> {
+) -> Result<ReportFromCheckpoints, Error> {
     let Some(first) = files.first() else {
         return Err(Error::Input("expected results to merge".to_owned()));
     };
@@ -99,8 +100,8 @@ pub fn combine(
 fn merge_and_report<T: CheckpointedJobState>(
     files: &[PathBuf],
     out: Option<&Path>,
-    report: impl FnOnce(&Checkpoint<T>) -> Result<CheckpointReport, Error>,
-) -> Result<CheckpointReport, Error> {
+    report: impl FnOnce(&Checkpoint<T>) -> Result<ReportFromCheckpoints, Error>,
+) -> Result<ReportFromCheckpoints, Error> {
     let sum = Checkpoint::merge(files)?;
     // The report can still fail, and then `out` must stay as it was.
     let stored = report(&sum)?;
@@ -109,26 +110,28 @@ fn merge_and_report<T: CheckpointedJobState>(
 }
 
 fn report_sweep(
-    saved: &Checkpoint<SavedSweep>,
+    saved: &Checkpoint<SweepCheckpointState>,
     find: ScenarioLookup<'_>,
-) -> Result<CheckpointReport, Error> {
+) -> Result<ReportFromCheckpoints, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
     let plan = find(state.scenario()).map_err(|error| file.refusal(&error.to_string()))?;
-    Ok(CheckpointReport::Sweep(Box::new(StoredSweep {
-        report: state.report(&saved.origin.model, behaviour, plan.as_deref()),
-        plan,
-        behaviour,
-        seeds: state.seeds.clone(),
-        verify: state.verify,
-        detail: state.detail,
-    })))
+    Ok(ReportFromCheckpoints::Sweep(Box::new(
+        SweepFromCheckpoints {
+            report: state.report(&saved.origin.model, behaviour, plan.as_deref()),
+            plan,
+            behaviour,
+            seeds: state.seeds.clone(),
+            verify: state.verify,
+            detail: state.detail,
+        },
+    )))
 }
 
 fn report_comparison(
-    saved: &Checkpoint<SavedComparisons>,
+    saved: &Checkpoint<CompareCheckpointState>,
     find: ScenarioLookup<'_>,
-) -> Result<CheckpointReport, Error> {
+) -> Result<ReportFromCheckpoints, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviours = state
         .behaviours
@@ -141,7 +144,7 @@ fn report_comparison(
     let plans = plans.map_err(|error| file.refusal(&error.to_string()))?;
     let plans = plans.iter().map(Option::as_deref);
     let report = state.report(&saved.origin.model, &behaviours, plans);
-    Ok(CheckpointReport::Comparison(Box::new(report)))
+    Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
 }
 
 /// Tells the checkpoint of a sweep from that of a comparison, and refuses any other file.
@@ -149,8 +152,8 @@ fn is_sweep(path: &Path) -> Result<bool, Error> {
     files::reject_special(path)?;
     let header: CheckpointHeader = files::read_json(path, EXPECTED)?;
     match header.kind() {
-        SavedSweep::KIND => Ok(true),
-        SavedComparisons::KIND => Ok(false),
+        SweepCheckpointState::KIND => Ok(true),
+        CompareCheckpointState::KIND => Ok(false),
         other => Err(Error::Input(format!(
             "{} is not {EXPECTED}: its schema is {}",
             path.display(),

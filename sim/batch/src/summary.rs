@@ -1,7 +1,7 @@
 //! Describes a run's events as text, in full or as a ten-line summary.
 
 use rebound_sim::results::Finding;
-use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};
+use rebound_view::{NarratingSink, StoryFilter, StoryKind, StoryLine};
 
 use crate::error::Error;
 use crate::verify::RunSpec;
@@ -13,7 +13,7 @@ use crate::verify::RunSpec;
 pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>, Error> {
     let mut filter = StoryFilter::story(finding.client_id().into_iter().collect());
     filter.kinds.retain(|kind| *kind != StoryKind::Log);
-    let mut sink = StorySink::new(&case.plan, case.behaviour, filter, Vec::new());
+    let mut sink = NarratingSink::new(&case.plan, case.behaviour, filter, Vec::new());
     case.run(&mut sink)?;
     Ok(sink.finish())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 
 use rebound_engine::{RecordedChoice, Schedule};
-use rebound_sim::results::{CheckId, RecordedChoices, RunReport};
+use rebound_sim::results::{CheckId, RecordedRandomChoices, RunReport};
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
@@ -45,7 +45,7 @@ pub struct RunSpec {
     /// The seed.
     pub seed: u64,
     /// Recorded choices to follow instead of the seed.
-    pub schedule: Option<RecordedChoices>,
+    pub schedule: Option<RecordedRandomChoices>,
 }
 
 impl RunSpec {
@@ -98,7 +98,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the model panics.
-    pub fn record(&self, sink: &mut dyn Sink) -> Result<(RunReport, RecordedChoices), Error> {
+    pub fn record(&self, sink: &mut dyn Sink) -> Result<(RunReport, RecordedRandomChoices), Error> {
         let (report, choices) = match self.given_choices() {
             Some(given) => (self.run(sink)?, given.clone()),
             None => {
@@ -106,7 +106,7 @@ impl RunSpec {
                 (report, decided.into_iter().collect())
             }
         };
-        let choices = RecordedChoices::of(&report, choices);
+        let choices = RecordedRandomChoices::of(&report, choices);
         Ok((report, choices))
     }
 

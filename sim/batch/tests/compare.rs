@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{BehaviourColumn, Comparison, MetricsSink};
+use rebound_batch::compare::{BehaviourComparison, BehaviourResults, MetricsSink};
 use rebound_engine::Schedule;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{self, Plan};
@@ -45,10 +45,10 @@ fn behaviour(name: &str) -> &'static Behaviour {
 }
 
 /// The columns of a comparison over seeds 0..12, by behaviour.
-fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourColumn> {
+fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourResults> {
     let plan = plan(name);
     let behaviours: Vec<_> = behaviours.iter().copied().map(behaviour).collect();
-    let mut comparison = Comparison::new(&behaviours);
+    let mut comparison = BehaviourComparison::new(&behaviours);
     let mut runners: Vec<ScenarioRunner> = behaviours
         .iter()
         .map(|behaviour| ScenarioRunner::new(plan.clone(), behaviour))
@@ -72,7 +72,7 @@ fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourColumn
         .collect()
 }
 
-fn max(column: &BehaviourColumn, figure: &str) -> u64 {
+fn max(column: &BehaviourResults, figure: &str) -> u64 {
     column.figures[figure].max
 }
 

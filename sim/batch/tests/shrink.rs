@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rebound_batch::shrink::RunSize;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{
-    CauseReport, Error, ProgressListener, ShrinkOptions, ShrinkProgress, ShrinkReport, cause,
+    Error, ProgressListener, RootCauseReport, ShrinkOptions, ShrinkProgress, ShrinkReport, cause,
     shrink,
 };
 use rebound_sim::results::CheckId;
@@ -184,7 +184,7 @@ fn choices_outlive_unrelated_changes() {
     assert!(!found(&scenario).0, "the choices matter");
 }
 
-fn explained(name: &str, seed: u64, threads: usize) -> CauseReport {
+fn explained(name: &str, seed: u64, threads: usize) -> RootCauseReport {
     let case = case(&written(name), "8.0.0-rc1", seed);
     cause(&case, None, threads).expect("no panic")
 }

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_batch::compare::{CompareOutcome, CompareReport};
+use rebound_batch::compare::{CompareCompletion, CompareReport};
 use rebound_batch::{CompareOptions, Error, Seeds, SweepOptions, compare, sweep};
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, parse};
@@ -26,8 +26,8 @@ fn swept(options: &SweepOptions) -> Result<SweepReport, Error> {
 
 fn compared(options: &CompareOptions) -> Result<CompareReport, Error> {
     match compare(options, &mut ())?.outcome {
-        CompareOutcome::Done(report) => Ok(*report),
-        CompareOutcome::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
+        CompareCompletion::Done(report) => Ok(*report),
+        CompareCompletion::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
     }
 }
 

@@ -4,10 +4,10 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{CompareOutcome, CompareProgress};
+use rebound_batch::compare::{CompareCompletion, CompareProgress};
 use rebound_batch::{
-    CheckOptions, CompareOptions, Error, ProgressListener, SweepOptions, SweepProgress, check,
-    compare, sweep,
+    CompareOptions, Error, ProgressListener, RegressionCheckOptions, SweepOptions, SweepProgress,
+    check, compare, sweep,
 };
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::valkey::Behaviour;
@@ -83,7 +83,7 @@ fn a_stopped_comparison_resumes() {
     };
     let mut observer = Impatient::default();
     let stopped = compare(&options, &mut observer).expect("a comparison");
-    let CompareOutcome::Stopped { runs, of } = stopped.outcome else {
+    let CompareCompletion::Stopped { runs, of } = stopped.outcome else {
         panic!("it was to be stopped");
     };
     assert!(runs > 0 && of == 2_000_000, "{runs} of {of}");
@@ -91,8 +91,8 @@ fn a_stopped_comparison_resumes() {
     let mut reports = [options.resume.take(), None].map(|resume| {
         options.resume = resume;
         match compare(&options, &mut ()).expect("a comparison").outcome {
-            CompareOutcome::Done(report) => report,
-            CompareOutcome::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
+            CompareCompletion::Done(report) => report,
+            CompareCompletion::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
         }
     });
     let [resumed, whole] = &mut reports;
@@ -118,7 +118,7 @@ fn every_mistake_in_a_folder_is_returned_with_its_place() {
     };
     write("a.json", "{\"name\": \"a\",\n \"nodes\": 5}");
     write("b.json", "{\"name\": \"b\",\n\n \"nodes\": [{}]}");
-    let error = check(&CheckOptions::new(folder.path()), &mut ()).expect_err("mistakes");
+    let error = check(&RegressionCheckOptions::new(folder.path()), &mut ()).expect_err("mistakes");
     let lines: Vec<_> = error
         .mistakes
         .iter()

@@ -5,25 +5,29 @@ use crate::{Client, ClientSpec};
 pub mod root {
     pub use crate::ClientEvent as Note;
     pub use crate::ClientRandomStreams as ClientStreams;
-    pub use crate::DiscoveryMethod as SentinelQuestion;
-    pub use crate::EpochPolicy as Epochs;
+    pub use crate::InternalQueryConnMode as AskOver;
     pub use crate::ParameterOrigin as Origin;
-    pub use crate::PendingCommand as Pending;
-    pub use crate::PipelineRetry as Batch;
+    pub use crate::PendingCommandInfo as Pending;
+    pub use crate::PipelineResendScope as Batch;
     pub use crate::PresetParameter as Parameter;
-    pub use crate::QueryConnection as AskOver;
+    pub use crate::PrimaryAddressQuery as SentinelQuestion;
     pub use crate::ReadResult as Saw;
-    pub use crate::RedirectConnection as Reach;
+    pub use crate::RedirectConnectionMode as Reach;
+    pub use crate::RedirectEpochPolicy as Epochs;
     pub use crate::RedirectScope as Scope;
     pub use crate::RefreshPolicy as Refresh;
-    pub use crate::RefreshTarget as AskWhom;
     pub use crate::RefreshTrigger as Trouble;
     pub use crate::SelfRedirectAction as OwnAddress;
+    pub use crate::SlotMapRefreshTarget as AskWhom;
     pub use crate::SurfacedRedirectHandling as Application;
     pub use crate::WaitReason as Waits;
     pub use crate::{
         ClientLibraryPreset as Preset, CommandMix as Mix, InitialTargetNode as SendTo,
         WorkloadPace as Pace,
+    };
+    pub use crate::{
+        ClusterClientPolicy as ClusterPolicy, SentinelClientPolicy as SentinelPolicy,
+        SentinelQueryOrder as SentinelOrder,
     };
 }
 

@@ -2,7 +2,7 @@
 //! reads no clock and owns no random generator.
 
 use crate::event::ClientEvent;
-use rebound_engine::{RandomChooser, StreamId, StreamName, Time, hashed};
+use rebound_engine::{RandomChooser, RandomStreamName, StreamId, Time, hashed};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_server::valkey::{
     Addr, AddressBook, ClusterSlotsReplies, Reply, Request, RequestTag, WriteId,
@@ -87,7 +87,7 @@ pub struct ClientRandomStreams {
 impl ClientRandomStreams {
     /// Registers the streams of the client called `name`.
     pub fn new(name: &str, chooser: &mut RandomChooser) -> ClientRandomStreams {
-        let mut stream = |what| chooser.stream(StreamName::new("client", name, what));
+        let mut stream = |what| chooser.stream(RandomStreamName::new("client", name, what));
         ClientRandomStreams {
             workload: stream("workload"),
             policy: stream("policy"),

@@ -22,7 +22,7 @@ pub use event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys
 pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 #[doc(hidden)]
 pub use machine::PrefetchDepth;
-pub use machine::{Client, PendingCommand, WaitReason};
+pub use machine::{Client, PendingCommandInfo, WaitReason};
 pub use policy::{
     Backoff, ClusterPolicy, DialBreaker, DialRound, DialSchedule, DisconnectAction,
     DiscoveryMethod, EpochPolicy, ErrorAction, InitialTargetNode, KeepalivePolicy, PipelineRetry,

@@ -1,8 +1,8 @@
 //! The validated library settings and workload that a group of simulated clients shares.
 
 use crate::policy::{
-    ClusterPolicy, ErrorAction, PipelineRetry, Policy, RedirectConnection, RedirectScope,
-    RefreshPolicy,
+    ClusterClientPolicy, ErrorAction, PipelineResendScope, Policy, RedirectConnectionMode,
+    RedirectScope, RefreshPolicy,
 };
 use crate::workload::{CommandMixWeights, Workload, WorkloadPace};
 use rebound_engine::{Distribution, Duration};
@@ -154,14 +154,14 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
             return Err(format!("policy.{name} is 0: expected more than 0"));
         }
     }
-    if policy.scope == RedirectScope::Command && policy.reach != RedirectConnection::Warm {
+    if policy.scope == RedirectScope::Command && policy.reach != RedirectConnectionMode::Warm {
         return Err(
             "policy.scope \"command\" needs policy.reach \"warm\": a new connection or pool \
              replaces the whole client's"
                 .to_owned(),
         );
     }
-    if policy.stale_filter && policy.reach == RedirectConnection::Warm {
+    if policy.stale_filter && policy.reach == RedirectConnectionMode::Warm {
         return Err(
             "policy.stale_filter needs policy.reach \"dial\" or \"new-pool\": with \"warm\" no \
              connection is ever abandoned"
@@ -187,8 +187,8 @@ pub fn check_in_cluster(
     if (policy.scope, policy.reach, policy.batch)
         != (
             RedirectScope::Command,
-            RedirectConnection::Warm,
-            PipelineRetry::Each,
+            RedirectConnectionMode::Warm,
+            PipelineResendScope::Each,
         )
     {
         return Err(
@@ -258,7 +258,7 @@ pub fn check_in_cluster(
 }
 
 /// Rejects `rediscover` as the response to any error, since a cluster has no single primary.
-fn check_errors(policy: &Policy, cluster: &ClusterPolicy) -> Result<(), String> {
+fn check_errors(policy: &Policy, cluster: &ClusterClientPolicy) -> Result<(), String> {
     for (name, action) in [
         ("on_readonly", Some(policy.on_readonly)),
         ("on_transient", Some(policy.on_transient)),
@@ -351,7 +351,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::policy::{DialBreaker, DialRound};
+    use crate::policy::{ConnectAttemptPolicy, ConnectCircuitBreaker};
     use crate::presets::policy;
     use crate::workload::CommandMix;
 
@@ -396,16 +396,16 @@ mod tests {
         rejects(
             |p, _| {
                 p.scope = RedirectScope::Command;
-                p.reach = RedirectConnection::Dial;
+                p.reach = RedirectConnectionMode::Dial;
             },
             "policy.scope",
         );
-        let round = DialRound {
+        let round = ConnectAttemptPolicy {
             dials: 0,
             pause: Duration::ZERO,
         };
         rejects(|p, _| p.dial_round = Some(round), "dial_round.dials");
-        let breaker = DialBreaker {
+        let breaker = ConnectCircuitBreaker {
             after: 1,
             probe_every: Duration::ZERO,
         };

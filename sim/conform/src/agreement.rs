@@ -35,13 +35,13 @@ pub struct ComparedAspect {
     /// The number of individual facts that were compared.
     pub compared: u32,
     /// The result of the comparison.
-    pub outcome: AspectOutcome,
+    pub outcome: ConformanceOutcome,
 }
 
 /// The result of comparing one aspect.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename = "Outcome", rename_all = "snake_case")]
-pub enum AspectOutcome {
+pub enum ConformanceOutcome {
     /// The model matches the recording.
     Agrees,
     /// The model differs from the recording.
@@ -68,7 +68,7 @@ pub struct ModelDifference {
 impl ComparedAspect {
     /// Returns whether the model differs from the recording.
     pub fn differs(&self) -> bool {
-        matches!(self.outcome, AspectOutcome::Differs(_))
+        matches!(self.outcome, ConformanceOutcome::Differs(_))
     }
 }
 
@@ -110,12 +110,12 @@ pub fn format_observations(observations: &[ComparedAspect]) -> String {
     for (observation, what) in observations.iter().zip(&whats) {
         let compared = observation.compared;
         let verdict = match &observation.outcome {
-            AspectOutcome::Agrees => "agrees".to_owned(),
-            AspectOutcome::Differs(differences) => format!("{} differ", differences.len()),
-            AspectOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
+            ConformanceOutcome::Agrees => "agrees".to_owned(),
+            ConformanceOutcome::Differs(differences) => format!("{} differ", differences.len()),
+            ConformanceOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
         };
         let _ = writeln!(table, "  {what:<width$}  {compared:>5}  {verdict}");
-        if let AspectOutcome::Differs(differences) = &observation.outcome {
+        if let ConformanceOutcome::Differs(differences) = &observation.outcome {
             append_differences(differences, &mut table);
         }
     }
@@ -153,9 +153,9 @@ pub(crate) fn observation(
         what: what.into(),
         compared: compared as u32,
         outcome: if differences.is_empty() {
-            AspectOutcome::Agrees
+            ConformanceOutcome::Agrees
         } else {
-            AspectOutcome::Differs(differences)
+            ConformanceOutcome::Differs(differences)
         },
     }
 }
@@ -165,7 +165,7 @@ pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> C
     ComparedAspect {
         what: what.into(),
         compared: 0,
-        outcome: AspectOutcome::NotCompared { why: why.into() },
+        outcome: ConformanceOutcome::NotCompared { why: why.into() },
     }
 }
 
@@ -185,7 +185,7 @@ pub(crate) fn difference(
 mod tests {
     use super::*;
 
-    fn agreement(outcomes: Vec<(u32, AspectOutcome)>) -> ModelAgreement {
+    fn agreement(outcomes: Vec<(u32, ConformanceOutcome)>) -> ModelAgreement {
         let observation = |(compared, outcome)| ComparedAspect {
             what: "c3: commands".to_owned(),
             compared,
@@ -206,8 +206,8 @@ mod tests {
     fn nothing_compared_is_no_agreement() {
         let why = "unknown".to_owned();
         assert!(!agreement(vec![]).agrees());
-        assert!(!agreement(vec![(0, AspectOutcome::NotCompared { why })]).agrees());
-        assert!(agreement(vec![(1, AspectOutcome::Agrees)]).agrees());
+        assert!(!agreement(vec![(0, ConformanceOutcome::NotCompared { why })]).agrees());
+        assert!(agreement(vec![(1, ConformanceOutcome::Agrees)]).agrees());
     }
 
     #[test]
@@ -217,7 +217,7 @@ mod tests {
             recorded: "+OK".to_owned(),
             model: "-READONLY".to_owned(),
         };
-        let agreement = agreement(vec![(7, AspectOutcome::Differs(vec![difference]))]);
+        let agreement = agreement(vec![(7, ConformanceOutcome::Differs(vec![difference]))]);
         assert!(!agreement.agrees());
         let table = agreement.table();
         assert!(table.contains("c3: commands      7  1 differ"), "{table}");

@@ -7,38 +7,40 @@ use rebound_sim::valkey::NodeId;
 use crate::cluster::ClusterHistory;
 use crate::harness::{ClientHandle, Harness};
 use crate::sentinels::SentinelHistory;
-use crate::{ComparedAspect, LiveFindings, ModelRunEnvelope, ObservedRun};
+use crate::{ComparedAspect, LiveFindings, ObservedRun, ReferenceModelRuns};
 
 pub mod root {
     pub use crate::{
-        AspectOutcome as Outcome, LiveFindings as Judged, ObservedHandshake as Exchange,
+        ComparedAspect as Observation, ModelAgreement as Agreement, ModelDifference as Difference,
+        ReferenceModelRuns as Envelope,
+    };
+    pub use crate::{
+        ConformanceOutcome as Outcome, LiveFindings as Judged, ObservedHandshake as Exchange,
         ObservedRun as Seen, after_warm_up as at_peace, check_live_support as judged_live,
         compare_recording as against_model, format_observations as rows, harness as bench,
         run_checks as judge,
     };
-    pub use crate::{
-        ComparedAspect as Observation, ModelAgreement as Agreement, ModelDifference as Difference,
-        ModelRunEnvelope as Envelope,
-    };
 }
 
 pub mod harness {
-    pub use crate::harness::{ClientHandle as Client, Harness as Bench, WireRecord as Passed};
+    pub use crate::harness::{
+        ClientHandle as Client, Harness as Bench, TimedServerLinkEvent as Passed,
+    };
 }
 
 pub mod recording {
     pub use crate::recording::{
-        ClusterNodesEntry as NodeSeen, FailedAttempt as Failure, ProxyDirection as Way,
+        ClusterNodesEntry as NodeSeen, FailedCommandAttempt as Failure, ProxyDirection as Way,
         RecordedEvent as Event, RecordedRedirect as Hop, RecordingFileLine as Line,
     };
 }
 
 pub mod cluster {
     pub use crate::cluster::{
-        ClusterHistory as Story, ClusterMilestone as Milestone, ClusterMilestoneKind as What,
-        ClusterTrace as Kept, CommandWithReplies as Op, FactSets as Sets,
-        ManualFailoverMilestone as Mark, ManualFailoverRun as Run, RedirectChainReply as Step,
-        SampleCoverage as Known, bus_paths as paths_of, compare_distributions as distributions,
+        AssumedSampleCoverage as Known, ClusterHistory as Story, ClusterMilestone as Milestone,
+        ClusterMilestoneKind as What, ClusterTraceSink as Kept, CommandWithReplies as Op,
+        FactSets as Sets, ManualFailoverHistory as Run, ManualFailoverMilestone as Mark,
+        RedirectChainReply as Step, bus_paths as paths_of, compare_distributions as distributions,
         compare_histories as against, compare_manual_failovers as observations,
         compare_manual_recording as observe, compare_recordings as together, fact_sets as sets,
         has_topology as describes_itself, histories as stories, live_history as driven,
@@ -48,18 +50,19 @@ pub mod cluster {
 
 pub mod sentinels {
     pub use crate::sentinels::{
-        ClientHistory as Client, SentinelHistory as Story, SentinelLogEntry as Said,
-        SentinelMilestone as TimeOf, SentinelScript as Script,
+        ClientOutcomeHistory as Client, RecordedSentinelScenario as Script,
+        SentinelHistory as Story, SentinelLogEntry as Said, SentinelMilestone as TimeOf,
         compare_distributions as distributions, compare_histories as against, histories as stories,
         live_history as driven, model_histories as told,
     };
 }
 
 pub mod distributions {
-    pub use crate::distributions::RunMeasurements as Measured;
+    pub use crate::distributions::PhaseTimesAndCounts as Measured;
 }
 
 pub mod live {
+    pub use crate::live::LiveRunResult as LiveRun;
     pub use crate::live::{
         ServerBinary as Binary, plan_for_seed as fixed, trampoline as become_server,
         verdict as judge,
@@ -72,8 +75,8 @@ pub mod trampoline {
 
 pub mod verdict {
     pub use crate::live::verdict::{
-        FindingVerdict as FindingJudged, LiveVerdict as Verdict, aborted_run as no_end,
-        check_replies as sound, judge_findings as findings,
+        FindingConfirmation as Verdict, LiveVerifiedFindings as FindingJudged,
+        aborted_run as no_end, check_replies as sound, judge_findings as findings,
     };
 }
 
@@ -97,7 +100,7 @@ impl Harness {
     }
 }
 
-impl ModelRunEnvelope {
+impl ReferenceModelRuns {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `compare`")]
     pub fn hold(

@@ -8,7 +8,7 @@
 //! - A recording of standalone servers is replayed step by step on the [`harness`], which also
 //!   drives the model's servers in tests.
 //! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
-//!   [`sentinels`], and for a live run by an [`ModelRunEnvelope`] and by [`distributions`].
+//!   [`sentinels`], and for a live run by an [`ReferenceModelRuns`] and by [`distributions`].
 //! - [`live`] starts real servers in real time, runs a scenario on them and records it.
 //! - [`virtual_time`] compares many runs of the model and of real servers in the same simulation.
 
@@ -24,10 +24,10 @@ mod replay;
 pub mod virtual_time;
 
 pub use agreement::{
-    AspectOutcome, ComparedAspect, ModelAgreement, ModelDifference, format_observations,
+    ComparedAspect, ConformanceOutcome, ModelAgreement, ModelDifference, format_observations,
 };
 pub use dispatch::compare_recording;
-pub use observe::envelope::ModelRunEnvelope;
+pub use observe::envelope::ReferenceModelRuns;
 pub use observe::findings::{LiveFindings, check_live_support, run_checks};
 pub use observe::live_plan::after_warm_up;
 pub use observe::observed::{ObservedHandshake, ObservedRun};

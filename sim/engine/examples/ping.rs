@@ -2,8 +2,8 @@
 //! received a hundred pings. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, StreamId,
-    TieBreak, Time, World,
+    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    StopReason, StreamId, TieBreak, Time,
 };
 
 #[derive(Copy, Clone)]
@@ -45,7 +45,7 @@ impl Peers {
     }
 }
 
-impl World for Peers {
+impl SimulatedSystem for Peers {
     type Event = Event;
 
     fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
@@ -60,7 +60,7 @@ impl World for Peers {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.heard.iter().any(|heard| *heard >= 100)

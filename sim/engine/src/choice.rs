@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::{Duration, Time};
 
-/// The purpose of a draw. With the stream's subject and a count, it forms a [`ChoiceName`].
+/// The purpose of a draw. With the stream's subject and a count, it forms a [`RandomChoiceName`].
 #[derive(Copy, Clone, Debug)]
-pub struct ChoiceTopic {
+pub struct RandomChoicePurpose {
     pub(crate) what: &'static str,
     /// The topic whose counter numbers this draw.
     pub(crate) counted_with: &'static str,
@@ -24,10 +24,10 @@ pub struct ChoiceTopic {
     pub(crate) part_of: Option<u64>,
 }
 
-impl From<&'static str> for ChoiceTopic {
+impl From<&'static str> for RandomChoicePurpose {
     #[inline]
-    fn from(what: &'static str) -> ChoiceTopic {
-        ChoiceTopic {
+    fn from(what: &'static str) -> RandomChoicePurpose {
+        RandomChoicePurpose {
             what,
             counted_with: what,
             part_of: None,
@@ -35,11 +35,11 @@ impl From<&'static str> for ChoiceTopic {
     }
 }
 
-impl ChoiceTopic {
+impl RandomChoicePurpose {
     /// Counts the draws separately for the part, such as a connection, whose unique ID is `whole`.
     #[inline]
-    pub const fn part_of(self, whole: u64) -> ChoiceTopic {
-        ChoiceTopic {
+    pub const fn part_of(self, whole: u64) -> RandomChoicePurpose {
+        RandomChoicePurpose {
             part_of: Some(whole),
             ..self
         }
@@ -48,8 +48,8 @@ impl ChoiceTopic {
     /// Reuses the number of the latest draw about `other`. A segment's losses thus have the same
     /// number as its delay.
     #[inline]
-    pub const fn counted_with(self, other: &'static str) -> ChoiceTopic {
-        ChoiceTopic {
+    pub const fn counted_with(self, other: &'static str) -> RandomChoicePurpose {
+        RandomChoicePurpose {
             counted_with: other,
             ..self
         }
@@ -58,7 +58,7 @@ impl ChoiceTopic {
 
 /// The stable name of a random choice, such as `app/0 think 2`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ChoiceName {
+pub struct RandomChoiceName {
     /// The owner of the choice, such as `app/0` or `app/0>old`.
     pub subject: String,
     /// The quantity that it decides, such as `think`.
@@ -69,7 +69,7 @@ pub struct ChoiceName {
     pub number: u32,
 }
 
-impl fmt::Display for ChoiceName {
+impl fmt::Display for RandomChoiceName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} ", self.subject, self.what)?;
         if let Some(part) = self.part {
@@ -79,10 +79,10 @@ impl fmt::Display for ChoiceName {
     }
 }
 
-impl FromStr for ChoiceName {
+impl FromStr for RandomChoiceName {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<ChoiceName, String> {
+    fn from_str(text: &str) -> Result<RandomChoiceName, String> {
         let wrong = || {
             format!(
                 "\"{text}\" names no choice: expected whose it is, what it decides and which one, \
@@ -104,7 +104,7 @@ impl FromStr for ChoiceName {
             Some((part, number)) => (Some(count(part)?), count(number)?),
             None => (None, count(which)?),
         };
-        Ok(ChoiceName {
+        Ok(RandomChoiceName {
             subject: subject.to_owned(),
             what: what.to_owned(),
             part,
@@ -162,7 +162,7 @@ pub struct RecordedChoice {
     /// The virtual time of the draw.
     pub at: Time,
     /// The name of the choice.
-    pub name: ChoiceName,
+    pub name: RandomChoiceName,
     /// The value that was drawn.
     pub answer: ChoiceValue,
     /// The default value.
@@ -179,11 +179,11 @@ pub struct RecordedChoice {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// The values by name.
-    pub choices: BTreeMap<ChoiceName, ChoiceValue>,
+    pub choices: BTreeMap<RandomChoiceName, ChoiceValue>,
 }
 
-impl FromIterator<(ChoiceName, ChoiceValue)> for Schedule {
-    fn from_iter<I: IntoIterator<Item = (ChoiceName, ChoiceValue)>>(choices: I) -> Schedule {
+impl FromIterator<(RandomChoiceName, ChoiceValue)> for Schedule {
+    fn from_iter<I: IntoIterator<Item = (RandomChoiceName, ChoiceValue)>>(choices: I) -> Schedule {
         Schedule {
             choices: choices.into_iter().collect(),
         }
@@ -223,7 +223,7 @@ impl<'de> Deserialize<'de> for Schedule {
             ) -> Result<Schedule, A::Error> {
                 let mut choices = BTreeMap::new();
                 while let Some(name) = map.next_key::<String>()? {
-                    let name: ChoiceName = name.parse().map_err(serde::de::Error::custom)?;
+                    let name: RandomChoiceName = name.parse().map_err(serde::de::Error::custom)?;
                     let text = name.to_string();
                     if choices.insert(name, map.next_value()?).is_some() {
                         let why = format!("the choice \"{text}\" is there twice");
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn names_are_read_as_they_are_written() {
         for text in ["app/0 think 2", "app/0>old forward-delay 1.3"] {
-            let name: ChoiceName = text.parse().expect("a name");
+            let name: RandomChoiceName = text.parse().expect("a name");
             assert_eq!(name.to_string(), text);
         }
         let wrong = [
@@ -274,7 +274,7 @@ mod tests {
             .into_iter()
             .chain(["a think +1", "a think 01", " think 1", "a  1"])
         {
-            let why = text.parse::<ChoiceName>().expect_err(text);
+            let why = text.parse::<RandomChoiceName>().expect_err(text);
             assert!(why.contains("names no choice"), "{why}");
         }
     }

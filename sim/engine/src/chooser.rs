@@ -3,7 +3,7 @@
 //! The model draws from named *streams*. Each is a separate ChaCha8 stream, keyed by the run's seed
 //! and selected by a hash of its name, so an extra draw on one stream changes no other. Every draw
 //! also states its purpose, so that a [`Schedule`] can supply its value by
-//! [name](crate::ChoiceName) instead.
+//! [name](crate::RandomChoiceName) instead.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +11,14 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::choice::{ChoiceName, ChoiceTopic, RecordedChoice, Schedule};
+use crate::choice::{RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
 use crate::distribution::Distribution;
-use crate::positional::{RandomStreamValues, ScheduleImport};
+use crate::positional::{LegacyScheduleImport, RandomStreamValues};
 use crate::prefetch;
 use crate::probability::Probability;
 use crate::replay::{
-    ChoiceLog, ChoiceSpec, ChoiceSubject, ChoiceSubjectTable, DefaultChoice, ReplayFallback,
-    ScheduleReplayState,
+    ChoiceSubjectId, ChoiceSubjectTable, DefaultChoice, RandomChoiceLog, RandomChoiceSpec,
+    ReplayFallback, ScheduleReplayState,
 };
 use crate::time::{Duration, Time};
 
@@ -28,7 +28,7 @@ pub struct StreamId(u32);
 
 /// The name of a stream, and the subject of the choices that are drawn from it.
 #[derive(Clone, Debug)]
-pub struct StreamName {
+pub struct RandomStreamName {
     /// Its hash selects the ChaCha stream.
     name: String,
     /// The byte range of the subject in `name`.
@@ -37,11 +37,11 @@ pub struct StreamName {
     called: Option<Box<str>>,
 }
 
-impl StreamName {
+impl RandomStreamName {
     /// Names the stream `kind/subject/purpose`, such as `client/app/0/think`.
-    pub fn new(kind: &str, subject: &str, purpose: &str) -> StreamName {
+    pub fn new(kind: &str, subject: &str, purpose: &str) -> RandomStreamName {
         let begins = kind.len() + 1;
-        StreamName {
+        RandomStreamName {
             name: format!("{kind}/{subject}/{purpose}"),
             subject: (begins as u32, (begins + subject.len()) as u32),
             called: None,
@@ -50,8 +50,8 @@ impl StreamName {
 
     /// Sets the subject of the stream's choices. The values of the stream do not change.
     #[must_use]
-    pub fn called(self, subject: &str) -> StreamName {
-        StreamName {
+    pub fn called(self, subject: &str) -> RandomStreamName {
+        RandomStreamName {
             called: Some(subject.into()),
             ..self
         }
@@ -66,10 +66,10 @@ impl StreamName {
 }
 
 /// Uses the whole name as the subject.
-impl<T: Into<String>> From<T> for StreamName {
-    fn from(name: T) -> StreamName {
+impl<T: Into<String>> From<T> for RandomStreamName {
+    fn from(name: T) -> RandomStreamName {
         let name = name.into();
-        StreamName {
+        RandomStreamName {
             subject: (0, name.len() as u32),
             name,
             called: None,
@@ -79,15 +79,15 @@ impl<T: Into<String>> From<T> for StreamName {
 
 /// The source of the values.
 #[derive(Debug, Default)]
-enum RandomChooserMode {
+enum ReplayableRngMode {
     #[default]
     Seeded,
     /// The seed. Non-default values are recorded.
-    Recording(ChoiceLog),
+    Recording(RandomChoiceLog),
     /// A schedule.
     Replaying(ScheduleReplayState),
     /// A positional schedule. Non-default values are recorded.
-    Importing(ScheduleImport),
+    Importing(LegacyScheduleImport),
 }
 
 /// The draws per batch: the four blocks that ChaCha computes in parallel.
@@ -101,7 +101,7 @@ struct RandomDrawBatch([[u8; 8]; DRAWS as usize]);
 #[derive(Default)]
 pub struct RandomChooser {
     key: [u8; 32],
-    mode: RandomChooserMode,
+    mode: ReplayableRngMode,
     /// Indexed by stream: the position of the next draw in its batch, or [`DRAWS`] if that is
     /// exhausted. One byte each keeps this table cached in a large world.
     next: Vec<u8>,
@@ -109,11 +109,11 @@ pub struct RandomChooser {
     /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
     /// key.
     sources: Vec<(u64, u64)>,
-    names: Vec<StreamName>,
+    names: Vec<RandomStreamName>,
     /// The current virtual time. It lives here so that recorded choices can be timestamped.
     pub(crate) now: Time,
     /// Indexed by stream: its interned subject, once it has been needed.
-    named: Vec<Option<ChoiceSubject>>,
+    named: Vec<Option<ChoiceSubjectId>>,
     subjects: ChoiceSubjectTable,
 }
 
@@ -122,7 +122,7 @@ impl RandomChooser {
     ///
     /// Only the name determines its values, not the order of registration. Registering a name twice
     /// gives two streams with equal values, so callers must keep names distinct.
-    pub fn stream(&mut self, name: impl Into<StreamName>) -> StreamId {
+    pub fn stream(&mut self, name: impl Into<RandomStreamName>) -> StreamId {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
         self.next.push(DRAWS);
@@ -135,7 +135,7 @@ impl RandomChooser {
     /// Starts a new run with `seed`. Streams stay registered.
     pub fn reset(&mut self, seed: u64) {
         self.key_by(seed, *b"rebound stream/1");
-        self.mode = RandomChooserMode::Seeded;
+        self.mode = ReplayableRngMode::Seeded;
         self.now = Time::ZERO;
     }
 
@@ -159,13 +159,13 @@ impl RandomChooser {
     /// Records every non-default choice until the next [`reset`](Self::reset), for
     /// [`take_recording`](Self::take_recording).
     pub fn record(&mut self) {
-        self.mode = RandomChooserMode::Recording(ChoiceLog::default());
+        self.mode = ReplayableRngMode::Recording(RandomChoiceLog::default());
     }
 
     /// Replays `schedule` until the next [`reset`](Self::reset). `fallback` covers the choices that
     /// it omits.
     pub fn follow(&mut self, schedule: &Schedule, fallback: ReplayFallback) {
-        self.mode = RandomChooserMode::Replaying(ScheduleReplayState::new(
+        self.mode = ReplayableRngMode::Replaying(ScheduleReplayState::new(
             schedule,
             fallback,
             &mut self.subjects,
@@ -175,8 +175,8 @@ impl RandomChooser {
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
     /// names. Every other choice takes its default. Call this before the first draw.
     pub fn import(&mut self, streams: BTreeMap<String, RandomStreamValues>) {
-        let recording = ChoiceLog::default();
-        self.mode = RandomChooserMode::Importing(ScheduleImport { streams, recording });
+        let recording = RandomChoiceLog::default();
+        self.mode = ReplayableRngMode::Importing(LegacyScheduleImport { streams, recording });
     }
 
     /// Returns the number of draws taken from each stream since the last [`reset`](Self::reset).
@@ -195,21 +195,21 @@ impl RandomChooser {
     /// off.
     pub fn take_recording(&mut self) -> Vec<RecordedChoice> {
         match std::mem::take(&mut self.mode) {
-            RandomChooserMode::Recording(recording)
-            | RandomChooserMode::Importing(ScheduleImport { recording, .. }) => {
+            ReplayableRngMode::Recording(recording)
+            | ReplayableRngMode::Importing(LegacyScheduleImport { recording, .. }) => {
                 recording.choices(&self.subjects)
             }
-            RandomChooserMode::Seeded | RandomChooserMode::Replaying(_) => Vec::new(),
+            ReplayableRngMode::Seeded | ReplayableRngMode::Replaying(_) => Vec::new(),
         }
     }
 
     /// Returns the choices of the [replayed](Self::follow) schedule that the run has not used.
-    pub fn unmet(&self) -> Vec<ChoiceName> {
+    pub fn unmet(&self) -> Vec<RandomChoiceName> {
         match &self.mode {
-            RandomChooserMode::Replaying(replay) => replay.unmet(&self.subjects),
-            RandomChooserMode::Seeded
-            | RandomChooserMode::Recording(_)
-            | RandomChooserMode::Importing(_) => Vec::new(),
+            ReplayableRngMode::Replaying(replay) => replay.unmet(&self.subjects),
+            ReplayableRngMode::Seeded
+            | ReplayableRngMode::Recording(_)
+            | ReplayableRngMode::Importing(_) => Vec::new(),
         }
     }
 
@@ -218,7 +218,7 @@ impl RandomChooser {
     pub fn happens(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         odds: Probability,
     ) -> bool {
         self.number(stream, topic, 1, |raw| u64::from(raw < odds.raw())) == 1
@@ -226,7 +226,12 @@ impl RandomChooser {
 
     /// Returns a number in `0..n`, or zero if `n` is zero. The default is zero.
     #[inline]
-    pub fn below(&mut self, stream: StreamId, topic: impl Into<ChoiceTopic>, n: u64) -> u64 {
+    pub fn below(
+        &mut self,
+        stream: StreamId,
+        topic: impl Into<RandomChoicePurpose>,
+        n: u64,
+    ) -> u64 {
         self.one_of(stream, topic, n, DefaultChoice::Always(0))
     }
 
@@ -235,11 +240,11 @@ impl RandomChooser {
     pub fn one_of(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         n: u64,
         default: DefaultChoice,
     ) -> u64 {
-        let spec = || ChoiceSpec::number(n.saturating_sub(1), default);
+        let spec = || RandomChoiceSpec::number(n.saturating_sub(1), default);
         self.ask(stream, topic, spec, |raw| scale(raw, n))
     }
 
@@ -249,11 +254,11 @@ impl RandomChooser {
     pub fn number(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         most: u64,
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
-        let spec = || ChoiceSpec::number(most, DefaultChoice::Always(0));
+        let spec = || RandomChoiceSpec::number(most, DefaultChoice::Always(0));
         self.ask(stream, topic, spec, answer)
     }
 
@@ -268,9 +273,9 @@ impl RandomChooser {
         let raw = self.draw(stream);
         let halves = [raw >> 32, raw & u64::from(u32::MAX)];
         let mut answers = [scale(halves[0] << 32, n[0]), scale(halves[1] << 32, n[1])];
-        if !matches!(self.mode, RandomChooserMode::Seeded) {
+        if !matches!(self.mode, ReplayableRngMode::Seeded) {
             for ((answer, topic), n) in answers.iter_mut().zip(topics).zip(n) {
-                let spec = ChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));
+                let spec = RandomChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));
                 *answer = self.by_name(stream, topic.into(), spec, *answer);
             }
         }
@@ -282,11 +287,11 @@ impl RandomChooser {
     pub fn between(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         shortest: Duration,
         longest: Duration,
     ) -> Duration {
-        let spec = || ChoiceSpec::duration((shortest, longest), shortest);
+        let spec = || RandomChoiceSpec::duration((shortest, longest), shortest);
         let width = (longest - shortest).0.saturating_add(1);
         let answer = |raw| shortest.0 + scale(raw, width);
         Duration(self.ask(stream, topic, spec, answer))
@@ -297,7 +302,7 @@ impl RandomChooser {
     pub fn time(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         earliest: Time,
         latest: Time,
     ) -> Time {
@@ -311,11 +316,11 @@ impl RandomChooser {
     pub fn sample(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
+        topic: impl Into<RandomChoicePurpose>,
         distribution: &Distribution,
     ) -> Duration {
         let median = || distribution.sample(1 << 63);
-        let spec = || ChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median());
+        let spec = || RandomChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median());
         let drawn = distribution.sample(self.draw(stream));
         Duration(self.decide(stream, topic, spec, drawn.0))
     }
@@ -325,8 +330,8 @@ impl RandomChooser {
     fn ask(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
-        spec: impl FnOnce() -> ChoiceSpec,
+        topic: impl Into<RandomChoicePurpose>,
+        spec: impl FnOnce() -> RandomChoiceSpec,
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
         let drawn = answer(self.draw(stream));
@@ -338,15 +343,15 @@ impl RandomChooser {
     fn decide(
         &mut self,
         stream: StreamId,
-        topic: impl Into<ChoiceTopic>,
-        spec: impl FnOnce() -> ChoiceSpec,
+        topic: impl Into<RandomChoicePurpose>,
+        spec: impl FnOnce() -> RandomChoiceSpec,
         drawn: u64,
     ) -> u64 {
         match self.mode {
-            RandomChooserMode::Seeded => drawn,
-            RandomChooserMode::Recording(_)
-            | RandomChooserMode::Replaying(_)
-            | RandomChooserMode::Importing(_) => self.by_name(stream, topic.into(), spec(), drawn),
+            ReplayableRngMode::Seeded => drawn,
+            ReplayableRngMode::Recording(_)
+            | ReplayableRngMode::Replaying(_)
+            | ReplayableRngMode::Importing(_) => self.by_name(stream, topic.into(), spec(), drawn),
         }
     }
 
@@ -384,7 +389,7 @@ impl RandomChooser {
         generator.set_stream(*number);
         generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
         generator.fill_bytes(self.batches[index].0.as_flattened_mut());
-        if let RandomChooserMode::Importing(import) = &self.mode
+        if let ReplayableRngMode::Importing(import) = &self.mode
             && let Some(RandomStreamValues::Draws(draws)) =
                 import.streams.get(&self.names[index].name)
         {
@@ -402,8 +407,8 @@ impl RandomChooser {
     fn by_name(
         &mut self,
         stream: StreamId,
-        topic: ChoiceTopic,
-        spec: ChoiceSpec,
+        topic: RandomChoicePurpose,
+        spec: RandomChoiceSpec,
         drawn: u64,
     ) -> u64 {
         let index = stream.0 as usize;
@@ -414,13 +419,13 @@ impl RandomChooser {
             .get_or_insert_with(|| self.subjects.number(self.names[index].subject()));
         let position = self.draws_taken(index) - 1;
         match &mut self.mode {
-            RandomChooserMode::Seeded => drawn,
-            RandomChooserMode::Recording(recording) => {
+            ReplayableRngMode::Seeded => drawn,
+            ReplayableRngMode::Recording(recording) => {
                 recording.record((self.now, subject), topic, spec, drawn);
                 drawn
             }
-            RandomChooserMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
-            RandomChooserMode::Importing(ScheduleImport { streams, recording }) => {
+            ReplayableRngMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
+            ReplayableRngMode::Importing(LegacyScheduleImport { streams, recording }) => {
                 let stream = streams.get(&self.names[index].name);
                 let answer = match stream.filter(|stream| position < stream.as_slice().len()) {
                     None => return recording.count_default(subject, topic, spec),
@@ -515,7 +520,7 @@ mod tests {
             let ask = |chooser: &mut RandomChooser, streams: &[StreamId]| -> Vec<u64> {
                 (0..60).flat_map(|i| {
                     let stream = streams[i % streams.len()];
-                    let segment = ChoiceTopic::from("delay").part_of(i as u64 / 20);
+                    let segment = RandomChoicePurpose::from("delay").part_of(i as u64 / 20);
                     let odds = Probability::per_million(odds);
                     let [one, other] = chooser.two_below(stream, ["one", "other"], [3, 9]);
                     [
@@ -575,12 +580,12 @@ mod tests {
     #[test]
     fn a_choice_is_named_by_purpose_not_position() {
         let mut chooser = RandomChooser::default();
-        let stream = chooser.stream(StreamName::new("net", "a>b", "forward"));
-        let other = chooser.stream(StreamName::new("net", "a>b", "forward/loss"));
+        let stream = chooser.stream(RandomStreamName::new("net", "a>b", "forward"));
+        let other = chooser.stream(RandomStreamName::new("net", "a>b", "forward/loss"));
         let delay = Distribution::Constant(Duration(5));
-        let segment = |connection| ChoiceTopic::from("delay").part_of(connection);
+        let segment = |connection| RandomChoicePurpose::from("delay").part_of(connection);
         let losses = |connection| {
-            ChoiceTopic::from("losses")
+            RandomChoicePurpose::from("losses")
                 .counted_with("delay")
                 .part_of(connection)
         };

@@ -1,13 +1,19 @@
 //! Released names of renamed items.
 
 pub use crate::arena::{ListArena as Pool, ListIndex as LinkId, ListNode as Link};
-pub use crate::choice::{ChoiceTopic as Topic, ChoiceValue as Answer, RecordedChoice as Decided};
+pub use crate::choice::{
+    ChoiceValue as Answer, RandomChoicePurpose as Topic, RecordedChoice as Decided,
+};
 pub use crate::distribution::QuantileTable as Table;
 pub use crate::event_loop::{Scheduler as Agenda, StopReason as Stop};
 pub use crate::hashed::MAX_RECORD_BYTES as MOST_BYTES;
 pub use crate::probability::Probability as Odds;
 pub use crate::queue::EventQueue as Queue;
 pub use crate::replay::{DefaultChoice as Calm, ReplayFallback as Unnamed};
+pub use crate::{
+    RandomChoiceName as ChoiceName, RandomStreamName as StreamName, RunEndPhase as Phase,
+    SimulatedSystem as World, TraceHashable as Hashed,
+};
 pub use crate::{RandomChooser as Chooser, RunLimits as Limits};
 
 use crate::time::Time;

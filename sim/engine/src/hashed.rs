@@ -12,12 +12,12 @@ pub type Bytes = [u8; MAX_RECORD_BYTES];
 /// The maximum size of an encoded record.
 pub const MAX_RECORD_BYTES: usize = 96;
 
-/// A source of random numbers below a bound, for [`Hashed::any`].
+/// A source of random numbers below a bound, for [`TraceHashable::any`].
 pub type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
 
 /// A value that can be encoded for the trace hash. [`hashed!`](crate::hashed!) implements it for
 /// enums and structs.
-pub trait Hashed: Sized {
+pub trait TraceHashable: Sized {
     /// Writes the value at offset `at`, and returns the offset after it.
     fn put(&self, bytes: &mut Bytes, at: usize) -> usize;
 
@@ -39,7 +39,7 @@ fn boundary_value(draw: Draw<'_>, most: u64) -> u64 {
 
 macro_rules! numbers {
     ($($number:ty),*) => {$(
-        impl Hashed for $number {
+        impl TraceHashable for $number {
             #[inline(always)]
             fn put(&self, bytes: &mut Bytes, at: usize) -> usize {
                 const WIDTH: usize = size_of::<$number>();
@@ -56,7 +56,7 @@ macro_rules! numbers {
 
 numbers!(u8, u16, u32, u64);
 
-impl Hashed for () {
+impl TraceHashable for () {
     #[inline(always)]
     fn put(&self, _: &mut Bytes, at: usize) -> usize {
         at
@@ -65,7 +65,7 @@ impl Hashed for () {
     fn any(_: Draw<'_>) {}
 }
 
-impl Hashed for bool {
+impl TraceHashable for bool {
     #[inline(always)]
     fn put(&self, bytes: &mut Bytes, at: usize) -> usize {
         u8::from(*self).put(bytes, at)
@@ -76,7 +76,7 @@ impl Hashed for bool {
     }
 }
 
-impl<T: Hashed> Hashed for Option<T> {
+impl<T: TraceHashable> TraceHashable for Option<T> {
     #[inline(always)]
     fn put(&self, bytes: &mut Bytes, at: usize) -> usize {
         match self {
@@ -93,7 +93,7 @@ impl<T: Hashed> Hashed for Option<T> {
     }
 }
 
-/// Implements [`Hashed`] for a type. List all variants and fields in the order of their encoding:
+/// Implements [`TraceHashable`] for a type. List all variants and fields in the order of their encoding:
 ///
 /// ```
 /// # struct Key(u32);
@@ -109,7 +109,7 @@ impl<T: Hashed> Hashed for Option<T> {
 /// `list` is for an enum without fields that has all of its variants in `ALL`, in their order.
 /// `list Type::VARIANTS` names another constant. Both hash the discriminant, so append variants.
 ///
-/// Fields after `not` are not hashed, and [`Hashed::any`] gives them the stated value. A duplicate
+/// Fields after `not` are not hashed, and [`TraceHashable::any`] gives them the stated value. A duplicate
 /// or missing name is a compile error. The order of the variants here determines their numbers.
 #[macro_export]
 macro_rules! hashed {
@@ -120,19 +120,19 @@ macro_rules! hashed {
         $crate::hashed!(@impl $Type, [] [{ $($field),*; $($($left = $value),*)? }]);
     };
     (@impl $Type:ident, [$(($($at:ident),*))?] [$({ $($field:ident),*; $($left:ident = $value:expr),* })?]) => {
-        impl $crate::Hashed for $Type {
+        impl $crate::TraceHashable for $Type {
             #[inline(always)]
             fn put(&self, bytes: &mut $crate::HashedBytes, at: usize) -> usize {
                 let $Type $(($($at),*))? $({ $($field,)* $($left: _),* })? = self;
-                $($(let at = $crate::Hashed::put($at, bytes, at);)*)?
-                $($(let at = $crate::Hashed::put($field, bytes, at);)*)?
+                $($(let at = $crate::TraceHashable::put($at, bytes, at);)*)?
+                $($(let at = $crate::TraceHashable::put($field, bytes, at);)*)?
                 at
             }
 
             fn any(draw: $crate::HashedDraw<'_>) -> $Type {
                 $Type
-                    $(($({ let $at = $crate::Hashed::any(draw); $at }),*))?
-                    $({ $($field: $crate::Hashed::any(draw),)* $($left: $value),* })?
+                    $(($({ let $at = $crate::TraceHashable::any(draw); $at }),*))?
+                    $({ $($field: $crate::TraceHashable::any(draw),)* $($left: $value),* })?
             }
         }
     };
@@ -142,7 +142,7 @@ macro_rules! hashed {
             $({ $($field:ident),* $(; $(not $left:ident = $value:expr),*)? })?
         ),* $(,)?
     }) => {
-        impl $(<$Of: $crate::Hashed>)? $crate::Hashed for $Type $(<$Of>)? {
+        impl $(<$Of: $crate::TraceHashable>)? $crate::TraceHashable for $Type $(<$Of>)? {
             #[inline(always)]
             fn put(&self, bytes: &mut $crate::HashedBytes, at: usize) -> usize {
                 #[repr(u8)]
@@ -155,9 +155,9 @@ macro_rules! hashed {
                             $(($($at),*))?
                             $({ $($field,)* $($($left: _),*)? })?
                         => {
-                            let at = $crate::Hashed::put(&(VariantIndex::$Variant as u8), bytes, at);
-                            $($(let at = $crate::Hashed::put($at, bytes, at);)*)?
-                            $($(let at = $crate::Hashed::put($field, bytes, at);)*)?
+                            let at = $crate::TraceHashable::put(&(VariantIndex::$Variant as u8), bytes, at);
+                            $($(let at = $crate::TraceHashable::put($at, bytes, at);)*)?
+                            $($(let at = $crate::TraceHashable::put($field, bytes, at);)*)?
                             at
                         }
                     )*
@@ -169,8 +169,8 @@ macro_rules! hashed {
                 let makes: &[VariantGenerator<Self>] = &[$(
                     |_draw| {
                         $Type::$Variant
-                            $(($({ let $at = $crate::Hashed::any(_draw); $at }),*))?
-                            $({ $($field: $crate::Hashed::any(_draw),)* $($($left: $value),*)? })?
+                            $(($({ let $at = $crate::TraceHashable::any(_draw); $at }),*))?
+                            $({ $($field: $crate::TraceHashable::any(_draw),)* $($($left: $value),*)? })?
                     },
                 )*];
                 makes[draw(makes.len() as u64) as usize](draw)
@@ -181,11 +181,11 @@ macro_rules! hashed {
         $crate::hashed!(list $Type::ALL);
     };
     (list $Type:ident::$ALL:ident) => {
-        impl $crate::Hashed for $Type {
+        impl $crate::TraceHashable for $Type {
             #[inline(always)]
             fn put(&self, bytes: &mut $crate::HashedBytes, at: usize) -> usize {
                 const { assert!($Type::$ALL.len() <= 256) };
-                $crate::Hashed::put(&(*self as u8), bytes, at)
+                $crate::TraceHashable::put(&(*self as u8), bytes, at)
             }
 
             fn any(draw: $crate::HashedDraw<'_>) -> $Type {

@@ -1,7 +1,7 @@
 //! A deterministic discrete-event engine: virtual time, randomness, the event queue and the loop.
 //! It knows nothing about Valkey or networks.
 //!
-//! A [`World`] handles events and schedules further ones on its [`Scheduler`]. Time is counted in
+//! A [`SimulatedSystem`] handles events and schedules further ones on its [`Scheduler`]. Time is counted in
 //! nanoseconds. Events at equal times run in the order in which they were scheduled, or in a seeded
 //! order (see [`TieBreak`]). All randomness comes from the named streams of the scheduler's
 //! [`RandomChooser`]. The same seed therefore gives the same run on any machine, and an extra draw on one
@@ -32,13 +32,13 @@ mod replay;
 mod time;
 
 pub use arena::{ListArena, ListIndex, ListNode};
-pub use choice::{ChoiceName, ChoiceTopic, ChoiceValue, RecordedChoice, Schedule};
-pub use chooser::{RandomChooser, StreamId, StreamName};
+pub use choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
+pub use chooser::{RandomChooser, RandomStreamName, StreamId};
 #[doc(hidden)]
 pub use compat::*;
 pub use distribution::{Distribution, QuantileTable};
-pub use event_loop::{Phase, RunLimits, Scheduler, StopReason, TieBreak, World};
-pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, Hashed, MAX_RECORD_BYTES};
+pub use event_loop::{RunEndPhase, RunLimits, Scheduler, SimulatedSystem, StopReason, TieBreak};
+pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, MAX_RECORD_BYTES, TraceHashable};
 pub use packed::PackedRows;
 pub use positional::RandomStreamValues;
 pub use probability::Probability;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::replay::ChoiceLog;
+use crate::replay::RandomChoiceLog;
 
 /// The values of one stream of a positional schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,9 +28,9 @@ impl RandomStreamValues {
 
 /// The state of a conversion.
 #[derive(Debug)]
-pub(crate) struct ScheduleImport {
+pub(crate) struct LegacyScheduleImport {
     /// The positional schedule, by stream name.
     pub streams: BTreeMap<String, RandomStreamValues>,
     /// The named choices so far.
-    pub recording: ChoiceLog,
+    pub recording: RandomChoiceLog,
 }

@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::choice::{ChoiceName, ChoiceTopic, ChoiceValue, RecordedChoice, Schedule};
+use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
 use crate::time::{Duration, Time};
 
 /// An interned subject of choices, such as `app/0`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct ChoiceSubject(u32);
+pub(super) struct ChoiceSubjectId(u32);
 
 /// The value of a choice that a schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum DefaultChoice {
 
 /// The unit, default and range of a choice.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct ChoiceSpec {
+pub(super) struct RandomChoiceSpec {
     unit: ChoiceValueUnit,
     default: DefaultChoice,
     /// The inclusive bounds. Replayed values are clamped, since a schedule may come from another
@@ -55,10 +55,10 @@ impl ChoiceValueUnit {
     }
 }
 
-/// A [`ChoiceName`] without its topic, and with an interned subject.
+/// A [`RandomChoiceName`] without its topic, and with an interned subject.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct ChoiceKey {
-    subject: ChoiceSubject,
+struct RandomChoiceKey {
+    subject: ChoiceSubjectId,
     part: Option<u32>,
     number: u32,
 }
@@ -77,7 +77,11 @@ struct RandomDrawsPerSubject {
 
 impl RandomDrawCounts {
     /// Counts a draw and returns its key.
-    fn next_key(&mut self, subject: ChoiceSubject, topic: ChoiceTopic) -> ChoiceKey {
+    fn next_key(
+        &mut self,
+        subject: ChoiceSubjectId,
+        topic: RandomChoicePurpose,
+    ) -> RandomChoiceKey {
         let index = subject.0 as usize;
         if self.0.len() <= index {
             self.0.resize(index + 1, RandomDrawsPerSubject::default());
@@ -91,7 +95,7 @@ impl RandomDrawCounts {
         if topic.what == topic.counted_with {
             *number += 1;
         }
-        ChoiceKey {
+        RandomChoiceKey {
             subject,
             part,
             number: *number,
@@ -103,22 +107,22 @@ impl RandomDrawCounts {
 #[derive(Debug, Default)]
 pub(super) struct ChoiceSubjectTable {
     names: Vec<String>,
-    by_name: BTreeMap<String, ChoiceSubject>,
+    by_name: BTreeMap<String, ChoiceSubjectId>,
 }
 
 impl ChoiceSubjectTable {
-    pub fn number(&mut self, name: &str) -> ChoiceSubject {
+    pub fn number(&mut self, name: &str) -> ChoiceSubjectId {
         if let Some(subject) = self.by_name.get(name) {
             return *subject;
         }
-        let subject = ChoiceSubject(self.names.len() as u32);
+        let subject = ChoiceSubjectId(self.names.len() as u32);
         self.names.push(name.to_owned());
         self.by_name.insert(name.to_owned(), subject);
         subject
     }
 
-    fn choice(&self, key: ChoiceKey, what: &str) -> ChoiceName {
-        ChoiceName {
+    fn choice(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
+        RandomChoiceName {
             subject: self.names[key.subject.0 as usize].clone(),
             what: what.to_owned(),
             part: key.part,
@@ -130,7 +134,7 @@ impl ChoiceSubjectTable {
 #[derive(Debug)]
 struct ChoiceLogEntry {
     at: Time,
-    key: ChoiceKey,
+    key: RandomChoiceKey,
     what: &'static str,
     answer: ChoiceValue,
     calm: ChoiceValue,
@@ -138,17 +142,17 @@ struct ChoiceLogEntry {
 
 /// The non-default choices of a run, in order.
 #[derive(Debug, Default)]
-pub(super) struct ChoiceLog {
+pub(super) struct RandomChoiceLog {
     counts: RandomDrawCounts,
     entries: Vec<ChoiceLogEntry>,
 }
 
-impl ChoiceLog {
+impl RandomChoiceLog {
     pub fn record(
         &mut self,
-        (at, subject): (Time, ChoiceSubject),
-        topic: ChoiceTopic,
-        spec: ChoiceSpec,
+        (at, subject): (Time, ChoiceSubjectId),
+        topic: RandomChoicePurpose,
+        spec: RandomChoiceSpec,
         value: u64,
     ) {
         let key = self.counts.next_key(subject, topic);
@@ -168,9 +172,9 @@ impl ChoiceLog {
     /// Counts a choice that takes its default, and returns that value.
     pub(crate) fn count_default(
         &mut self,
-        subject: ChoiceSubject,
-        topic: ChoiceTopic,
-        spec: ChoiceSpec,
+        subject: ChoiceSubjectId,
+        topic: RandomChoicePurpose,
+        spec: RandomChoiceSpec,
     ) -> u64 {
         spec.default_at(self.counts.next_key(subject, topic).number)
     }
@@ -210,7 +214,7 @@ struct ReplayedChoice {
 pub(super) struct ScheduleReplayState {
     fallback: ReplayFallback,
     counts: RandomDrawCounts,
-    given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>>,
+    given: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>>,
     /// Indexed by subject: `true` if the schedule has a choice for it.
     subjects: Vec<bool>,
 }
@@ -221,14 +225,14 @@ impl ScheduleReplayState {
         fallback: ReplayFallback,
         subjects: &mut ChoiceSubjectTable,
     ) -> ScheduleReplayState {
-        let mut given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
+        let mut given: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
         let mut with_any = Vec::new();
         for (name, answer) in &schedule.choices {
             let subject = subjects.number(&name.subject);
             let index = subject.0 as usize;
             with_any.resize(with_any.len().max(index + 1), false);
             with_any[index] = true;
-            let key = ChoiceKey {
+            let key = RandomChoiceKey {
                 subject,
                 part: name.part,
                 number: name.number,
@@ -250,9 +254,9 @@ impl ScheduleReplayState {
     /// Returns the value of a choice. `drawn` is the value that the seed gives.
     pub fn answer(
         &mut self,
-        subject: ChoiceSubject,
-        topic: ChoiceTopic,
-        spec: ChoiceSpec,
+        subject: ChoiceSubjectId,
+        topic: RandomChoicePurpose,
+        spec: RandomChoiceSpec,
         drawn: u64,
     ) -> u64 {
         let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
@@ -274,7 +278,7 @@ impl ScheduleReplayState {
         self.fallback(topic, drawn, spec.default_at(number))
     }
 
-    fn fallback(&self, topic: ChoiceTopic, drawn: u64, default: u64) -> u64 {
+    fn fallback(&self, topic: RandomChoicePurpose, drawn: u64, default: u64) -> u64 {
         match self.fallback {
             ReplayFallback::Calm => default,
             ReplayFallback::SeededBut(topics) if topics.contains(&topic.what) => default,
@@ -283,7 +287,7 @@ impl ScheduleReplayState {
     }
 
     /// Returns the choices that the run has not used, sorted.
-    pub fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<ChoiceName> {
+    pub fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<RandomChoiceName> {
         let unmet = self.given.iter().flat_map(|(key, given)| {
             let given = given.iter().filter(|given| !given.used);
             given.map(|given| subjects.choice(*key, &given.what))
@@ -294,10 +298,10 @@ impl ScheduleReplayState {
     }
 }
 
-impl ChoiceSpec {
+impl RandomChoiceSpec {
     /// Describes a choice of a number in `0..=most`.
-    pub fn number(most: u64, default: DefaultChoice) -> ChoiceSpec {
-        ChoiceSpec {
+    pub fn number(most: u64, default: DefaultChoice) -> RandomChoiceSpec {
+        RandomChoiceSpec {
             unit: ChoiceValueUnit::One,
             default,
             range: (0, most),
@@ -305,8 +309,11 @@ impl ChoiceSpec {
     }
 
     /// Describes a choice of a duration in `shortest..=longest`.
-    pub fn duration((shortest, longest): (Duration, Duration), default: Duration) -> ChoiceSpec {
-        ChoiceSpec {
+    pub fn duration(
+        (shortest, longest): (Duration, Duration),
+        default: Duration,
+    ) -> RandomChoiceSpec {
+        RandomChoiceSpec {
             unit: ChoiceValueUnit::Nanoseconds,
             default: DefaultChoice::Always(default.0),
             range: (shortest.0, longest.0),

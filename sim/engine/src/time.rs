@@ -264,8 +264,9 @@ impl serde::Serialize for Duration {
 
 impl<'de> serde::Deserialize<'de> for Duration {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Visitor;
-        impl serde::de::Visitor<'_> for Visitor {
+        #[serde(rename = "Visitor")]
+        struct DurationVisitor;
+        impl serde::de::Visitor<'_> for DurationVisitor {
             type Value = Duration;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -287,7 +288,7 @@ impl<'de> serde::Deserialize<'de> for Duration {
                 }
             }
         }
-        from.deserialize_any(Visitor)
+        from.deserialize_any(DurationVisitor)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use rebound_explore::{ExploreOptions, RequestedBounds, explore};
+use rebound_explore::{ExploreOptions, RequestedSearchBounds, explore};
 use rebound_sim::scenario;
 
 const FAILOVER: &str = r#"{
@@ -19,10 +19,10 @@ fn one_command(criterion: &mut Criterion) {
     let options = ExploreOptions {
         behaviour: plan.behaviour,
         plan: Arc::new(plan),
-        asked: RequestedBounds {
+        asked: RequestedSearchBounds {
             clients: Some(1),
             commands: Some(1),
-            ..RequestedBounds::default()
+            ..RequestedSearchBounds::default()
         },
         check: None,
         most_states: 100_000,

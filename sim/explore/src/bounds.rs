@@ -22,7 +22,7 @@ pub struct ExplorationBounds {
 
 /// The requested bounds. If `clients` or `commands` is `None`, increasing values are tried.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct RequestedBounds {
+pub struct RequestedSearchBounds {
     /// [`ExplorationBounds::clients`].
     pub clients: Option<u8>,
     /// [`ExplorationBounds::commands`].
@@ -38,7 +38,7 @@ pub struct RequestedBounds {
 /// The default `(clients, commands)` pairs, in order of cost.
 const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 
-impl RequestedBounds {
+impl RequestedSearchBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
     pub(crate) fn sequence(self) -> Vec<ExplorationBounds> {
         let (clients, commands) = (self.clients, self.commands);

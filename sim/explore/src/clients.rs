@@ -6,14 +6,14 @@ use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, R
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, Message, StoredValue};
 
-use crate::transition::StateTransition;
+use crate::transition::TransitionExecutor;
 use crate::wire::{ConnectionDirection, ConnectionOpener};
 
 /// The time that a refused connection attempt takes. In reality it is one round trip, but then some
 /// libraries would retry thousands of times before anything else happened.
 const CONNECT_ATTEMPT: Duration = Duration::millis(100);
 
-impl StateTransition<'_> {
+impl TransitionExecutor<'_> {
     /// Starts a client at its `start`th address, with this command sequence.
     pub(crate) fn begin(&mut self, client: u8, start: u8, program: u32) {
         let index = usize::from(client);

@@ -9,8 +9,8 @@ use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
 
 use crate::model::ScenarioStateSpace;
-use crate::scenario::{ScriptedStep, UntimedScenario};
-use crate::state::SystemState;
+use crate::scenario::{UntimedScenario, UntimedTimelineStep};
+use crate::state::ModelCheckerState;
 use crate::step::SearchStep;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
@@ -35,7 +35,7 @@ impl ScenarioStateSpace {
 impl UntimedScenario {
     pub(crate) fn describe_step(
         &self,
-        before: &SystemState,
+        before: &ModelCheckerState,
         step: SearchStep,
         now: Time,
     ) -> String {
@@ -49,13 +49,13 @@ impl UntimedScenario {
             }
             SearchStep::Deliver(place, direction) => self.delivered(wire(place), direction, now),
             SearchStep::Scripted => match &self.steps[usize::from(before.steps)].1 {
-                ScriptedStep::Operator(at, commands) => {
+                UntimedTimelineStep::Operator(at, commands) => {
                     let kinds = commands.iter().map(|command| command.kind().name());
                     let kinds: Vec<&str> = kinds.collect();
                     format!("the operator runs {} on {}", kinds.join(" and "), node(*at))
                 }
-                ScriptedStep::Crash(at) => format!("{} crashes", node(*at)),
-                ScriptedStep::Restart(at) => format!("{} restarts", node(*at)),
+                UntimedTimelineStep::Crash(at) => format!("{} crashes", node(*at)),
+                UntimedTimelineStep::Restart(at) => format!("{} restarts", node(*at)),
             },
             SearchStep::Break(place) => {
                 let wire = wire(place);

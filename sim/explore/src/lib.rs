@@ -8,7 +8,7 @@
 //! ```
 //! use std::sync::Arc;
 //!
-//! use rebound_explore::{RequestedBounds, ExploreOptions, explore};
+//! use rebound_explore::{RequestedSearchBounds, ExploreOptions, explore};
 //!
 //! let text = r#"{
 //!     "name": "failover",
@@ -19,10 +19,10 @@
 //! let plan = Arc::new(rebound_sim::scenario::parse(text, "failover.json")?);
 //! let options = ExploreOptions {
 //!     behaviour: rebound_sim::scenario::behaviour_named("8.0.0-rc1")?,
-//!     asked: RequestedBounds {
+//!     asked: RequestedSearchBounds {
 //!         clients: Some(1),
 //!         commands: Some(1),
-//!         ..RequestedBounds::default()
+//!         ..RequestedSearchBounds::default()
 //!     },
 //!     check: None,
 //!     most_states: 10_000,
@@ -56,8 +56,10 @@ mod transition;
 mod violations;
 mod wire;
 
-pub use bounds::{ExplorationBounds, RequestedBounds};
-pub use report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
+pub use bounds::{ExplorationBounds, RequestedSearchBounds};
+pub use report::{
+    CheckVerdict, Counterexample, ExploreEarlyStop, ExploreReport, ExploreStopReason,
+};
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};
 
 #[doc(hidden)]

@@ -11,9 +11,11 @@ use stateright::{Model, Property};
 
 use crate::interned::Interned;
 use crate::scenario::{MAX_WRITES, START_TIME, UntimedScenario};
-use crate::state::{ClientSnapshot, ConfiguredServer, FaultBudget, NodeSnapshot, SystemState};
+use crate::state::{
+    ExploredClientState, ExploredNodeState, FaultBudget, ModelCheckerState, ServerWithConfig,
+};
 use crate::step::SearchStep;
-use crate::transition::{StateTransition, TransitionBuffers, TransitionEvent};
+use crate::transition::{ExploredNetworkEvent, TransitionBuffers, TransitionExecutor};
 use crate::violations::{CHECKS, ViolatedChecks};
 use crate::wire::{ConnectionDirection, ExploredConnection};
 
@@ -58,14 +60,14 @@ impl ScenarioStateSpace {
     }
 
     /// Returns the initial state, in which the replicas are synchronized and no client has started.
-    pub(crate) fn first(&self) -> SystemState {
+    pub(crate) fn first(&self) -> ModelCheckerState {
         let UntimedScenario { plan, bounds, .. } = &self.scenario;
         let node = |(index, node): (usize, &rebound_sim::scenario::NodePlan)| {
             let id = NodeId(index as u16);
             let mut server = Server::new(id);
             server.reset(plan.root_of(id));
-            NodeSnapshot {
-                process: Interned::new(ConfiguredServer {
+            ExploredNodeState {
+                process: Interned::new(ServerWithConfig {
                     server,
                     config: node.config.clone(),
                 }),
@@ -74,7 +76,7 @@ impl ScenarioStateSpace {
         };
         let nodes = plan.nodes.iter().enumerate().map(node).collect();
         let writes = MAX_WRITES / self.scenario.clients.len().max(1) as u32;
-        let explored = |index: usize| ClientSnapshot {
+        let explored = |index: usize| ExploredClientState {
             client: Interned::new(Client::new(ClientId(index as u32))),
             begun: false,
             left: false,
@@ -87,13 +89,13 @@ impl ScenarioStateSpace {
             crashes: bounds.crashes,
             waits: bounds.waits,
         };
-        let mut state = SystemState::new(nodes, clients, left);
+        let mut state = ModelCheckerState::new(nodes, clients, left);
         self.transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
 
     /// Returns the state after a step.
-    pub(crate) fn after(&self, last: &SystemState, step: SearchStep) -> SystemState {
+    pub(crate) fn after(&self, last: &ModelCheckerState, step: SearchStep) -> ModelCheckerState {
         let mut state = last.clone();
         state.depth += 1;
         self.transition(&mut state, |transition| transition.take(step));
@@ -101,7 +103,7 @@ impl ScenarioStateSpace {
     }
 
     /// Runs `act` and also returns the connection events that it caused.
-    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<TransitionEvent>) {
+    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<ExploredNetworkEvent>) {
         self.scratch().events = Some(Vec::new());
         let done = act();
         let events = self.scratch().events.take();
@@ -113,7 +115,7 @@ impl ScenarioStateSpace {
         self.widths.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn count(&self, state: &SystemState) {
+    fn count(&self, state: &ModelCheckerState) {
         let (mut widths, depth) = (self.widths(), state.depth as usize);
         if widths.len() <= depth {
             widths.resize(depth + 1, 0);
@@ -125,8 +127,12 @@ impl ScenarioStateSpace {
         self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn transition(&self, state: &mut SystemState, act: impl FnOnce(&mut StateTransition<'_>)) {
-        act(&mut StateTransition::new(
+    fn transition(
+        &self,
+        state: &mut ModelCheckerState,
+        act: impl FnOnce(&mut TransitionExecutor<'_>),
+    ) {
+        act(&mut TransitionExecutor::new(
             &self.scenario,
             &mut self.scratch(),
             state,
@@ -135,7 +141,7 @@ impl ScenarioStateSpace {
 
     /// Adds the steps that start a client. By symmetry, only the first waiting client of a group
     /// may start.
-    fn start_steps(&self, state: &SystemState, steps: &mut Vec<SearchStep>) {
+    fn start_steps(&self, state: &ModelCheckerState, steps: &mut Vec<SearchStep>) {
         let clients = &self.scenario.clients;
         for (index, explored) in clients.iter().enumerate() {
             let first = index == 0
@@ -158,14 +164,14 @@ impl ScenarioStateSpace {
 
 impl Model for ScenarioStateSpace {
     /// Boxed, because the search queue moves states around.
-    type State = Box<SystemState>;
+    type State = Box<ModelCheckerState>;
     type Action = SearchStep;
 
-    fn init_states(&self) -> Vec<Box<SystemState>> {
+    fn init_states(&self) -> Vec<Box<ModelCheckerState>> {
         vec![Box::new(self.first())]
     }
 
-    fn actions(&self, state: &Box<SystemState>, steps: &mut Vec<SearchStep>) {
+    fn actions(&self, state: &Box<ModelCheckerState>, steps: &mut Vec<SearchStep>) {
         self.count(state);
         if self.halt.load(Ordering::Relaxed) {
             return;
@@ -216,11 +222,15 @@ impl Model for ScenarioStateSpace {
         }
     }
 
-    fn next_state(&self, last: &Box<SystemState>, step: SearchStep) -> Option<Box<SystemState>> {
+    fn next_state(
+        &self,
+        last: &Box<ModelCheckerState>,
+        step: SearchStep,
+    ) -> Option<Box<ModelCheckerState>> {
         Some(Box::new(self.after(last, step)))
     }
 
-    fn format_step(&self, last: &Box<SystemState>, step: SearchStep) -> Option<String> {
+    fn format_step(&self, last: &Box<ModelCheckerState>, step: SearchStep) -> Option<String> {
         let next = self.after(last, step);
         Some(format!(
             "{}\n{next:?}",
@@ -237,7 +247,7 @@ impl Model for ScenarioStateSpace {
 }
 
 /// The predicate of a property.
-type StatePredicate = fn(&ScenarioStateSpace, &Box<SystemState>) -> bool;
+type StatePredicate = fn(&ScenarioStateSpace, &Box<ModelCheckerState>) -> bool;
 
 /// One predicate for each of [`CHECKS`], because `stateright` takes function pointers, not
 /// closures.
@@ -252,7 +262,7 @@ const PREDICATES: [StatePredicate; CHECKS.len()] = [
 impl ScenarioStateSpace {
     /// Returns `false` only for the first state that violates `check`. That state has the shortest
     /// path, and `stateright` would replace it with any later one.
-    fn holds(&self, state: &SystemState, check: CheckId) -> bool {
+    fn holds(&self, state: &ModelCheckerState, check: CheckId) -> bool {
         if !state.broken.has(check) {
             return true;
         }

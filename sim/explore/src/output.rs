@@ -4,7 +4,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
 use serde_json::{Map, Value, json};
 
-use crate::scenario::{START_TIME, ScriptedStep};
+use crate::scenario::{START_TIME, UntimedTimelineStep};
 use crate::step::SearchStep;
 use crate::timed_run::TimedInterleaving;
 use crate::wire::ConnectionOpener;
@@ -91,11 +91,13 @@ impl TimedInterleaving<'_> {
             let name = |node| self.scenario.plan.node_name(node);
             let done = match *step {
                 SearchStep::Scripted => match steps.next() {
-                    Some((item, ScriptedStep::Operator(..))) => {
+                    Some((item, UntimedTimelineStep::Operator(..))) => {
                         written["timeline"][*item]["do"].clone()
                     }
-                    Some((_, ScriptedStep::Crash(node))) => json!({"crash": {"node": name(*node)}}),
-                    Some((_, ScriptedStep::Restart(node))) => {
+                    Some((_, UntimedTimelineStep::Crash(node))) => {
+                        json!({"crash": {"node": name(*node)}})
+                    }
+                    Some((_, UntimedTimelineStep::Restart(node))) => {
                         json!({"restart": {"node": name(*node)}})
                     }
                     None => continue,

@@ -28,7 +28,7 @@ pub struct ExploreReport {
     /// The reason for stopping, with an estimate of the remaining work. Missing if the search is
     /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<EarlySearchStop>,
+    pub stopped: Option<ExploreEarlyStop>,
     /// The result of each check.
     pub checks: Vec<CheckVerdict>,
     /// The parts of the scenario that the exploration ignores, with the reasons.
@@ -43,9 +43,9 @@ impl ExploreReport {
 /// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Stopped", deny_unknown_fields)]
-pub struct EarlySearchStop {
+pub struct ExploreEarlyStop {
     /// The limit that stopped it.
-    pub by: SearchLimit,
+    pub by: ExploreStopReason,
     /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
     /// Missing if the search was too short.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct EarlySearchStop {
 /// The reason that a search was stopped.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Limit", rename_all = "kebab-case")]
-pub enum SearchLimit {
+pub enum ExploreStopReason {
     /// The number of states.
     States,
     /// The memory of the process.
@@ -64,11 +64,11 @@ pub enum SearchLimit {
     Interrupt,
 }
 
-impl EarlySearchStop {
+impl ExploreEarlyStop {
     /// Estimates from the number of states at each depth. The last depth is incomplete.
-    pub(crate) fn new(by: SearchLimit, widths: &[u64]) -> EarlySearchStop {
+    pub(crate) fn new(by: ExploreStopReason, widths: &[u64]) -> ExploreEarlyStop {
         let [earlier @ .., before, last, _] = widths else {
-            return EarlySearchStop { by, estimate: None };
+            return ExploreEarlyStop { by, estimate: None };
         };
         let next = |width: &u64| {
             let wider = (u128::from(*width) * u128::from(*last)).checked_div((*before).into())?;
@@ -77,7 +77,7 @@ impl EarlySearchStop {
         // The last complete depth, the incomplete one, and five more.
         let ahead = std::iter::successors(Some(*last), next).take(7);
         let estimate = ahead.fold(earlier.iter().sum::<u64>() + before, u64::saturating_add);
-        EarlySearchStop {
+        ExploreEarlyStop {
             by,
             estimate: Some(estimate.max(widths.iter().sum())),
         }
@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn the_estimate_continues_the_last_whole_step() {
-        let estimate = |widths: &[u64]| EarlySearchStop::new(SearchLimit::States, widths).estimate;
+        let estimate =
+            |widths: &[u64]| ExploreEarlyStop::new(ExploreStopReason::States, widths).estimate;
         assert_eq!(estimate(&[1, 2, 4, 3]), Some(511));
         assert_eq!(estimate(&[1, 8, 4, 1]), Some(16));
         assert_eq!(estimate(&[1, 10_000, 7]), Some(u64::MAX));

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientSpec, WorkloadPace};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Plan, StepTiming, TimelineAction, TimelineItem};
+use rebound_sim::scenario::{Plan, StepTiming, TimelineAction, TimelineStep};
 use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
 use crate::bounds::ExplorationBounds;
-use crate::state::{NodeSnapshot, SystemState};
+use crate::state::{ExploredNodeState, ModelCheckerState};
 use crate::violations::CHECKS;
 
 /// The fixed description of one client.
-pub(crate) struct ExploredClient {
+pub(crate) struct ExploredClientSpec {
     /// The index of its group in the plan.
     pub group: usize,
     /// The addresses at which it may start.
@@ -25,7 +25,7 @@ pub(crate) struct ExploredClient {
 
 /// A step of the scenario's timeline, which every complete interleaving takes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ScriptedStep {
+pub(crate) enum UntimedTimelineStep {
     /// An operator runs commands on a node's own host.
     Operator(NodeId, Vec<Command>),
     /// A process crashes.
@@ -39,9 +39,9 @@ pub(crate) struct UntimedScenario {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub behaviours: Vec<&'static Behaviour>,
-    pub clients: Vec<ExploredClient>,
+    pub clients: Vec<ExploredClientSpec>,
     /// The scripted steps, each with its index in the timeline.
-    pub steps: Vec<(usize, ScriptedStep)>,
+    pub steps: Vec<(usize, UntimedTimelineStep)>,
     pub bounds: ExplorationBounds,
     /// The time without a step after which unfinished work counts as stuck.
     pub stuck_after: Duration,
@@ -72,7 +72,7 @@ impl UntimedScenario {
         bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
         let plain = "plain standalone servers";
-        let is_sequenced = |item: &TimelineItem| matches!(item.occasion, StepTiming::Then(_));
+        let is_sequenced = |item: &TimelineStep| matches!(item.occasion, StepTiming::Then(_));
         let is_orchestrated = |it: &TimelineAction| {
             matches!(
                 it,
@@ -131,8 +131,9 @@ impl UntimedScenario {
     }
 
     /// Returns whether a scripted step or a restart is still to come.
-    pub(crate) fn has_pending_steps(&self, state: &SystemState) -> bool {
-        let returns = |(node, one): (u16, &NodeSnapshot)| !one.up && self.may_return(NodeId(node));
+    pub(crate) fn has_pending_steps(&self, state: &ModelCheckerState) -> bool {
+        let returns =
+            |(node, one): (u16, &ExploredNodeState)| !one.up && self.may_return(NodeId(node));
         usize::from(state.steps) < self.steps.len() || (0..).zip(&state.nodes).any(returns)
     }
 
@@ -141,7 +142,7 @@ impl UntimedScenario {
         !self
             .steps
             .iter()
-            .any(|(_, step)| *step == ScriptedStep::Crash(node))
+            .any(|(_, step)| *step == UntimedTimelineStep::Crash(node))
     }
 
     /// Describes the parts of the scenario that the exploration ignores.
@@ -156,7 +157,7 @@ impl UntimedScenario {
                 )
             })
             .collect();
-        let waits = |item: &TimelineItem| matches!(item.occasion, StepTiming::When { .. });
+        let waits = |item: &TimelineStep| matches!(item.occasion, StepTiming::When { .. });
         if self.plan.timeline.iter().any(waits) {
             left_out.push(
                 "the triggers of steps: each step can happen at any time after the previous one"
@@ -177,7 +178,7 @@ impl UntimedScenario {
     }
 }
 
-fn steps(plan: &Plan) -> Vec<(usize, ScriptedStep)> {
+fn steps(plan: &Plan) -> Vec<(usize, UntimedTimelineStep)> {
     let items = plan.timeline.iter().enumerate();
     let steps = items.flat_map(|(index, item)| {
         let steps = scripted_steps(&item.action).into_iter().flatten();
@@ -187,17 +188,17 @@ fn steps(plan: &Plan) -> Vec<(usize, ScriptedStep)> {
 }
 
 /// Returns the steps for `action`, or `None` if arbitrary delays and losses subsume it.
-fn scripted_steps(action: &TimelineAction) -> Option<Vec<ScriptedStep>> {
+fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
     match action {
         TimelineAction::Operator(node, commands) => {
-            Some(vec![ScriptedStep::Operator(*node, commands.clone())])
+            Some(vec![UntimedTimelineStep::Operator(*node, commands.clone())])
         }
-        TimelineAction::Crash(node, None) => Some(vec![ScriptedStep::Crash(*node)]),
+        TimelineAction::Crash(node, None) => Some(vec![UntimedTimelineStep::Crash(*node)]),
         TimelineAction::Crash(node, Some(_)) | TimelineAction::HostDown(node, _) => Some(vec![
-            ScriptedStep::Crash(*node),
-            ScriptedStep::Restart(*node),
+            UntimedTimelineStep::Crash(*node),
+            UntimedTimelineStep::Restart(*node),
         ]),
-        TimelineAction::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
+        TimelineAction::Restart(node) => Some(vec![UntimedTimelineStep::Restart(*node)]),
         TimelineAction::Point(..)
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
@@ -219,13 +220,13 @@ fn clients(
     plan: &Plan,
     behaviour: &'static Behaviour,
     bounds: ExplorationBounds,
-) -> Vec<ExploredClient> {
+) -> Vec<ExploredClientSpec> {
     let groups = plan.groups.len();
     let dealt = (0..groups).cycle().take(bounds.clients.into());
     let mut places: Vec<usize> = dealt.collect();
     places.sort_unstable();
     let specs = specs(plan, behaviour, bounds);
-    let explored = |group: usize| ExploredClient {
+    let explored = |group: usize| ExploredClientSpec {
         group,
         start: plan.groups[group].start.clone(),
         specs: specs[group].each_command(),
@@ -254,7 +255,7 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) 
 /// Returns an error message if the clients have too many command sequences or writes.
 fn check_size(
     plan: &Plan,
-    clients: &[ExploredClient],
+    clients: &[ExploredClientSpec],
     bounds: ExplorationBounds,
 ) -> Option<String> {
     let (count, commands) = (clients.len() as u64, u64::from(bounds.commands));

@@ -17,9 +17,11 @@ use rebound_sim::valkey::Behaviour;
 use serde_json::Value;
 use stateright::{Checker, Model};
 
-use crate::bounds::{ExplorationBounds, RequestedBounds};
+use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
 use crate::model::ScenarioStateSpace;
-use crate::report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
+use crate::report::{
+    CheckVerdict, Counterexample, ExploreEarlyStop, ExploreReport, ExploreStopReason,
+};
 use crate::scenario::UntimedScenario;
 use crate::step::SearchStep;
 use crate::timed_run::confirm;
@@ -31,7 +33,7 @@ pub struct ExploreOptions {
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The requested bounds.
-    pub asked: RequestedBounds,
+    pub asked: RequestedSearchBounds,
     /// Restricts the search to one check.
     pub check: Option<CheckId>,
     /// The number of states at which the search stops.
@@ -63,11 +65,11 @@ pub struct ExploreProgress {
 const TICK: Duration = Duration::from_millis(50);
 
 /// The result of a search within one set of bounds.
-struct SearchOutcome {
+struct BoundedSearchResult {
     bounds: ExplorationBounds,
     states: u64,
     depth: u64,
-    stopped: Option<EarlySearchStop>,
+    stopped: Option<ExploreEarlyStop>,
     broken: Vec<(CheckId, Counterexample)>,
 }
 
@@ -169,14 +171,14 @@ fn search(
     scenario: UntimedScenario,
     checks: &[CheckId],
     observer: &mut dyn ProgressListener<ExploreProgress>,
-) -> Result<SearchOutcome, Error> {
+) -> Result<BoundedSearchResult, Error> {
     let bounds = scenario.bounds;
     let halt = Arc::new(AtomicBool::new(false));
     let exploration = ScenarioStateSpace::new(scenario, checks, &halt, options.most_states);
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
-    let mut limit = SearchLimit::States;
+    let mut limit = ExploreStopReason::States;
     while handles.iter().any(|handle| !handle.is_finished()) {
         let progress = ExploreProgress {
             bounds,
@@ -185,9 +187,9 @@ fn search(
         };
         let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
         let reached = if observer.progress(&progress).is_break() {
-            Some(SearchLimit::Interrupt)
+            Some(ExploreStopReason::Interrupt)
         } else {
-            (bytes > options.most_bytes).then_some(SearchLimit::Memory)
+            (bytes > options.most_bytes).then_some(ExploreStopReason::Memory)
         };
         if let Some(reached) = reached
             && !halt.swap(true, Ordering::Relaxed)
@@ -205,7 +207,7 @@ fn search(
     })?;
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
-    let stopped = halted.then(|| EarlySearchStop::new(limit, &model.widths()));
+    let stopped = halted.then(|| ExploreEarlyStop::new(limit, &model.widths()));
     model.lift_limit();
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();
@@ -217,7 +219,7 @@ fn search(
         }
     }
     let all_found = broken.len() == checks.len();
-    Ok(SearchOutcome {
+    Ok(BoundedSearchResult {
         bounds,
         states: checker.unique_state_count() as u64,
         depth: checker.max_depth() as u64,

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use rebound_engine::Time;
 use rebound_sim::client::{Client, ConnSlot};
-use rebound_sim::valkey::{Config, Server, Snapshots, WriteId};
+use rebound_sim::valkey::{Config, RdbSnapshotStore, Server, WriteId};
 use xxhash_rust::xxh3::Xxh3Default;
 
 use crate::interned::{InternTable, Interned};
@@ -15,25 +15,25 @@ use crate::wire::{ExploredConnection, ExploredConnectionState};
 /// The intern tables for all components of a state.
 #[derive(Default)]
 pub(crate) struct InternTables {
-    processes: InternTable<ConfiguredServer>,
+    processes: InternTable<ServerWithConfig>,
     clients: InternTable<Client>,
     wires: InternTable<ExploredConnectionState>,
-    snapshots: InternTable<Snapshots>,
+    snapshots: InternTable<RdbSnapshotStore>,
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct ConfiguredServer {
+pub(crate) struct ServerWithConfig {
     pub server: Server,
     pub config: Config,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct NodeSnapshot {
-    pub process: Interned<ConfiguredServer>,
+pub(crate) struct ExploredNodeState {
+    pub process: Interned<ServerWithConfig>,
     pub up: bool,
 }
 
-impl NodeSnapshot {
+impl ExploredNodeState {
     /// Returns whether the node is a running primary.
     pub(crate) fn is_primary(&self) -> bool {
         self.up && self.process.get().server.primary().is_none()
@@ -42,7 +42,7 @@ impl NodeSnapshot {
 
 /// The mutable state of one client.
 #[derive(Clone, Debug)]
-pub(crate) struct ClientSnapshot {
+pub(crate) struct ExploredClientState {
     pub client: Interned<Client>,
     pub begun: bool,
     /// Set once the client has been removed from the exploration.
@@ -68,14 +68,14 @@ impl FaultBudget {
 
 /// One state of the whole system.
 #[derive(Clone)]
-pub(crate) struct SystemState {
+pub(crate) struct ModelCheckerState {
     pub(crate) now: Time,
-    pub(crate) nodes: Vec<NodeSnapshot>,
-    pub(crate) clients: Vec<ClientSnapshot>,
+    pub(crate) nodes: Vec<ExploredNodeState>,
+    pub(crate) clients: Vec<ExploredClientState>,
     pub(crate) wires: Vec<ExploredConnection>,
     /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
-    pub(crate) snapshots: Interned<Snapshots>,
+    pub(crate) snapshots: Interned<RdbSnapshotStore>,
     /// The number of scripted steps taken.
     pub(crate) steps: u8,
     pub(crate) left: FaultBudget,
@@ -92,19 +92,19 @@ pub(crate) struct SystemState {
     pub(crate) depth: u32,
 }
 
-impl SystemState {
+impl ModelCheckerState {
     pub(crate) fn new(
-        nodes: Vec<NodeSnapshot>,
-        clients: Vec<ClientSnapshot>,
+        nodes: Vec<ExploredNodeState>,
+        clients: Vec<ExploredClientState>,
         left: FaultBudget,
-    ) -> SystemState {
-        SystemState {
+    ) -> ModelCheckerState {
+        ModelCheckerState {
             now: Time::ZERO,
             nodes,
             clients,
             wires: Vec::new(),
             failing: Vec::new(),
-            snapshots: Interned::new(Snapshots::default()),
+            snapshots: Interned::new(RdbSnapshotStore::default()),
             steps: 0,
             left,
             until: Time::NEVER,
@@ -120,7 +120,7 @@ impl SystemState {
     pub(crate) fn seal(&mut self, interned: &mut InternTables) {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
-        let SystemState {
+        let ModelCheckerState {
             depth: _,
             now,
             nodes,
@@ -143,7 +143,7 @@ impl SystemState {
         }
         for snapshot in clients {
             let client = snapshot.client.seal(&mut interned.clients);
-            let ClientSnapshot {
+            let ExploredClientState {
                 client: _,
                 begun,
                 left,
@@ -162,21 +162,21 @@ impl SystemState {
     }
 }
 
-impl Hash for SystemState {
+impl Hash for ModelCheckerState {
     fn hash<H: Hasher>(&self, state: &mut H) {
         state.write_u64(self.fingerprint);
     }
 }
 
 /// States are compared by hash alone.
-impl PartialEq for SystemState {
-    fn eq(&self, other: &SystemState) -> bool {
+impl PartialEq for ModelCheckerState {
+    fn eq(&self, other: &ModelCheckerState) -> bool {
         self.fingerprint == other.fingerprint
     }
 }
 
 /// The text that the state browser shows.
-impl fmt::Debug for SystemState {
+impl fmt::Debug for ModelCheckerState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "at {}, {:?} left", self.now, self.left)?;
         for (number, node) in self.nodes.iter().enumerate() {

@@ -10,7 +10,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
 use stateright::{Checker, Model};
 
-use crate::bounds::{ExplorationBounds, RequestedBounds};
+use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
 use crate::model::ScenarioStateSpace;
 use crate::report::ExploreReport;
 use crate::scenario::UntimedScenario;
@@ -24,7 +24,11 @@ fn plan(name: &str) -> Arc<Plan> {
     Arc::new(load(&folder.join(name).with_extension("json")).expect("a scenario"))
 }
 
-fn explored(name: &str, behaviour: &str, asked: RequestedBounds) -> Result<ExploreReport, Error> {
+fn explored(
+    name: &str,
+    behaviour: &str,
+    asked: RequestedSearchBounds,
+) -> Result<ExploreReport, Error> {
     let options = ExploreOptions {
         plan: plan(name),
         behaviour: behaviour_named(behaviour).expect("a behaviour"),
@@ -37,11 +41,11 @@ fn explored(name: &str, behaviour: &str, asked: RequestedBounds) -> Result<Explo
     explore(&options, &mut ())
 }
 
-fn of(clients: u8, commands: u8) -> RequestedBounds {
-    RequestedBounds {
+fn of(clients: u8, commands: u8) -> RequestedSearchBounds {
+    RequestedSearchBounds {
         clients: Some(clients),
         commands: Some(commands),
-        ..RequestedBounds::default()
+        ..RequestedSearchBounds::default()
     }
 }
 
@@ -78,7 +82,7 @@ fn issue_821_has_an_interleaving_and_its_fix_has_none() {
 /// A hand-over whose reply is lost makes two primaries, in every version.
 #[test]
 fn a_broken_connection_makes_two_primaries() {
-    let asked = RequestedBounds {
+    let asked = RequestedSearchBounds {
         losses: 1,
         ..of(1, 1)
     };

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use rebound_batch::panics::catch_panic;
-use rebound_engine::{ChoiceName, ChoiceValue, Duration, Schedule, Time};
+use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, RunReport};
@@ -19,9 +19,9 @@ use serde_json::Value;
 
 use crate::model::ScenarioStateSpace;
 use crate::scenario::{START_TIME, UntimedScenario};
-use crate::state::SystemState;
+use crate::state::ModelCheckerState;
 use crate::step::SearchStep;
-use crate::transition::TransitionEvent;
+use crate::transition::ExploredNetworkEvent;
 use crate::wire::{ConnectionDirection, ConnectionOpener, InFlightPayload};
 
 /// The intervals between consecutive steps to try, in turn.
@@ -42,10 +42,10 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 /// An interleaving, with the connection events of each step and of the start-up.
 pub(crate) struct Interleaving {
     pub steps: Vec<SearchStep>,
-    events: Vec<Vec<TransitionEvent>>,
-    first: Vec<TransitionEvent>,
+    events: Vec<Vec<ExploredNetworkEvent>>,
+    first: Vec<ExploredNetworkEvent>,
     /// The state before each step, and the final state.
-    pub before: Vec<SystemState>,
+    pub before: Vec<ModelCheckerState>,
     /// The clients, in the order in which they start.
     begun: Vec<u8>,
 }
@@ -207,7 +207,7 @@ impl<'t> TimedInterleaving<'t> {
             let kinds = self.scenario.clients[usize::from(client)].specs.len() as u32;
             for number in 1..=u32::from(self.scenario.bounds.commands) {
                 if program % kinds > 0 {
-                    let name = ChoiceName {
+                    let name = RandomChoiceName {
                         subject: self.client(client),
                         what: "kind".to_owned(),
                         part: None,
@@ -249,8 +249,8 @@ impl<'t> TimedInterleaving<'t> {
         });
         for (at, is_step, events) in first.chain(steps) {
             match *events {
-                TransitionEvent::Made(..) => {}
-                TransitionEvent::Sent(wire, direction, what, first) => {
+                ExploredNetworkEvent::Made(..) => {}
+                ExploredNetworkEvent::Sent(wire, direction, what, first) => {
                     let message_kind = match what {
                         InFlightPayload::Message(message) => Some(kind(message)),
                         InFlightPayload::End(_) => None,
@@ -271,7 +271,7 @@ impl<'t> TimedInterleaving<'t> {
                         );
                     }
                 }
-                TransitionEvent::Arrived(wire, direction, what) => {
+                ExploredNetworkEvent::Arrived(wire, direction, what) => {
                     let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
@@ -300,15 +300,17 @@ impl<'t> TimedInterleaving<'t> {
         &self,
         arrival: &PlannedSegmentArrival,
         log: &SentMessageLog,
-    ) -> Option<(ChoiceName, Time)> {
+    ) -> Option<(RandomChoiceName, Time)> {
         let events = self
             .path
             .first
             .iter()
             .chain(self.path.events.iter().flatten());
         let made = events.filter_map(|events| match events {
-            TransitionEvent::Made(number, opener, to) => Some((*number, self.host(*opener), *to)),
-            TransitionEvent::Sent(..) | TransitionEvent::Arrived(..) => None,
+            ExploredNetworkEvent::Made(number, opener, to) => {
+                Some((*number, self.host(*opener), *to))
+            }
+            ExploredNetworkEvent::Sent(..) | ExploredNetworkEvent::Arrived(..) => None,
         });
         let made: Vec<_> = made.collect();
         let (_, opener, to) = *made.iter().find(|(number, ..)| *number == arrival.wire)?;
@@ -345,7 +347,7 @@ impl<'t> TimedInterleaving<'t> {
             }
         };
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
-        let name = ChoiceName {
+        let name = RandomChoiceName {
             subject: format!(
                 "{}>{}",
                 self.host_name(opener),

@@ -7,22 +7,23 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{FailoverState, Message, NodeId, WriteId};
 
 use crate::scenario::MAX_WRITES;
-use crate::state::{ClientSnapshot, NodeSnapshot, SystemState};
-use crate::transition::StateTransition;
+use crate::state::{ExploredClientState, ExploredNodeState, ModelCheckerState};
+use crate::transition::TransitionExecutor;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
-impl SystemState {
+impl ModelCheckerState {
     /// Returns whether a command or a failover is in progress.
     pub(crate) fn is_unfinished(&self) -> bool {
-        let fails_over = |node: &NodeSnapshot| {
+        let fails_over = |node: &ExploredNodeState| {
             node.up && node.process.get().server.failover_state() != FailoverState::NoFailover
         };
         self.has_open_commands() || self.nodes.iter().any(fails_over)
     }
 
     fn has_open_commands(&self) -> bool {
-        let open =
-            |snapshot: &ClientSnapshot| !snapshot.left && snapshot.client.get().open_commands() > 0;
+        let open = |snapshot: &ExploredClientState| {
+            !snapshot.left && snapshot.client.get().open_commands() > 0
+        };
         self.clients.iter().any(open)
     }
 
@@ -39,7 +40,7 @@ impl SystemState {
     }
 }
 
-impl StateTransition<'_> {
+impl TransitionExecutor<'_> {
     /// Advances time until a timer has an effect. Returns whether a message was in flight, which
     /// uses up one of the bounded waits.
     pub(crate) fn wait(&mut self) -> bool {
@@ -69,7 +70,7 @@ impl StateTransition<'_> {
         self.state.now = self.state.now.max(at);
         let now = self.state.now;
         for node in 0..self.state.nodes.len() {
-            let NodeSnapshot { process, up } = &self.state.nodes[node];
+            let ExploredNodeState { process, up } = &self.state.nodes[node];
             if *up && process.get().server.next_wake() <= now {
                 self.turn(NodeId(node as u16));
             }
@@ -177,10 +178,11 @@ impl StateTransition<'_> {
     /// there is no primary.
     fn loses_a_write(&self) -> bool {
         let nodes = &self.state.nodes;
-        let has = |node: &NodeSnapshot, write| node.process.get().server.data().has(WriteId(write));
+        let has =
+            |node: &ExploredNodeState, write| node.process.get().server.data().has(WriteId(write));
         let acknowledged =
             (0..MAX_WRITES).filter(|write| self.state.acknowledged >> write & 1 == 1);
-        let any_primary = nodes.iter().any(NodeSnapshot::is_primary);
+        let any_primary = nodes.iter().any(ExploredNodeState::is_primary);
         acknowledged.into_iter().any(|write| {
             let mut holders = nodes
                 .iter()

@@ -9,11 +9,11 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
     AddressBook, Command, ConnSlot, Effect, EventLoopTurn, HostClock, Input, Message,
-    MessagePayloads, NodeId, RandomSource, RequestTag, Server, StartMode,
+    MessagePayloadStore, NodeId, RandomSource, RequestTag, Server, ServerStartMode,
 };
 
-use crate::scenario::{ScriptedStep, UntimedScenario};
-use crate::state::{ConfiguredServer, InternTables, NodeSnapshot, SystemState};
+use crate::scenario::{UntimedScenario, UntimedTimelineStep};
+use crate::state::{ExploredNodeState, InternTables, ModelCheckerState, ServerWithConfig};
 use crate::step::SearchStep;
 use crate::wire::{
     ConnectionDirection, ConnectionOpener, ExploredConnection, ExploredConnectionState,
@@ -24,14 +24,14 @@ use crate::wire::{
 pub(crate) struct TransitionBuffers {
     pub chooser: RandomChooser,
     pub stream: StreamId,
-    pub payloads: MessagePayloads,
+    pub payloads: MessagePayloadStore,
     node_effects: Vec<Effect>,
     pub client_effects: Vec<client::Effect>,
     interned: InternTables,
     /// The number of connections opened so far.
     opened_count: u32,
     /// The connection events, while they are being recorded.
-    pub events: Option<Vec<TransitionEvent>>,
+    pub events: Option<Vec<ExploredNetworkEvent>>,
 }
 
 impl Default for TransitionBuffers {
@@ -42,7 +42,7 @@ impl Default for TransitionBuffers {
         TransitionBuffers {
             chooser,
             stream,
-            payloads: MessagePayloads::default(),
+            payloads: MessagePayloadStore::default(),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             interned: InternTables::default(),
@@ -54,7 +54,7 @@ impl Default for TransitionBuffers {
 
 /// An event on a connection, which is identified by its number.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum TransitionEvent {
+pub(crate) enum ExploredNetworkEvent {
     Made(u32, ConnectionOpener, NodeId),
     /// The flag is set if the payload starts a segment.
     Sent(u32, ConnectionDirection, InFlightPayload, bool),
@@ -63,9 +63,9 @@ pub(crate) enum TransitionEvent {
 }
 
 /// A source of randomness that always gives the default.
-struct DefaultRandomSource;
+struct DefaultOnlyRandomSource;
 
-impl RandomSource for DefaultRandomSource {
+impl RandomSource for DefaultOnlyRandomSource {
     fn below(&mut self, _: &'static str, _: u64, calm: DefaultChoice) -> u64 {
         match calm {
             DefaultChoice::Always(answer) => answer,
@@ -75,10 +75,10 @@ impl RandomSource for DefaultRandomSource {
 }
 
 /// A step in progress.
-pub(crate) struct StateTransition<'m> {
+pub(crate) struct TransitionExecutor<'m> {
     pub scenario: &'m UntimedScenario,
     pub scratch: &'m mut TransitionBuffers,
-    pub state: &'m mut SystemState,
+    pub state: &'m mut ModelCheckerState,
     /// Inputs that clients receive within this step.
     pub client_inputs: VecDeque<(u8, client::Input)>,
     /// The connections on which the current process has already sent, in this turn.
@@ -87,13 +87,13 @@ pub(crate) struct StateTransition<'m> {
     pub busy: bool,
 }
 
-impl<'m> StateTransition<'m> {
+impl<'m> TransitionExecutor<'m> {
     pub(crate) fn new(
         scenario: &'m UntimedScenario,
         scratch: &'m mut TransitionBuffers,
-        state: &'m mut SystemState,
-    ) -> StateTransition<'m> {
-        StateTransition {
+        state: &'m mut ModelCheckerState,
+    ) -> TransitionExecutor<'m> {
+        TransitionExecutor {
             scenario,
             scratch,
             state,
@@ -145,7 +145,7 @@ impl<'m> StateTransition<'m> {
     fn canonicalise(&mut self) {
         let now = self.state.now;
         for node in &mut self.state.nodes {
-            if let Some(ConfiguredServer { server, config }) = node.process.if_changed() {
+            if let Some(ServerWithConfig { server, config }) = node.process.if_changed() {
                 server.canonicalize(now, config);
             }
         }
@@ -156,9 +156,9 @@ impl<'m> StateTransition<'m> {
         }
     }
 
-    fn run_scripted(&mut self, step: ScriptedStep) {
+    fn run_scripted(&mut self, step: UntimedTimelineStep) {
         match step {
-            ScriptedStep::Operator(node, commands) => {
+            UntimedTimelineStep::Operator(node, commands) => {
                 for (order, command) in commands.into_iter().enumerate() {
                     if self.state.nodes[usize::from(node.0)].up {
                         self.server(node)
@@ -166,8 +166,8 @@ impl<'m> StateTransition<'m> {
                     }
                 }
             }
-            ScriptedStep::Crash(node) => self.kill(node, CloseReason::Reset),
-            ScriptedStep::Restart(node) => self.restart(node),
+            UntimedTimelineStep::Crash(node) => self.kill(node, CloseReason::Reset),
+            UntimedTimelineStep::Restart(node) => self.restart(node),
         }
     }
 
@@ -189,7 +189,7 @@ impl<'m> StateTransition<'m> {
 
     /// Returns a server that has unprocessed input.
     pub(crate) fn ready(&self) -> Option<NodeId> {
-        let ready = |node: &NodeSnapshot| node.up && node.process.get().server.has_input();
+        let ready = |node: &ExploredNodeState| node.up && node.process.get().server.has_input();
         let index = self.state.nodes.iter().position(ready)?;
         Some(NodeId(index as u16))
     }
@@ -210,14 +210,14 @@ impl<'m> StateTransition<'m> {
     }
 
     fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut EventLoopTurn<'_>)) {
-        let ConfiguredServer { server, config } =
+        let ServerWithConfig { server, config } =
             self.state.nodes[usize::from(node.0)].process.make_mut();
         let scratch = &mut *self.scratch;
         // Snapshots in transit belong to the state that the search branches on, so the payloads hold
         // them only during the turn.
         let snapshots = self.state.snapshots.make_mut();
         std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
-        let mut chance = DefaultRandomSource;
+        let mut chance = DefaultOnlyRandomSource;
         let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
@@ -338,7 +338,7 @@ impl<'m> StateTransition<'m> {
         let wire = &mut self.state.wires[wire];
         wire.send(direction, what, first);
         let number = wire.number;
-        self.record_event(TransitionEvent::Sent(number, direction, what, first));
+        self.record_event(ExploredNetworkEvent::Sent(number, direction, what, first));
     }
 
     /// Sends the end of the stream, in a segment of its own.
@@ -363,7 +363,7 @@ impl<'m> StateTransition<'m> {
         self.state.wires[wire].leave(direction);
     }
 
-    fn record_event(&mut self, what: TransitionEvent) {
+    fn record_event(&mut self, what: ExploredNetworkEvent) {
         if let Some(events) = &mut self.scratch.events {
             events.push(what);
         }
@@ -381,7 +381,7 @@ impl<'m> StateTransition<'m> {
         if !node.up {
             return false;
         }
-        let ConfiguredServer { server, config } = node.process.make_mut();
+        let ServerWithConfig { server, config } = node.process.make_mut();
         let Some(slot) = server.accept(host, config) else {
             return false;
         };
@@ -390,7 +390,7 @@ impl<'m> StateTransition<'m> {
         self.state
             .wires
             .push(ExploredConnection::new(opener, to, slot, number));
-        self.record_event(TransitionEvent::Made(number, opener, to));
+        self.record_event(ExploredNetworkEvent::Made(number, opener, to));
         true
     }
 
@@ -401,7 +401,7 @@ impl<'m> StateTransition<'m> {
         let ExploredConnectionState {
             opener, to, slot, ..
         } = *state.get();
-        self.record_event(TransitionEvent::Arrived(number, direction, carried[0]));
+        self.record_event(ExploredNetworkEvent::Arrived(number, direction, carried[0]));
         for what in carried {
             if let InFlightPayload::End(_) = what {
                 self.state.wires[wire].has[1 - direction as usize] = false;
@@ -447,7 +447,7 @@ impl<'m> StateTransition<'m> {
         if !std::mem::replace(&mut self.state.nodes[index].up, false) {
             return;
         }
-        let ConfiguredServer { server, config } = self.state.nodes[index].process.make_mut();
+        let ServerWithConfig { server, config } = self.state.nodes[index].process.make_mut();
         server.crash(config);
         for index in 0..self.state.wires.len() {
             let wire = &self.state.wires[index];
@@ -467,12 +467,12 @@ impl<'m> StateTransition<'m> {
 
     fn restart(&mut self, node: NodeId) {
         if !std::mem::replace(&mut self.state.nodes[usize::from(node.0)].up, true) {
-            self.boot(node, StartMode::Now);
+            self.boot(node, ServerStartMode::Now);
             self.effects(node);
         }
     }
 
-    fn boot(&mut self, node: NodeId, start: StartMode) {
+    fn boot(&mut self, node: NodeId, start: ServerStartMode) {
         let primary = self.scenario.plan.nodes[usize::from(node.0)].replica_of;
         self.with_turn(node, |server, turn| {
             server.boot(primary.map(AddressBook::of), start, turn);
@@ -488,7 +488,7 @@ impl<'m> StateTransition<'m> {
         let nodes = (0..self.state.nodes.len() as u16).map(NodeId);
         let mut wanted = Vec::new();
         for node in nodes {
-            let start = StartMode::Earlier {
+            let start = ServerStartMode::Earlier {
                 phase: Duration::ZERO,
                 clock,
                 in_turn: true,

@@ -6,13 +6,17 @@ use crate::ScenarioBackend;
 use crate::config;
 use crate::draw::Draw;
 use crate::network::ends;
-use crate::servers::RandomServers;
-use crate::times::RunPhaseTimes;
+use crate::servers::GeneratedDeployment;
+use crate::times::FaultAndLoadDeadlines;
 use crate::topology::Topology;
 
 /// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
 /// it.
-pub(crate) fn timeline(servers: &RandomServers, times: RunPhaseTimes, draw: &mut Draw) -> Value {
+pub(crate) fn timeline(
+    servers: &GeneratedDeployment,
+    times: FaultAndLoadDeadlines,
+    draw: &mut Draw,
+) -> Value {
     let mut items = Vec::new();
     let mut failover_at = None;
     if !draw.once_in(8) {
@@ -30,8 +34,8 @@ pub(crate) fn timeline(servers: &RandomServers, times: RunPhaseTimes, draw: &mut
 
 /// Returns the optional faults, for half of all scenarios.
 pub(crate) fn faults(
-    servers: &RandomServers,
-    times: RunPhaseTimes,
+    servers: &GeneratedDeployment,
+    times: FaultAndLoadDeadlines,
     draw: &mut Draw,
 ) -> Option<Value> {
     if draw.once_in(2) {
@@ -64,8 +68,8 @@ pub(crate) fn faults(
 /// Returns an item with a time or a trigger. If a failover starts at `failover_at`, half of the
 /// timed items fall within the second around it.
 fn item(
-    servers: &RandomServers,
-    times: RunPhaseTimes,
+    servers: &GeneratedDeployment,
+    times: FaultAndLoadDeadlines,
     failover_at: Option<u64>,
     draw: &mut Draw,
 ) -> Value {
@@ -119,7 +123,7 @@ fn item(
 }
 
 /// Returns a trigger.
-fn trigger(servers: &RandomServers, draw: &mut Draw) -> Value {
+fn trigger(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let kinds = match servers.kind {
         // A cluster has no `FAILOVER` command, whose states and messages are the other triggers.
@@ -173,7 +177,7 @@ pub(crate) const FAULTS: [&str; 10] = [
 ];
 
 /// Returns a fault without its duration.
-fn fault(servers: &RandomServers, draw: &mut Draw) -> Value {
+fn fault(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
     let kinds: &[&str] = match servers.backend {
@@ -212,7 +216,7 @@ pub(crate) fn fault_of(
 }
 
 /// Returns a node and a command that starts a failover there.
-fn failover(servers: &RandomServers, draw: &mut Draw) -> (String, String) {
+fn failover(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
     let target = servers.replica(draw).unwrap_or("nowhere").to_owned();
     match servers.kind {
         Topology::Cluster => {
@@ -239,7 +243,7 @@ fn failover(servers: &RandomServers, draw: &mut Draw) -> (String, String) {
 }
 
 /// Returns a node and the commands that an operator runs there.
-fn commands(servers: &RandomServers, draw: &mut Draw) -> (String, Vec<String>) {
+fn commands(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, Vec<String>) {
     if draw.once_in(4) {
         let (node, command) = failover(servers, draw);
         return (node, vec![command]);
@@ -272,7 +276,7 @@ fn config_set(draw: &mut Draw) -> String {
 }
 
 /// Returns a command about the topology that any node of this deployment accepts.
-fn topology_command(servers: &RandomServers, node: &str, draw: &mut Draw) -> String {
+fn topology_command(servers: &GeneratedDeployment, node: &str, draw: &mut Draw) -> String {
     match servers.kind {
         Topology::Cluster => match draw.between(0, 5) {
             0 => "CLUSTER SLOTS".to_owned(),
@@ -291,7 +295,7 @@ fn topology_command(servers: &RandomServers, node: &str, draw: &mut Draw) -> Str
     }
 }
 
-fn command(servers: &RandomServers, draw: &mut Draw) -> String {
+fn command(servers: &GeneratedDeployment, draw: &mut Draw) -> String {
     let ms = draw.between(1, 900);
     let key = draw.between(0, 9);
     let node = servers.node(draw);

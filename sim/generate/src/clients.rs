@@ -5,16 +5,16 @@ use serde_json::{Map, Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-use crate::servers::RandomServers;
+use crate::servers::GeneratedDeployment;
 use crate::topology::Topology;
 
 /// Returns one to three groups of one to four clients.
-pub(crate) fn groups(servers: &RandomServers, draw: &mut Draw) -> Value {
+pub(crate) fn groups(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let groups = (0..draw.between(1, 3)).map(|index| group(index, servers, draw));
     groups.collect()
 }
 
-fn group(index: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
+fn group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let in_cluster = servers.kind == Topology::Cluster;
     let fitting = PRESETS.iter().filter(|preset| {
         let policy = preset.policy();
@@ -41,7 +41,7 @@ fn group(index: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
     group
 }
 
-fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
+fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let mut workload = json!({});
     let mut mix = Map::new();
     for _ in 0..draw.between(1, 4) {

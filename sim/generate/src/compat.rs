@@ -1,9 +1,9 @@
 //! Former names of public items.
 
 use crate::Draw;
-use crate::swarm::{FaultInjection, FaultInjector, StableRoleInterval};
+use crate::swarm::{FaultInjection, FaultInjectionGenerator, StableRoleInterval};
 
-impl FaultInjector {
+impl FaultInjectionGenerator {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `companion_injections`")]
     pub fn company(
@@ -18,13 +18,14 @@ impl FaultInjector {
 }
 
 pub mod parts {
-    pub use crate::parts::{JsonPath as Place, PathSegment as Step};
+    pub use crate::parts::{JsonPath as Place, JsonPathSegment as Step};
 }
 
 pub mod swarm {
     pub use crate::swarm::{
-        FaultInjection as Disturbance, FaultInjector as Swarm, InjectionTargetNode as Side,
-        InjectionTiming as Aim, SENTINEL_DECISIONS as SENTINEL_DECIDES,
+        FaultInjection as Disturbance, FaultInjectionGenerator as Swarm,
+        FaultTargetSelector as Side, FaultTimingStrategy as Aim,
+        SENTINEL_DECISIONS as SENTINEL_DECIDES,
     };
     pub use crate::swarm::{StableRoleInterval as Scene, SwarmFaultKind as Feature};
 }

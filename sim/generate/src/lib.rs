@@ -37,8 +37,8 @@ use serde_json::{Value, json};
 pub use draw::Draw;
 pub use smallest::smallest;
 
-use servers::RandomServers;
-use times::RunPhaseTimes;
+use servers::GeneratedDeployment;
+use times::FaultAndLoadDeadlines;
 
 /// Returns the scenario of `seed`. It is valid and small: a run takes tens of thousands of events.
 pub fn scenario(seed: u64) -> Value {
@@ -71,8 +71,8 @@ enum ScenarioBackend {
 
 fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     let draw = |part| Draw::of(seed, part);
-    let servers = RandomServers::draw(backend, &mut draw("servers"));
-    let times = RunPhaseTimes::draw(&servers, &mut draw("times"));
+    let servers = GeneratedDeployment::draw(backend, &mut draw("servers"));
+    let times = FaultAndLoadDeadlines::draw(&servers, &mut draw("times"));
     let mut scenario = servers.fields();
     scenario["name"] = json!(format!("random-{seed}"));
     scenario["phases"] = times.phases();

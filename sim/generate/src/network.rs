@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-use crate::servers::RandomServers;
+use crate::servers::GeneratedDeployment;
 use crate::topology::Topology;
 
 /// Returns latencies and loss rates, for half of all scenarios.
-pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value> {
+pub(crate) fn network(servers: &GeneratedDeployment, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
     }
@@ -53,7 +53,7 @@ fn latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
     }
 }
 
-fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
+fn path(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let (from, to) = ends(servers, draw);
     let mut path = json!({"from": from, "to": to, "latency": latency(servers.backend, draw)});
     if draw.once_in(3) {
@@ -69,7 +69,7 @@ fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
 }
 
 /// Returns two host selectors that have paths between them.
-pub(crate) fn ends(servers: &RandomServers, draw: &mut Draw) -> (String, String) {
+pub(crate) fn ends(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
     let from = match draw.between(0, 7) {
         0 => "all",
         1 => "nodes",

@@ -6,11 +6,11 @@ use serde_json::Value;
 pub use crate::compat::parts::*;
 
 /// A path into a JSON value, from the root.
-pub type JsonPath = Vec<PathSegment>;
+pub type JsonPath = Vec<JsonPathSegment>;
 
 /// One component of a [`JsonPath`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PathSegment {
+pub enum JsonPathSegment {
     /// The name of an object's member.
     Member(String),
     /// The index of an array's element.
@@ -22,11 +22,15 @@ pub fn places(scenario: &Value) -> Vec<JsonPath> {
     let mut places: Vec<JsonPath> = vec![Vec::new()];
     let mut next = 0;
     while let Some(path) = places.get(next).cloned() {
-        let steps: Vec<PathSegment> = match at(scenario, &path) {
-            Some(Value::Object(members)) => {
-                members.keys().cloned().map(PathSegment::Member).collect()
+        let steps: Vec<JsonPathSegment> = match at(scenario, &path) {
+            Some(Value::Object(members)) => members
+                .keys()
+                .cloned()
+                .map(JsonPathSegment::Member)
+                .collect(),
+            Some(Value::Array(elements)) => {
+                (0..elements.len()).map(JsonPathSegment::Element).collect()
             }
-            Some(Value::Array(elements)) => (0..elements.len()).map(PathSegment::Element).collect(),
             Some(Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_)) | None => {
                 Vec::new()
             }
@@ -42,39 +46,39 @@ pub fn places(scenario: &Value) -> Vec<JsonPath> {
 }
 
 /// Returns the value at `path`.
-pub fn at<'v>(value: &'v Value, path: &[PathSegment]) -> Option<&'v Value> {
+pub fn at<'v>(value: &'v Value, path: &[JsonPathSegment]) -> Option<&'v Value> {
     path.iter().try_fold(value, |value, step| match step {
-        PathSegment::Member(name) => value.get(name),
-        PathSegment::Element(index) => value.get(index),
+        JsonPathSegment::Member(name) => value.get(name),
+        JsonPathSegment::Element(index) => value.get(index),
     })
 }
 
-fn at_mut<'v>(value: &'v mut Value, path: &[PathSegment]) -> Option<&'v mut Value> {
+fn at_mut<'v>(value: &'v mut Value, path: &[JsonPathSegment]) -> Option<&'v mut Value> {
     path.iter().try_fold(value, |value, step| match step {
-        PathSegment::Member(name) => value.get_mut(name),
-        PathSegment::Element(index) => value.get_mut(index),
+        JsonPathSegment::Member(name) => value.get_mut(name),
+        JsonPathSegment::Element(index) => value.get_mut(index),
     })
 }
 
 /// Returns a copy of the scenario without the value at `path`.
-pub fn without(scenario: &Value, path: &[PathSegment]) -> Value {
+pub fn without(scenario: &Value, path: &[JsonPathSegment]) -> Value {
     let mut smaller = scenario.clone();
     if let Some((last, outside)) = path.split_last() {
         match (at_mut(&mut smaller, outside), last) {
-            (Some(Value::Object(members)), PathSegment::Member(name)) => {
+            (Some(Value::Object(members)), JsonPathSegment::Member(name)) => {
                 members.remove(name);
             }
-            (Some(Value::Array(elements)), PathSegment::Element(index)) => {
+            (Some(Value::Array(elements)), JsonPathSegment::Element(index)) => {
                 elements.remove(*index);
             }
-            (_, PathSegment::Member(_) | PathSegment::Element(_)) => {}
+            (_, JsonPathSegment::Member(_) | JsonPathSegment::Element(_)) => {}
         }
     }
     smaller
 }
 
 /// Returns a copy of the scenario with `part` at `path`, if that exists.
-pub fn with(scenario: &Value, path: &[PathSegment], part: Value) -> Value {
+pub fn with(scenario: &Value, path: &[JsonPathSegment], part: Value) -> Value {
     let mut other = scenario.clone();
     if let Some(old) = at_mut(&mut other, path) {
         *old = part;

@@ -8,7 +8,7 @@ use crate::draw::Draw;
 use crate::topology::Topology;
 
 /// A node. `replica_of` is the index of its primary.
-pub(crate) struct RandomNode {
+pub(crate) struct GeneratedNode {
     pub(crate) name: String,
     pub(crate) replica_of: Option<usize>,
     /// The node's own behaviour and configuration, as an object of scenario fields.
@@ -16,18 +16,18 @@ pub(crate) struct RandomNode {
 }
 
 /// The servers of a scenario.
-pub(crate) struct RandomServers {
+pub(crate) struct GeneratedDeployment {
     pub(crate) backend: ScenarioBackend,
     pub(crate) kind: Topology,
-    pub(crate) nodes: Vec<RandomNode>,
+    pub(crate) nodes: Vec<GeneratedNode>,
     pub(crate) keys_per_tag: u64,
     /// The behaviour, configuration and Sentinels, as an object of scenario fields. Real servers
     /// have no behaviour, because their binary determines it.
     shared: Value,
 }
 
-impl RandomServers {
-    pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> RandomServers {
+impl GeneratedDeployment {
+    pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> GeneratedDeployment {
         let kind = match (backend, draw.between(0, 9)) {
             (ScenarioBackend::RealServers, 0..8)
             | (ScenarioBackend::Model, 0..6)
@@ -57,7 +57,7 @@ impl RandomServers {
         if kind == Topology::Sentinel {
             shared["sentinel"] = sentinel(draw);
         }
-        RandomServers {
+        GeneratedDeployment {
             backend,
             kind,
             nodes,
@@ -97,7 +97,7 @@ impl RandomServers {
         fields
     }
 
-    fn written(&self, node: &RandomNode) -> Value {
+    fn written(&self, node: &GeneratedNode) -> Value {
         let mut written = node.overrides.clone();
         written["name"] = json!(node.name);
         if let Some(primary) = node.replica_of {
@@ -109,7 +109,7 @@ impl RandomServers {
 
 /// Returns one to four nodes: usually a primary and its replica, sometimes a chain, rarely a second
 /// primary.
-fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
+fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     let count = [1, 2, 2, 2, 2, 3, 3, 4][draw.between(0, 7) as usize];
     let above = |place: usize, draw: &mut Draw| match place {
         0 => None,
@@ -125,7 +125,7 @@ fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
 }
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
-fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
+fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     let one =
         |index, primary, draw: &mut Draw| node(backend, Topology::Cluster, index, primary, draw);
     let shards = match backend {
@@ -134,7 +134,7 @@ fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
         // Automatic failover needs three.
         ScenarioBackend::Hosted => *draw.entry(&[1, 2, 3, 3, 3, 4]),
     } as usize;
-    let mut nodes: Vec<RandomNode> = (0..shards).map(|place| one(place, None, draw)).collect();
+    let mut nodes: Vec<GeneratedNode> = (0..shards).map(|place| one(place, None, draw)).collect();
     for shard in 0..shards {
         for _ in 0..draw.between(0, 2) {
             if backend == ScenarioBackend::Model || nodes.len() < 8 {
@@ -151,7 +151,7 @@ fn node(
     index: usize,
     replica_of: Option<usize>,
     draw: &mut Draw,
-) -> RandomNode {
+) -> GeneratedNode {
     let mut overrides = json!({});
     if backend == ScenarioBackend::Model {
         let own = draw.once_in(6).then(|| behaviour(draw));
@@ -174,7 +174,7 @@ fn node(
     } else if kind == Topology::Standalone && draw.once_in(6) {
         overrides["config"] = real_config(kind, draw);
     }
-    RandomNode {
+    GeneratedNode {
         name: format!("n{index}"),
         replica_of,
         overrides,

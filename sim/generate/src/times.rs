@@ -4,20 +4,20 @@ use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-use crate::servers::RandomServers;
+use crate::servers::GeneratedDeployment;
 use crate::topology::Topology;
 
 /// The phases of a run, in milliseconds.
 #[derive(Copy, Clone)]
-pub(crate) struct RunPhaseTimes {
+pub(crate) struct FaultAndLoadDeadlines {
     pub(crate) faults_until: u64,
     pub(crate) load_until: u64,
     settle_within: u64,
 }
 
-impl RunPhaseTimes {
+impl FaultAndLoadDeadlines {
     /// Draws phases that are just long enough for this kind of deployment to fail over.
-    pub(crate) fn draw(servers: &RandomServers, draw: &mut Draw) -> RunPhaseTimes {
+    pub(crate) fn draw(servers: &GeneratedDeployment, draw: &mut Draw) -> FaultAndLoadDeadlines {
         let faults_until = match (servers.backend, servers.kind) {
             // Long enough that the harness's polling delay is small in comparison.
             (ScenarioBackend::RealServers, Topology::Cluster) => draw.between(4_000, 7_000),
@@ -35,7 +35,7 @@ impl RunPhaseTimes {
             ScenarioBackend::Hosted => 3_000,
             ScenarioBackend::Model | ScenarioBackend::RealServers => 0,
         };
-        RunPhaseTimes {
+        FaultAndLoadDeadlines {
             faults_until,
             load_until: faults_until + draw.between(0, 800) + recovery,
             settle_within: match servers.backend {

@@ -53,7 +53,7 @@ pub(crate) fn text<'a>(value: &'a Edn<'static>) -> Option<&'a str> {
 
 /// The index of an operation that cannot be linearized, and the values that the keys could have had
 /// at that point.
-pub(crate) struct LinearizationFailure {
+pub(crate) struct UnlinearizableOperation {
     pub(crate) last: usize,
     pub(crate) possible: Vec<Vec<Edn<'static>>>,
 }

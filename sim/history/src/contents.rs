@@ -13,15 +13,15 @@ use crate::values::ValueId;
 pub(crate) struct StoreContentsId(u32);
 
 /// An interner for assignments of values to keys. The default ID is that of the first base.
-pub(crate) struct StoreContentsTable {
+pub(crate) struct StoreContentsInterner {
     base: Vec<ValueId>,
     /// Each list is sorted by key, and has no value that equals the base's.
     differences: ListInterner<(u32, ValueId)>,
 }
 
-impl StoreContentsTable {
-    pub(crate) fn new(base: Vec<ValueId>) -> StoreContentsTable {
-        StoreContentsTable {
+impl StoreContentsInterner {
+    pub(crate) fn new(base: Vec<ValueId>) -> StoreContentsInterner {
+        StoreContentsInterner {
             base,
             differences: ListInterner::new(),
         }
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn live_assignments_survive_and_shed_what_they_share() {
         let [nil, one, two] = [0, 2, 3].map(ValueId::from_number);
-        let mut table = StoreContentsTable::new(vec![nil; 3]);
+        let mut table = StoreContentsInterner::new(vec![nil; 3]);
         let start = StoreContentsId::default();
         let mut left = table.with(start, [(0, one), (1, one)].into());
         let mut right = table.with(left, [(1, nil), (2, two)].into());

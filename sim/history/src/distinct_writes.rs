@@ -6,18 +6,18 @@ use std::collections::BTreeSet;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{KeyEffect, KeyedOperation, LinearizationFailure};
+use crate::call::{KeyEffect, KeyedOperation, UnlinearizableOperation};
 use crate::search::SearchLimitReached;
 use crate::single::{
     Action, Operation, Value, first_violation, is_linearizable, prefix_until, prepare,
 };
-use crate::values::{ValueId, ValueTable};
+use crate::values::{EdnValueInterner, ValueId};
 
 /// Converts the calls, or returns `None` if they need the general search.
 pub(crate) fn operations(
     calls: &[KeyedOperation],
     initial: ValueId,
-    values: &ValueTable,
+    values: &EdnValueInterner,
 ) -> Option<Vec<Operation>> {
     let effects: Option<Vec<KeyEffect>> = calls.iter().map(one_effect).collect();
     let effects = effects?;
@@ -87,8 +87,8 @@ fn number_of(value: &Edn<'_>) -> Option<u32> {
 /// If the search reaches a limit.
 pub(crate) fn check(
     all: &[Operation],
-    values: &ValueTable,
-) -> Result<Option<LinearizationFailure>, SearchLimitReached> {
+    values: &EdnValueInterner,
+) -> Result<Option<UnlinearizableOperation>, SearchLimitReached> {
     let fine = is_linearizable(&without_indexes(prepare(all)))?;
     Ok((!fine).then(|| explain_violation(all, values)))
 }
@@ -99,7 +99,7 @@ fn without_indexes(prepared: Vec<(usize, Operation)>) -> Vec<Operation> {
 
 /// Finds the first violation of a non-linearizable history, and the values that a read in its place
 /// could have returned.
-fn explain_violation(all: &[Operation], values: &ValueTable) -> LinearizationFailure {
+fn explain_violation(all: &[Operation], values: &EdnValueInterner) -> UnlinearizableOperation {
     let last = first_violation(all);
     let ends = all[last].returned;
     let mut history = all.to_vec();
@@ -113,7 +113,7 @@ fn explain_violation(all: &[Operation], values: &ValueTable) -> LinearizationFai
         Value::Text(number) => vec![values.get(ValueId::from_number(number)).clone()],
         Value::Number(number) => vec![Edn::Int(i64::from(number))],
     });
-    LinearizationFailure {
+    UnlinearizableOperation {
         last,
         possible: named.collect(),
     }

@@ -6,7 +6,7 @@ use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
 use crate::record::HistoryRecordType;
-use crate::search::{OperationBoundary, boundaries};
+use crate::search::{InvokeOrReturnEvent, boundaries};
 use crate::single::{Action, Operation, Value};
 
 /// An operation of a run, with the labels for its export.
@@ -43,8 +43,8 @@ pub fn to_edn(operations: &[RecordedOperation]) -> String {
         returned == Time::NEVER
     });
     let records = boundaries.iter().map(|boundary| match *boundary {
-        OperationBoundary { at, ends, index } if ends => (at, HistoryRecordType::Ok, index),
-        OperationBoundary { at, index, .. } => (at, HistoryRecordType::Invoke, index),
+        InvokeOrReturnEvent { at, ends, index } if ends => (at, HistoryRecordType::Ok, index),
+        InvokeOrReturnEvent { at, index, .. } => (at, HistoryRecordType::Invoke, index),
     });
     let records = records.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));
     for (number, (at, kind, index)) in records.enumerate() {

@@ -8,16 +8,16 @@ use rebound_engine::Time;
 use crate::call::{KeyEffect, KeyEffects, KeyedOperation};
 use crate::edn::EdnReader;
 use crate::error::ParseError;
-use crate::object::{ObjectKind, is_keyed, pair};
+use crate::object::{HistoryDataType, is_keyed, pair};
 use crate::parse::records;
 use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate, untagged};
-use crate::values::{ValueId, ValueTable};
+use crate::values::{EdnValueInterner, ValueId};
 
 /// Options for [`History::read`].
 #[derive(Clone, Debug, Default)]
-pub struct ParseOptions {
+pub struct HistoryParseOptions {
     /// The kind of object. If `None`, it is inferred from the operations.
-    pub object: Option<ObjectKind>,
+    pub object: Option<HistoryDataType>,
     /// The object's initial value, in EDN. If `None`, the object starts empty.
     pub initial: Option<String>,
 }
@@ -39,7 +39,7 @@ pub struct OperationSummary {
 
 /// The number of operations with each outcome.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct OutcomeCounts {
+pub struct OperationOutcomeCounts {
     /// Operations that took effect (`:ok`).
     pub ok: usize,
     /// Operations that had no effect (`:fail`).
@@ -52,13 +52,13 @@ pub struct OutcomeCounts {
 #[derive(Clone, Debug)]
 pub struct History {
     /// The kind of object.
-    pub object: ObjectKind,
+    pub object: HistoryDataType,
     /// The number of operations with each outcome.
-    pub counts: OutcomeCounts,
+    pub counts: OperationOutcomeCounts,
     pub(crate) initial: ValueId,
     /// The name of each key, or a single `nil` if the history has no keys.
     pub(crate) keys: Vec<Edn<'static>>,
-    pub(crate) values: ValueTable,
+    pub(crate) values: EdnValueInterner,
     /// The operations that observed a value or may have changed one.
     pub(crate) calls: Vec<KeyedOperation>,
     /// Parallel to `calls`.
@@ -71,15 +71,15 @@ impl History {
     /// # Errors
     /// If the text is malformed, or an operation does not suit the object. The error has the
     /// position.
-    pub fn read(text: &str, options: &ParseOptions) -> Result<History, ParseError> {
+    pub fn read(text: &str, options: &HistoryParseOptions) -> Result<History, ParseError> {
         let records = records(text)?;
         let object = match options.object {
             Some(object) => object,
-            None => ObjectKind::infer(&records)?,
+            None => HistoryDataType::infer(&records)?,
         };
-        let mut values = ValueTable::new();
+        let mut values = EdnValueInterner::new();
         let initial = match &options.initial {
-            Some(_) if object == ObjectKind::Mutex => {
+            Some(_) if object == HistoryDataType::Mutex => {
                 let what = "a mutex takes no initial value: it always starts unlocked";
                 return Err(ParseError::in_options(what));
             }
@@ -90,13 +90,13 @@ impl History {
                 })?;
                 values.id(initial)
             }
-            None if object == ObjectKind::Kv => values.id(Edn::string("")),
+            None if object == HistoryDataType::Kv => values.id(Edn::string("")),
             None => ValueId::NIL,
         };
         let mut builder = HistoryBuilder {
             history: History {
                 object,
-                counts: OutcomeCounts::default(),
+                counts: OperationOutcomeCounts::default(),
                 initial,
                 keys: Vec::new(),
                 values,
@@ -273,7 +273,8 @@ impl HistoryBuilder {
         if observed != Edn::Nil {
             return Some(KeyEffect::Read(self.history.values.id(observed)));
         }
-        let nothing = self.history.object == ObjectKind::Kv || self.history.initial == ValueId::NIL;
+        let nothing =
+            self.history.object == HistoryDataType::Kv || self.history.initial == ValueId::NIL;
         nothing.then_some(KeyEffect::Read(self.history.initial))
     }
 

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{KeyEffect, KeyedOperation, LinearizationFailure};
+use crate::call::{KeyEffect, KeyedOperation, UnlinearizableOperation};
 use crate::distinct_writes;
 use crate::history::{History, OperationSummary};
-use crate::object::ObjectKind;
+use crate::object::HistoryDataType;
 use crate::partition::{HistoryPartition, partition};
 use crate::record::abbreviate;
 use crate::search::{LinearizationSearch, MAX_OPEN, SearchLimitReached, boundaries};
 use crate::store::KeyValueStoreSpec;
-use crate::values::{ValueId, ValueTable};
+use crate::values::{EdnValueInterner, ValueId};
 
 /// The step limit for linearizing one operation in the general search.
 const MAX_STEPS: u32 = 1_000_000;
@@ -102,8 +102,8 @@ impl History {
         &self,
         calls: &[KeyedOperation],
         keys: usize,
-        values: &mut ValueTable,
-    ) -> Result<Option<LinearizationFailure>, SearchLimitReached> {
+        values: &mut EdnValueInterner,
+    ) -> Result<Option<UnlinearizableOperation>, SearchLimitReached> {
         let before = values.len();
         let mut run_search = |exact: bool, max_steps| {
             let first = vec![self.initial; keys];
@@ -115,7 +115,7 @@ impl History {
                     let reported = reported_keys(keys, &calls[last]);
                     let held = search.holds().into_iter();
                     let possible = held.map(|holds| search.object.held(holds, &reported));
-                    LinearizationFailure {
+                    UnlinearizableOperation {
                         last,
                         possible: possible.collect(),
                     }
@@ -130,7 +130,7 @@ impl History {
         };
         // Search again without merging unobserved values, so that the report can list them.
         let exact = run_search(true, MAX_STEPS_TO_EXPLAIN).ok().flatten();
-        Ok(Some(exact.unwrap_or(LinearizationFailure {
+        Ok(Some(exact.unwrap_or(UnlinearizableOperation {
             possible: Vec::new(),
             ..found
         })))
@@ -140,7 +140,7 @@ impl History {
         &self,
         part: &HistoryPartition,
         calls: &[KeyedOperation],
-        found: LinearizationFailure,
+        found: UnlinearizableOperation,
     ) -> LinearizabilityViolation {
         let last = &calls[found.last];
         let reported = reported_keys(part.keys.len(), last).into_iter();
@@ -183,8 +183,8 @@ impl History {
 
     fn describe_state(&self, held: &[Edn<'static>], names: &[String]) -> String {
         let value = |value: &Edn<'static>| match (self.object, value) {
-            (ObjectKind::Mutex, Edn::Nil) => "free".to_owned(),
-            (ObjectKind::Mutex, _) => "held".to_owned(),
+            (HistoryDataType::Mutex, Edn::Nil) => "free".to_owned(),
+            (HistoryDataType::Mutex, _) => "held".to_owned(),
             (_, Edn::Nil) => "nothing".to_owned(),
             (_, value) => abbreviate(value),
         };
@@ -231,7 +231,7 @@ fn reported_keys(keys: usize, call: &KeyedOperation) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ParseOptions;
+    use crate::HistoryParseOptions;
 
     fn transaction(steps: &str) -> String {
         format!("0 :invoke :txn [{steps}]\n0 :ok :txn [{steps}]\n")
@@ -247,7 +247,7 @@ mod tests {
         let chain: String = (0..4_000).map(link).collect();
         let stale = transaction("[:r 7 1] [:r 10007 nil]");
         let text = [transaction("[:w 0 1]"), chain, stale].concat();
-        let result = History::read(&text, &ParseOptions::default())
+        let result = History::read(&text, &HistoryParseOptions::default())
             .unwrap()
             .judge();
         let LinearizabilityResult::NotLinearizable(violations) = result else {

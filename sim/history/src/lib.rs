@@ -29,7 +29,7 @@
 //! [`History`] parses and checks any history in Jepsen's formats:
 //!
 //! ```
-//! use rebound_history::{History, LinearizabilityResult, ParseOptions};
+//! use rebound_history::{History, LinearizabilityResult, HistoryParseOptions};
 //!
 //! let text = r#"
 //!     {:process 0, :type :invoke, :f :write, :value 1}
@@ -38,7 +38,7 @@
 //!     {:process 2, :type :invoke, :f :read,  :value nil}
 //!     {:process 2, :type :ok,     :f :read,  :value 2}
 //! "#;
-//! let history = History::read(text, &ParseOptions::default())?;
+//! let history = History::read(text, &HistoryParseOptions::default())?;
 //! // Process 1 was never answered, but what process 2 read shows that it succeeded.
 //! assert_eq!(history.judge(), LinearizabilityResult::Linearizable);
 //! # Ok::<(), rebound_history::ParseError>(())
@@ -68,7 +68,7 @@ mod values;
 pub use compat::root::*;
 pub use error::ParseError;
 pub use export::{RecordedOperation, to_edn};
-pub use history::{History, OperationSummary, OutcomeCounts, ParseOptions};
+pub use history::{History, HistoryParseOptions, OperationOutcomeCounts, OperationSummary};
 pub use judge::{LinearizabilityResult, LinearizabilityViolation};
-pub use object::ObjectKind;
+pub use object::HistoryDataType;
 pub use search::{MAX_OPEN, SearchLimitReached};

@@ -8,7 +8,7 @@ use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate};
 
 /// The sequential specification that a history is checked against.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
-pub enum ObjectKind {
+pub enum HistoryDataType {
     /// A value that is read and written.
     Register,
     /// A register with compare-and-set.
@@ -21,29 +21,29 @@ pub enum ObjectKind {
     Kv,
 }
 
-impl ObjectKind {
+impl HistoryDataType {
     /// All kinds, in the order in which inference tries them.
-    pub const ALL: [ObjectKind; 5] = *ObjectKind::VARIANTS.first_chunk().unwrap();
+    pub const ALL: [HistoryDataType; 5] = *HistoryDataType::VARIANTS.first_chunk().unwrap();
 
     /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {
         match self {
-            ObjectKind::Register => "register",
-            ObjectKind::CasRegister => "cas-register",
-            ObjectKind::MultiRegister => "multi-register",
-            ObjectKind::Mutex => "mutex",
-            ObjectKind::Kv => "kv",
+            HistoryDataType::Register => "register",
+            HistoryDataType::CasRegister => "cas-register",
+            HistoryDataType::MultiRegister => "multi-register",
+            HistoryDataType::Mutex => "mutex",
+            HistoryDataType::Kv => "kv",
         }
     }
 
     /// Returns the values of `:f` that this kind supports.
     pub(crate) const fn functions(self) -> &'static [&'static str] {
         match self {
-            ObjectKind::Register => &["read", "write"],
-            ObjectKind::CasRegister => &["read", "write", "cas"],
-            ObjectKind::MultiRegister => &["txn"],
-            ObjectKind::Mutex => &["acquire", "release"],
-            ObjectKind::Kv => &["get", "put", "append"],
+            HistoryDataType::Register => &["read", "write"],
+            HistoryDataType::CasRegister => &["read", "write", "cas"],
+            HistoryDataType::MultiRegister => &["txn"],
+            HistoryDataType::Mutex => &["acquire", "release"],
+            HistoryDataType::Kv => &["get", "put", "append"],
         }
     }
 
@@ -51,12 +51,12 @@ impl ObjectKind {
     ///
     /// # Errors
     /// If no kind does. The error names the first operation that does not fit.
-    pub(crate) fn infer(records: &[HistoryRecord]) -> Result<ObjectKind, ParseError> {
-        let mut fits = ObjectKind::ALL.to_vec();
+    pub(crate) fn infer(records: &[HistoryRecord]) -> Result<HistoryDataType, ParseError> {
+        let mut fits = HistoryDataType::ALL.to_vec();
         for record in records {
-            let has = |kind: &ObjectKind| kind.functions().contains(&record.function.as_str());
+            let has = |kind: &HistoryDataType| kind.functions().contains(&record.function.as_str());
             if !fits.iter().any(has) {
-                let known = ObjectKind::ALL.iter().any(has);
+                let known = HistoryDataType::ALL.iter().any(has);
                 let expected = if known {
                     format!("an operation of a {}", fits[0].name())
                 } else {
@@ -73,8 +73,11 @@ impl ObjectKind {
 
 /// Returns true if values are `[key value]` pairs, as in Jepsen's histories of independent
 /// registers. In those, every read is invoked with `[key nil]`.
-pub(crate) fn is_keyed(kind: ObjectKind, records: &[HistoryRecord]) -> bool {
-    if !matches!(kind, ObjectKind::Register | ObjectKind::CasRegister) {
+pub(crate) fn is_keyed(kind: HistoryDataType, records: &[HistoryRecord]) -> bool {
+    if !matches!(
+        kind,
+        HistoryDataType::Register | HistoryDataType::CasRegister
+    ) {
         return false;
     }
     let mut telling = records

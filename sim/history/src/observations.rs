@@ -9,11 +9,11 @@ use std::ops::Bound;
 use clojure_reader::edn::Edn;
 
 use crate::call::{KeyEffect, KeyedOperation, text};
-use crate::values::{ValueId, ValueTable};
+use crate::values::{EdnValueInterner, ValueId};
 
 /// The remaining observations of one key.
 #[derive(Debug, Default)]
-struct KeyObservations {
+struct PendingKeyReads {
     /// The number of observations of each value.
     values: BTreeMap<ValueId, u32>,
     /// The same counts by string. A string matters while it is a prefix of an observed one.
@@ -26,17 +26,17 @@ struct KeyObservations {
 
 /// The remaining observations of each key.
 #[derive(Debug)]
-pub(crate) struct RemainingKeyObservations(Vec<KeyObservations>);
+pub(crate) struct PendingReadsByKey(Vec<PendingKeyReads>);
 
-impl RemainingKeyObservations {
+impl PendingReadsByKey {
     /// Counts the observations of all `calls`.
     pub(crate) fn new(
         keys: usize,
         calls: &[KeyedOperation],
-        values: &ValueTable,
-    ) -> RemainingKeyObservations {
-        let mut observations = RemainingKeyObservations(Vec::new());
-        observations.0.resize_with(keys, KeyObservations::default);
+        values: &EdnValueInterner,
+    ) -> PendingReadsByKey {
+        let mut observations = PendingReadsByKey(Vec::new());
+        observations.0.resize_with(keys, PendingKeyReads::default);
         for (key, effect) in calls.iter().flat_map(|call| &call.action) {
             let of = &mut observations.0[*key as usize];
             of.counted |= matches!(effect, KeyEffect::Increment(_));
@@ -52,7 +52,7 @@ impl RemainingKeyObservations {
     }
 
     /// Removes the observations of a completed call.
-    pub(crate) fn on_complete(&mut self, call: &KeyedOperation, values: &ValueTable) {
+    pub(crate) fn on_complete(&mut self, call: &KeyedOperation, values: &EdnValueInterner) {
         for (key, effect) in &call.action {
             let of = &mut self.0[*key as usize];
             let Some(value) = observed_value(*effect) else {
@@ -66,7 +66,7 @@ impl RemainingKeyObservations {
     }
 
     /// Returns true if the value, or a string that starts with it, will be observed.
-    pub(crate) fn has(&self, key: u32, value: ValueId, values: &ValueTable) -> bool {
+    pub(crate) fn has(&self, key: u32, value: ValueId, values: &EdnValueInterner) -> bool {
         let of = &self.0[key as usize];
         of.counted
             || of.values.contains_key(&value)

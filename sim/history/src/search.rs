@@ -59,12 +59,12 @@ pub(crate) trait SequentialSpecification {
     fn on_complete(&mut self, index: usize);
 
     /// Applies every open operation that can take effect immediately without loss of generality.
-    fn settle(&self, open: &OpenOperations, state: SearchState<Self>) -> SearchState<Self>;
+    fn settle(&self, open: &InFlightOperations, state: SearchState<Self>) -> SearchState<Self>;
 
     /// Returns the value after an open operation takes effect, or `None` if it cannot.
     fn apply(
         &mut self,
-        open: &OpenOperations,
+        open: &InFlightOperations,
         state: SearchState<Self>,
         index: usize,
     ) -> Option<Self::Contents>;
@@ -72,7 +72,7 @@ pub(crate) trait SequentialSpecification {
     /// Appends the states that operations without bits can reach from `state`.
     fn apply_indeterminate(
         &mut self,
-        _open: &OpenOperations,
+        _open: &InFlightOperations,
         _state: SearchState<Self>,
         _to: &mut Vec<SearchState<Self>>,
     ) {
@@ -94,9 +94,9 @@ pub(crate) trait SequentialSpecification {
 
 /// The open operations, indexed by bit.
 #[derive(Debug, Default)]
-pub(crate) struct OpenOperations(Vec<Option<usize>>);
+pub(crate) struct InFlightOperations(Vec<Option<usize>>);
 
-impl OpenOperations {
+impl InFlightOperations {
     fn count(&self) -> usize {
         self.0.iter().flatten().count()
     }
@@ -125,17 +125,17 @@ impl OpenOperations {
 /// An invocation or a completion. At equal times invocations sort first, so that the operations
 /// count as overlapping.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct OperationBoundary {
+pub(crate) struct InvokeOrReturnEvent {
     pub(crate) at: Time,
     pub(crate) ends: bool,
     pub(crate) index: usize,
 }
 
 /// Returns the invocations and completions of the given intervals, in time order.
-pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<OperationBoundary> {
-    let mut boundaries: Vec<OperationBoundary> = Vec::with_capacity(spans.size_hint().0 * 2);
+pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<InvokeOrReturnEvent> {
+    let mut boundaries: Vec<InvokeOrReturnEvent> = Vec::with_capacity(spans.size_hint().0 * 2);
     for (index, (invoked, returned)) in spans.enumerate() {
-        let boundary = |at, ends| OperationBoundary { at, ends, index };
+        let boundary = |at, ends| InvokeOrReturnEvent { at, ends, index };
         boundaries.push(boundary(invoked, false));
         if returned < Time::NEVER {
             boundaries.push(boundary(returned, true));
@@ -148,7 +148,7 @@ pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Opera
 /// The state of a running search.
 pub(crate) struct LinearizationSearch<O: SequentialSpecification> {
     pub(crate) object: O,
-    open: OpenOperations,
+    open: InFlightOperations,
     /// Sorted and deduplicated during the search. There is usually only one.
     states: Vec<SearchState<O>>,
     /// The limit on successor states that one completion may generate.
@@ -157,7 +157,7 @@ pub(crate) struct LinearizationSearch<O: SequentialSpecification> {
 
 impl<O: SequentialSpecification> LinearizationSearch<O> {
     pub(crate) fn new(object: O, max_steps: u32) -> LinearizationSearch<O> {
-        let open = OpenOperations::default();
+        let open = InFlightOperations::default();
         let initial = LinearizationState {
             holds: object.initial(),
             done: 0,
@@ -178,7 +178,7 @@ impl<O: SequentialSpecification> LinearizationSearch<O> {
     /// If the search reaches a limit.
     pub(crate) fn run(
         &mut self,
-        boundaries: &[OperationBoundary],
+        boundaries: &[InvokeOrReturnEvent],
     ) -> Result<Option<usize>, SearchLimitReached> {
         for boundary in boundaries {
             if !boundary.ends {

@@ -11,11 +11,11 @@ use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
 use crate::call::{KeyEffect, KeyEffects, KeyedOperation, text};
-use crate::contents::{StoreContentsId, StoreContentsTable};
+use crate::contents::{StoreContentsId, StoreContentsInterner};
 use crate::interner::ListInterner;
-use crate::observations::RemainingKeyObservations;
-use crate::search::{LinearizationState, OpenOperations, SearchState, SequentialSpecification};
-use crate::values::{ValueId, ValueTable};
+use crate::observations::PendingReadsByKey;
+use crate::search::{InFlightOperations, LinearizationState, SearchState, SequentialSpecification};
+use crate::values::{EdnValueInterner, ValueId};
 
 /// The memory limit of a search, for values and states.
 const MAX_BYTES: usize = 256 << 20;
@@ -25,20 +25,20 @@ const COMPACTION_SLACK_BYTES: usize = 4 << 10;
 
 /// An interned list of how many operations of unknown outcome have taken effect, by kind.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct UsedOperationCountsId(u32);
+pub(crate) struct IndeterminateCountsId(u32);
 
 /// The specification of a set of keys.
 pub(crate) struct KeyValueStoreSpec<'a> {
     calls: &'a [KeyedOperation],
-    values: &'a mut ValueTable,
-    holds: StoreContentsTable,
+    values: &'a mut EdnValueInterner,
+    holds: StoreContentsInterner,
     spent: ListInterner<(u32, u32)>,
     /// The memory of `holds` and `spent` after the last compaction.
     compacted_bytes: usize,
     /// Each kind of invoked operation of unknown outcome, with its count.
     indeterminate: Vec<(&'a KeyEffects, u32)>,
     /// If present, values that will not be observed are merged.
-    observations: Option<RemainingKeyObservations>,
+    observations: Option<PendingReadsByKey>,
 }
 
 impl<'a> KeyValueStoreSpec<'a> {
@@ -47,16 +47,15 @@ impl<'a> KeyValueStoreSpec<'a> {
     pub(crate) fn new(
         calls: &'a [KeyedOperation],
         first: Vec<ValueId>,
-        values: &'a mut ValueTable,
+        values: &'a mut EdnValueInterner,
         exact: bool,
     ) -> KeyValueStoreSpec<'a> {
-        let observations =
-            (!exact).then(|| RemainingKeyObservations::new(first.len(), calls, values));
+        let observations = (!exact).then(|| PendingReadsByKey::new(first.len(), calls, values));
         KeyValueStoreSpec {
             observations,
             calls,
             values,
-            holds: StoreContentsTable::new(first),
+            holds: StoreContentsInterner::new(first),
             spent: ListInterner::new(),
             compacted_bytes: 0,
             indeterminate: Vec::new(),
@@ -91,7 +90,7 @@ impl<'a> KeyValueStoreSpec<'a> {
     /// first without loss of generality.
     fn has_earlier_twin(
         &self,
-        open: &OpenOperations,
+        open: &InFlightOperations,
         done: u128,
         action: &KeyEffects,
         returned: (Time, usize),
@@ -103,7 +102,7 @@ impl<'a> KeyValueStoreSpec<'a> {
     }
 
     /// Returns true if `less` uses at most as many operations of each kind as `more`.
-    fn is_less(&self, less: UsedOperationCountsId, more: UsedOperationCountsId) -> bool {
+    fn is_less(&self, less: IndeterminateCountsId, more: IndeterminateCountsId) -> bool {
         let more = self.spent.get(more.0);
         let less = self.spent.get(less.0);
         less.iter().all(|(kind, count)| {
@@ -115,8 +114,8 @@ impl<'a> KeyValueStoreSpec<'a> {
 
 /// Returns a key's value after an effect, or `None` if the effect is impossible.
 fn apply_effect(
-    values: &mut ValueTable,
-    observations: Option<&RemainingKeyObservations>,
+    values: &mut EdnValueInterner,
+    observations: Option<&PendingReadsByKey>,
     key: u32,
     now: ValueId,
     effect: KeyEffect,
@@ -150,7 +149,7 @@ fn apply_effect(
 }
 
 /// Returns the value plus one. `nil` counts as zero.
-fn incremented(values: &mut ValueTable, now: ValueId) -> Option<ValueId> {
+fn incremented(values: &mut EdnValueInterner, now: ValueId) -> Option<ValueId> {
     let number = if let Edn::Int(number) = values.get(now) {
         *number
     } else if now == ValueId::NIL {
@@ -163,7 +162,7 @@ fn incremented(values: &mut ValueTable, now: ValueId) -> Option<ValueId> {
 
 impl SequentialSpecification for KeyValueStoreSpec<'_> {
     type Contents = StoreContentsId;
-    type Spent = UsedOperationCountsId;
+    type Spent = IndeterminateCountsId;
 
     fn initial(&self) -> StoreContentsId {
         StoreContentsId::default()
@@ -189,7 +188,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
     }
 
     /// Applies the read-only operations that match the current values.
-    fn settle(&self, open: &OpenOperations, mut state: SearchState<Self>) -> SearchState<Self> {
+    fn settle(&self, open: &InFlightOperations, mut state: SearchState<Self>) -> SearchState<Self> {
         let holds = state.holds;
         let held = |key: &u32| self.holds.get(holds, *key);
         for (bit, index) in open.pending(state.done) {
@@ -207,7 +206,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
 
     fn apply(
         &mut self,
-        open: &OpenOperations,
+        open: &InFlightOperations,
         state: SearchState<Self>,
         index: usize,
     ) -> Option<StoreContentsId> {
@@ -224,7 +223,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
 
     fn apply_indeterminate(
         &mut self,
-        open: &OpenOperations,
+        open: &InFlightOperations,
         state: SearchState<Self>,
         to: &mut Vec<SearchState<Self>>,
     ) {
@@ -247,7 +246,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
             };
             to.push(LinearizationState {
                 holds,
-                spent: UsedOperationCountsId(self.spent.id(&spent)),
+                spent: IndeterminateCountsId(self.spent.id(&spent)),
                 ..state
             });
         }
@@ -256,7 +255,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
     fn is_dominated(&self, state: SearchState<Self>, others: &BTreeSet<SearchState<Self>>) -> bool {
         let with = |spent| LinearizationState { spent, ..state };
         let mut alike =
-            others.range(with(UsedOperationCountsId(0))..=with(UsedOperationCountsId(u32::MAX)));
+            others.range(with(IndeterminateCountsId(0))..=with(IndeterminateCountsId(u32::MAX)));
         alike.any(|other| other.spent != state.spent && self.is_less(other.spent, state.spent))
     }
 
@@ -267,7 +266,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
         }
         let spent = std::mem::replace(&mut self.spent, ListInterner::new());
         for state in &mut *states {
-            state.spent = UsedOperationCountsId(self.spent.id(spent.get(state.spent.0)));
+            state.spent = IndeterminateCountsId(self.spent.id(spent.get(state.spent.0)));
         }
         let mut live: Vec<_> = states.iter_mut().map(|state| &mut state.holds).collect();
         self.holds.retain(&mut live);

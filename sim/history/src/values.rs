@@ -27,16 +27,16 @@ impl ValueId {
 
 /// The interner for a history's values.
 #[derive(Clone, Debug)]
-pub(crate) struct ValueTable {
+pub(crate) struct EdnValueInterner {
     list: Vec<Rc<Edn<'static>>>,
     ids: BTreeMap<Rc<Edn<'static>>, ValueId>,
     /// The total length of the string values.
     bytes: usize,
 }
 
-impl ValueTable {
-    pub(crate) fn new() -> ValueTable {
-        let mut values = ValueTable {
+impl EdnValueInterner {
+    pub(crate) fn new() -> EdnValueInterner {
+        let mut values = EdnValueInterner {
             list: Vec::new(),
             ids: BTreeMap::new(),
             bytes: 0,

@@ -5,7 +5,7 @@ use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use rebound_history::{History, LinearizabilityResult, ParseOptions};
+use rebound_history::{History, HistoryParseOptions, LinearizabilityResult};
 
 /// A key's value: empty if absent, one element for a number, one per letter for a string.
 type Held = Vec<u8>;
@@ -272,7 +272,7 @@ fn histories_of_both_kinds_are_tried() {
         let fine = (0..200).filter(|_| {
             let tree = choices().new_tree(&mut runner).expect("choices");
             let text = recorded(of, &tree.current()).text;
-            let history = History::read(&text, &ParseOptions::default()).expect("a history");
+            let history = History::read(&text, &HistoryParseOptions::default()).expect("a history");
             history.judge() == LinearizabilityResult::Linearizable
         });
         let fine = fine.count();
@@ -283,7 +283,8 @@ fn histories_of_both_kinds_are_tried() {
 /// Asserts that both checkers agree.
 fn agree(of: ObjectUnderTest, choices: &[Choice]) -> Result<(), TestCaseError> {
     let recorder = recorded(of, choices);
-    let history = History::read(&recorder.text, &ParseOptions::default()).expect("a history");
+    let history =
+        History::read(&recorder.text, &HistoryParseOptions::default()).expect("a history");
     let ours = match history.judge() {
         LinearizabilityResult::Linearizable => CheckResult::Ok,
         LinearizabilityResult::NotLinearizable(_) => CheckResult::Illegal,

@@ -43,7 +43,7 @@ impl ServerBinarySelection {
     /// Linux on x86-64.
     pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        return hosted::ProbedBinaries::probe(self).map(rebound_sim::real::register);
+        return hosted::VerifiedBinarySet::probe(self).map(rebound_sim::real::register);
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         Err(ServerError::new(
             "real servers run in virtual time only on Linux on x86-64: use a container or a virtual \

@@ -4,9 +4,9 @@ use serde_json::Value as Json;
 
 use rebound_sim::sentinel::{SentinelEvent, SentinelReply};
 use rebound_sim::valkey::{
-    Addr, CommandKind, Encoding, ErrorKind, HashSlot, InfoFieldsId, LinkState, MessageId, NodeId,
-    Redirect, RedirectKind, ReplicationStatus, Reply, ReplyValuesRef, Role, TopologyId,
-    TopologyRange, WriteId,
+    Addr, ClusterSlotsEntry, ClusterSlotsReplyId, CommandKind, Encoding, ErrorKind, HashSlot,
+    InfoFieldsId, LinkState, MessageId, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply,
+    ReplyValuesRef, Role, WriteId,
 };
 
 /// A RESP2 value.
@@ -65,7 +65,7 @@ impl Resp {
 
 /// A real reply that has no counterpart in the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UnknownReply(pub String);
+pub struct UnmodelledReply(pub String);
 
 /// Translates a real reply to `command` into the model's. `address` maps a host and port to the
 /// plan's address. `belief` is the node's last observed status, which the model attaches to
@@ -78,8 +78,8 @@ pub fn answer(
     reply: &Resp,
     belief: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
-) -> Result<Reply, UnknownReply> {
-    let unknown = || UnknownReply(reply.json().to_string());
+) -> Result<Reply, UnmodelledReply> {
+    let unknown = || UnmodelledReply(reply.json().to_string());
     match reply {
         Resp::Simple(text) => Reply::from_status(text).ok_or_else(unknown),
         Resp::Error(text) => match parse_redirect(text) {
@@ -95,7 +95,7 @@ pub fn answer(
         },
         // A caller that needs the slot map parses it with `topology`.
         Resp::Array(_) | Resp::Bulk(_) if returns_slot_map(command) => {
-            Ok(Reply::Topology(TopologyId(0)))
+            Ok(Reply::Topology(ClusterSlotsReplyId(0)))
         }
         Resp::Int(number) => u32::try_from(*number)
             .map(Reply::Int)
@@ -141,21 +141,22 @@ fn parse_redirect(text: &str) -> Option<(RedirectKind, &str)> {
 pub fn topology(
     reply: &Resp,
     address: impl Fn(&str, u16) -> Option<Addr>,
-) -> Option<Vec<TopologyRange>> {
+) -> Option<Vec<ClusterSlotsEntry>> {
     let node = |node: &Resp| {
         let [host, port] = node.items()?.first_chunk()?;
         address(&host.text()?, port.to_u16()?)
     };
     let range = |range: &Resp| {
         let ([first, last, primary], replicas) = range.items()?.split_first_chunk()?;
-        Some(TopologyRange {
+        Some(ClusterSlotsEntry {
             first: HashSlot(first.to_u16()?),
             last: HashSlot(last.to_u16()?),
             primary: node(primary)?,
             replicas: replicas.iter().map(node).collect::<Option<_>>()?,
         })
     };
-    let mut ranges: Vec<TopologyRange> = reply.items()?.iter().map(range).collect::<Option<_>>()?;
+    let mut ranges: Vec<ClusterSlotsEntry> =
+        reply.items()?.iter().map(range).collect::<Option<_>>()?;
     ranges.sort_by_key(|range| range.first);
     Some(ranges)
 }
@@ -309,7 +310,7 @@ fn info_reply(belief: ReplicationStatus, primary: Option<Addr>) -> Reply {
 mod tests {
     use super::*;
 
-    fn read(command: CommandKind, reply: Resp) -> Result<Reply, UnknownReply> {
+    fn read(command: CommandKind, reply: Resp) -> Result<Reply, UnmodelledReply> {
         answer(
             command,
             &reply,
@@ -364,7 +365,8 @@ mod tests {
         };
         let reply = Resp::Array(vec![range(101, 200, 7002), range(0, 100, 7001)]);
         let table = topology(&reply, |_, port| Some(Addr(port - 7000))).expect("a table");
-        let of = |range: &TopologyRange| (range.first.0, range.primary.0, range.replicas.clone());
+        let of =
+            |range: &ClusterSlotsEntry| (range.first.0, range.primary.0, range.replicas.clone());
         let all: Vec<_> = table.iter().map(of).collect();
         assert_eq!(all, [(0, 1, vec![Addr(11)]), (101, 2, vec![Addr(12)])]);
         assert_eq!(topology(&Resp::Nil, |_, _| None), None);

@@ -12,7 +12,7 @@ use rebound_engine::{RandomChooser, StreamId, Time};
 use rebound_sim::ScenarioRunner;
 use rebound_sim::client::{self, Client, ClientId, ClientSpec, Context, Workload};
 use rebound_sim::scenario::{self, Plan};
-use rebound_sim::trace::{NoTrace, TraceHash};
+use rebound_sim::trace::{NoTrace, TraceHasher};
 use rebound_sim::valkey::{AddressBook, ClusterSlotsReplies, Command, Reply, WriteId};
 use serde_json::json;
 
@@ -56,7 +56,7 @@ fn records(criterion: &mut Criterion, plan: Plan) {
     });
     group.bench_function("hashed", |bench| {
         bench.iter(|| {
-            let mut hash = TraceHash::default();
+            let mut hash = TraceHasher::default();
             for record in &records {
                 hash.absorb(record.at, &record.event);
             }

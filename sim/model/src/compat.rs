@@ -30,20 +30,22 @@ impl Checks {
 }
 
 pub mod check {
+    pub use crate::check::OperationHistorySink as RunHistory;
     pub use crate::check::{
-        PrimaryTracker as Primaries, RawFinding as Found, RunEnd as Ending,
-        StaleReadDetector as Freshness, StaleValue as Stale, UnfinishedCommand as Unfinished,
+        DetectedStaleRead as Stale, PrimaryTracker as Primaries, RawFinding as Found,
+        RunEnd as Ending, StaleReadDetector as Freshness, UnfinishedCommand as Unfinished,
     };
 }
 
 pub mod trace {
     pub use crate::trace::OutgoingMessage as Sending;
+    pub use crate::trace::TraceHasher as TraceHash;
     pub use crate::trace::TraceLevel as Wants;
 }
 
 pub mod world {
     pub use crate::world::ScenarioRunner as Runner;
-    pub use crate::world::{RandomFault as DrawnFault, random_faults as drawn_faults};
+    pub use crate::world::{SampledFault as DrawnFault, random_faults as drawn_faults};
 }
 
 pub mod root {

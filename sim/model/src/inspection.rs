@@ -9,21 +9,21 @@ use rebound_server::valkey::{CommandKind, NodeId, SlotRange};
 /// The facts that were collected about one node.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct NodeInspection {
+pub struct InspectedNodeState {
     /// Its data at the end, if it is a replica at the replication ID and offset of its primary.
-    pub data: Option<DataComparison>,
+    pub data: Option<ReplicaDataDiff>,
     /// Its view of the cluster at the end, if it is running.
-    pub slots: Option<SlotView>,
+    pub slots: Option<NodeSlotMapView>,
     /// Its replies to the operator's `WAIT` that counted at least one replica.
     pub waits: Vec<WaitReply>,
     /// Its replies to raw commands, in order.
-    pub replies: Vec<RawReply>,
+    pub replies: Vec<SendStepReply>,
 }
 
 /// The comparison of a replica's keys with those of its primary.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct DataComparison {
+pub struct ReplicaDataDiff {
     /// The primary.
     pub primary: NodeId,
     /// The replication offset of both.
@@ -32,10 +32,10 @@ pub struct DataComparison {
     pub differences: Vec<KeyDifference>,
 }
 
-impl DataComparison {
+impl ReplicaDataDiff {
     /// Creates a comparison.
-    pub fn new(primary: NodeId, offset: u64, differences: Vec<KeyDifference>) -> DataComparison {
-        DataComparison {
+    pub fn new(primary: NodeId, offset: u64, differences: Vec<KeyDifference>) -> ReplicaDataDiff {
+        ReplicaDataDiff {
             primary,
             offset,
             differences,
@@ -72,7 +72,7 @@ pub type SlotListing = Vec<(SlotRange, NodeId)>;
 /// A node's view of its cluster.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct SlotView {
+pub struct NodeSlotMapView {
     /// The nodes that it knows, including itself.
     pub known: Vec<NodeId>,
     /// The owners of slots, as in `CLUSTER NODES`.
@@ -115,7 +115,7 @@ impl WaitReply {
 /// A real server's reply to a command of a `send` step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct RawReply {
+pub struct SendStepReply {
     /// The time of the reply.
     pub at: Time,
     /// The command's index in `RealServerPlan::commands`.
@@ -124,9 +124,9 @@ pub struct RawReply {
     pub error: Option<String>,
 }
 
-impl RawReply {
+impl SendStepReply {
     /// Creates a reply.
-    pub fn new(at: Time, command: u32, error: Option<String>) -> RawReply {
-        RawReply { at, command, error }
+    pub fn new(at: Time, command: u32, error: Option<String>) -> SendStepReply {
+        SendStepReply { at, command, error }
     }
 }

@@ -4,11 +4,12 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::prefetch::{self, Stage};
 use rebound_engine::{
-    Distribution, Duration, Phase, Probability, RandomChooser, RunLimits, Scheduler, StreamId,
-    TieBreak, Time, World,
+    Distribution, Duration, Probability, RandomChooser, RunEndPhase, RunLimits, Scheduler,
+    SimulatedSystem, StreamId, TieBreak, Time,
 };
 use rebound_net::{
-    ConnId, ConnectionSide, HostId, NetEvent, Network, NetworkNotification, PathProfile, TcpTimers,
+    ConnId, ConnectionSide, HostId, LatencyLossProfile, NetEvent, Network, NetworkNotification,
+    TcpTimers,
 };
 
 /// The total commands per second, whatever the number of clients.
@@ -66,7 +67,7 @@ impl Echo {
     /// Creates the clients and starts their connections.
     fn new(clients: u32, scheduler: &mut Scheduler<Event>) -> Echo {
         let latency = Distribution::log_normal(Duration::micros(120), Duration::micros(400));
-        let line = PathProfile {
+        let line = LatencyLossProfile {
             latency: latency.expect("a median below its percentile"),
             loss: Probability::NEVER,
         };
@@ -106,7 +107,7 @@ impl Echo {
     }
 }
 
-impl World for Echo {
+impl SimulatedSystem for Echo {
     type Event = Event;
 
     #[inline]
@@ -133,7 +134,7 @@ impl World for Echo {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false

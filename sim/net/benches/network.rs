@@ -3,12 +3,12 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::{
-    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, TieBreak, Time,
-    World,
+    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    StopReason, TieBreak, Time,
 };
 use rebound_net::{
-    ConnId, ConnectionSide, HostId, MoreArrivalsHint, NetEvent, Network, NetworkNotification,
-    PathProfile, TcpTimers,
+    ConnId, ConnectionSide, HostId, LatencyLossProfile, MoreArrivalsHint, NetEvent, Network,
+    NetworkNotification, TcpTimers,
 };
 
 const SERVER: HostId = HostId(0);
@@ -49,7 +49,7 @@ impl Hosts {
     }
 }
 
-impl World for Hosts {
+impl SimulatedSystem for Hosts {
     type Event = Event;
 
     fn handle(&mut self, Event(event): Event, scheduler: &mut Scheduler<Event>) {
@@ -64,7 +64,7 @@ impl World for Hosts {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.awaited == 0
@@ -92,7 +92,7 @@ fn settle(hosts: &mut Hosts, scheduler: &mut Scheduler<Event>) {
 fn connected(clients: u32) -> (Hosts, Scheduler<Event>) {
     let mut scheduler = Scheduler::new(TieBreak::Fifo);
     let latency = Distribution::log_normal(Duration::micros(100), Duration::millis(1));
-    let line = PathProfile {
+    let line = LatencyLossProfile {
         latency: latency.expect("a median below its percentile"),
         loss: Probability::per_million(0),
     };

@@ -2,12 +2,12 @@
 //! of them 200 ms late, after a retransmission. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, TieBreak, Time,
-    World,
+    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    StopReason, TieBreak, Time,
 };
 use rebound_net::{
-    ConnectionSide, HostId, MoreArrivalsHint, NetEvent, Network, NetworkNotification, PathProfile,
-    TcpTimers,
+    ConnectionSide, HostId, LatencyLossProfile, MoreArrivalsHint, NetEvent, Network,
+    NetworkNotification, TcpTimers,
 };
 
 const SERVER: HostId = HostId(0);
@@ -29,7 +29,7 @@ struct Hosts {
     late: u32,
 }
 
-impl World for Hosts {
+impl SimulatedSystem for Hosts {
     type Event = Event;
 
     fn handle(&mut self, Event(event): Event, scheduler: &mut Scheduler<Event>) {
@@ -58,7 +58,7 @@ impl World for Hosts {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.last >= PINGS
@@ -71,7 +71,7 @@ impl World for Hosts {
 
 fn run(seed: u64) -> (StopReason, Time, u32) {
     let mut scheduler = Scheduler::new(TieBreak::Fifo);
-    let line = PathProfile {
+    let line = LatencyLossProfile {
         latency: Distribution::Constant(Duration::millis(1)),
         loss: Probability::per_million(100_000),
     };

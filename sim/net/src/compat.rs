@@ -1,5 +1,6 @@
 //! Released names of renamed items, and the released way to receive messages by handle.
 
+pub use crate::LatencyLossProfile as PathProfile;
 pub use crate::trace::TcpEvent as Note;
 pub use crate::types::CloseReason as Closing;
 pub use crate::{
@@ -7,7 +8,7 @@ pub use crate::{
     OutgoingMessage as Sending,
 };
 
-use crate::connection::PipePayload;
+use crate::connection::TcpItemPayload;
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, MoreArrivalsHint, NetEvent};
 use rebound_engine::{ListIndex, Scheduler, Time};
@@ -65,7 +66,7 @@ impl<M: Copy> Network<M> {
     pub fn read(&self, parcel: Parcel) -> (Time, &M) {
         if let Some(item) = self.items.get(parcel.slot).map(|node| &node.value)
             && item.deliver_at == parcel.stamp
-            && let PipePayload::Message(message) = &item.content
+            && let TcpItemPayload::Message(message) = &item.content
         {
             return (item.timing.sent_at, message);
         }

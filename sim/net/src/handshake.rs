@@ -3,7 +3,7 @@
 //! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
 //! the one transmission that gets through, which is computed at the start and moved by faults.
 
-use crate::connection::{Handshake, HandshakeWait, KeepaliveTimer, NagleState, TcpState};
+use crate::connection::{HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState};
 use crate::network::Network;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
@@ -51,7 +51,7 @@ impl<M: Copy> Network<M> {
         // Whether the SYN or its answer is lost, the initiator sends the SYN again.
         let retransmission = self.timers.syn_retransmission(syn.losses + answer.losses);
         let transmitted_at = retransmission.map_or(Time::NEVER, |after| at + after);
-        connection.handshake = Handshake {
+        connection.handshake = TcpHandshakeTiming {
             opened_at: at,
             transmitted_at,
             arrives_at: transmitted_at + syn.latency,

@@ -4,7 +4,9 @@
 //! when the path is cut or the peer forgets the connection, in the phase that it would have had,
 //! and stops with the first answer. Probes pass clogs, and random loss does not affect them.
 
-use crate::connection::{Connection, KeepaliveTimer, PipeItems, PipePayload, TcpPipe, TcpState};
+use crate::connection::{
+    Connection, KeepaliveTimer, PipeItems, TcpHalfConnection, TcpItemPayload, TcpState,
+};
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification, TcpKeepalive};
 use rebound_engine::{Duration, Scheduler, Time};
@@ -36,7 +38,7 @@ impl Connection {
         side: ConnectionSide,
         now: Time,
     ) {
-        let latest = |pipe: &TcpPipe| {
+        let latest = |pipe: &TcpHalfConnection| {
             let waits = pipe
                 .front(items)
                 .is_some_and(|item| item.timing.is_stuck() || item.timing.transmitted_at > now);
@@ -151,7 +153,7 @@ impl<M: Copy> Network<M> {
         } else if timer.unanswered >= options.count() {
             // Linux sends one reset, and does not repeat it.
             if !connection.pipes[out].cut {
-                self.transmit(sched, now, index, side, PipePayload::Rst);
+                self.transmit(sched, now, index, side, TcpItemPayload::Rst);
             }
             return self.time_out(sched, index, side);
         } else if is_cut {
@@ -165,7 +167,7 @@ impl<M: Copy> Network<M> {
             let arrives_at = now + connection.handshake.latencies[out];
             let back = &mut connection.pipes[side.other().sends().index()];
             self.in_flight -= back.lose_unsent(&mut self.items, now) as u64;
-            self.transmit(sched, arrives_at, index, side.other(), PipePayload::Rst);
+            self.transmit(sched, arrives_at, index, side.other(), TcpItemPayload::Rst);
             return None;
         };
         if !answered {

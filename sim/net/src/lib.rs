@@ -36,6 +36,6 @@ pub use compat::*;
 pub use network::Network;
 pub use trace::{OutgoingMessage, TcpEvent};
 pub use types::{
-    CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, MoreArrivalsHint,
-    NetEvent, NetworkNotification, PathProfile, Received, TcpKeepalive, TcpTimers,
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, LatencyLossProfile,
+    MoreArrivalsHint, NetEvent, NetworkNotification, Received, TcpKeepalive, TcpTimers,
 };

@@ -14,11 +14,11 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - ACKs matter only when a cut loses them, because retries can then run out.
 
-use crate::connection::{Connection, PipeItems, PipePayload, TcpState};
+use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState};
 use crate::path::{NONE, PathTable};
 use crate::types::{
-    CloseReason, ConnId, ConnectionSide, Direction, HostId, MoreArrivalsHint, NetEvent,
-    NetworkNotification, PathProfile, Received, TcpTimers,
+    CloseReason, ConnId, ConnectionSide, Direction, HostId, LatencyLossProfile, MoreArrivalsHint,
+    NetEvent, NetworkNotification, Received, TcpTimers,
 };
 use rebound_engine::{RandomChooser, Scheduler, Time, memory};
 
@@ -57,7 +57,7 @@ impl<M: Copy> Network<M> {
     pub fn new(
         names: &[String],
         servers: u32,
-        profiles: Vec<PathProfile>,
+        profiles: Vec<LatencyLossProfile>,
         tcp: TcpTimers,
         chooser: &mut RandomChooser,
     ) -> Self {
@@ -259,7 +259,7 @@ impl<M: Copy> Network<M> {
             self.abort(sched, at, conn, side);
             return;
         }
-        self.transmit(sched, at, index, side, PipePayload::Fin);
+        self.transmit(sched, at, index, side, TcpItemPayload::Fin);
         self.finish(index, side, false);
     }
 
@@ -297,7 +297,7 @@ impl<M: Copy> Network<M> {
             let at = at.max(sched.now());
             let pipe = &mut connection.pipes[side.sends().index()];
             self.in_flight -= pipe.lose_unsent(&mut self.items, at) as u64;
-            self.transmit(sched, at, index, side, PipePayload::Rst);
+            self.transmit(sched, at, index, side, TcpItemPayload::Rst);
         }
         self.finish(index, side, true);
     }
@@ -320,7 +320,7 @@ impl<M: Copy> Network<M> {
         for direction in Direction::BOTH {
             let pipe = &mut self.connections[index].pipes[direction.index()];
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
-            self.transmit(sched, at, index, direction.sender(), PipePayload::Rst);
+            self.transmit(sched, at, index, direction.sender(), TcpItemPayload::Rst);
         }
     }
 
@@ -390,7 +390,7 @@ impl<M: Copy> Network<M> {
         if next_at != Time::NEVER {
             sched.schedule(next_at, NetEvent::Arrives(conn, side).into());
         }
-        let PipePayload::Message(message) = head.content else {
+        let TcpItemPayload::Message(message) = head.content else {
             unreachable!("the head was just seen to be a message");
         };
         Some((head.timing.sent_at, message))
@@ -438,9 +438,9 @@ impl<M: Copy> Network<M> {
             self.lose_acknowledgement(sched, index, side, sent_at);
         }
         let how = match content {
-            PipePayload::Message(message) => return Some((Ok((sent_at, message)), more)),
-            PipePayload::Fin => CloseReason::Fin,
-            PipePayload::Rst => CloseReason::Reset,
+            TcpItemPayload::Message(message) => return Some((Ok((sent_at, message)), more)),
+            TcpItemPayload::Fin => CloseReason::Fin,
+            TcpItemPayload::Rst => CloseReason::Reset,
         };
         self.finish(index, side, how == CloseReason::Reset);
         Some((Err(how), MoreArrivalsHint::No))

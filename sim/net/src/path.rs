@@ -7,8 +7,10 @@
 use std::ops::Range;
 
 use crate::timers::{MAX_LOSSES, losses};
-use crate::types::{ConnId, Direction, HostId, PathProfile};
-use rebound_engine::{ChoiceTopic, Duration, Probability, RandomChooser, StreamId, StreamName};
+use crate::types::{ConnId, Direction, HostId, LatencyLossProfile};
+use rebound_engine::{
+    Duration, Probability, RandomChoicePurpose, RandomChooser, RandomStreamName, StreamId,
+};
 
 /// The index of no connection.
 pub(super) const NONE: u32 = u32::MAX;
@@ -22,7 +24,7 @@ const MAX_EAGER_SERVERS: u32 = 48;
 
 /// The random streams of a path.
 #[derive(Clone, Default)]
-struct PathStreams {
+struct PathRandomStreams {
     /// Each direction's delay stream, registered on first use.
     latencies: [Option<StreamId>; 2],
     /// Each direction's loss stream, registered once a loss is possible.
@@ -80,7 +82,7 @@ impl PathFaults {
 
 /// The constant properties of one direction of a path. Each pipe has a copy, which saves a lookup.
 #[derive(Copy, Clone)]
-pub(super) struct PathProperties {
+pub(super) struct CachedPathParameters {
     pub latencies: StreamId,
     /// Valid only if `is_lossy`. An `Option` would add a cache line to each connection.
     losses: StreamId,
@@ -89,7 +91,7 @@ pub(super) struct PathProperties {
     is_lossy: bool,
 }
 
-impl PathProperties {
+impl CachedPathParameters {
     /// Returns the loss stream, if the profile loses segments even without a fault.
     #[inline]
     pub fn losses(&self) -> Option<StreamId> {
@@ -110,10 +112,10 @@ pub(super) struct SegmentRandomDraws {
 pub(super) struct PathTable {
     names: Vec<String>,
     servers: u32,
-    profiles: Vec<PathProfile>,
+    profiles: Vec<LatencyLossProfile>,
     paths: Vec<HostPairPath>,
     faults: Vec<PathFaults>,
-    streams: Vec<PathStreams>,
+    streams: Vec<PathRandomStreams>,
     /// The servers that form a full mesh, and their common name.
     pub mesh: (Range<u32>, String),
 }
@@ -124,7 +126,7 @@ impl PathTable {
     pub fn new(
         names: &[String],
         servers: u32,
-        profiles: Vec<PathProfile>,
+        profiles: Vec<LatencyLossProfile>,
         chooser: &mut RandomChooser,
     ) -> PathTable {
         assert!(!profiles.is_empty(), "a network needs a profile");
@@ -230,14 +232,14 @@ impl PathTable {
         path: u32,
         direction: Direction,
         chooser: &mut RandomChooser,
-    ) -> PathProperties {
+    ) -> CachedPathParameters {
         let index = direction.index();
         let latencies = self.streams_mut(path).latencies[index];
         let latencies = latencies.unwrap_or_else(|| self.register(path, direction, chooser));
         let profile = self.path(path).profiles[index];
         let is_lossy = self.profiles[usize::from(profile)].loss != Probability::NEVER;
         let losses = is_lossy.then(|| self.loss_stream(path, direction, chooser));
-        PathProperties {
+        CachedPathParameters {
             latencies,
             losses: losses.unwrap_or(latencies),
             profile,
@@ -252,11 +254,11 @@ impl PathTable {
         &mut self,
         (path, conn): (u32, ConnId),
         direction: Direction,
-        route: PathProperties,
+        route: CachedPathParameters,
         chooser: &mut RandomChooser,
     ) -> SegmentRandomDraws {
         let profile = &self.profiles[usize::from(route.profile)];
-        let delay = ChoiceTopic::from(DELAYS[direction.index()]).part_of(conn.number());
+        let delay = RandomChoicePurpose::from(DELAYS[direction.index()]).part_of(conn.number());
         let mut latency = chooser.sample(route.latencies, delay, &profile.latency);
         let mut probability = profile.loss;
         if self.has_had_faults() {
@@ -303,7 +305,7 @@ impl PathTable {
     }
 
     /// Returns the streams of a path, and allocates their entry if it has none.
-    fn streams_mut(&mut self, path: u32) -> &mut PathStreams {
+    fn streams_mut(&mut self, path: u32) -> &mut PathRandomStreams {
         if self.paths[path as usize].streams == NONE {
             // A host's path to itself holds the streams that its paths in the mesh share.
             let from = path / self.servers;
@@ -315,7 +317,7 @@ impl PathTable {
             let entry = &mut self.paths[holder as usize].streams;
             if *entry == NONE {
                 *entry = self.streams.len() as u32;
-                self.streams.push(PathStreams::default());
+                self.streams.push(PathRandomStreams::default());
             }
             self.paths[path as usize].streams = self.paths[holder as usize].streams;
         }
@@ -328,7 +330,7 @@ impl PathTable {
     }
 
     /// Returns the names of a direction's delay and loss streams.
-    fn stream_names(&self, path: u32, direction: Direction) -> [StreamName; 2] {
+    fn stream_names(&self, path: u32, direction: Direction) -> [RandomStreamName; 2] {
         let from = &self.names[(path / self.servers) as usize];
         let to = if self.is_in_mesh(path) {
             &self.mesh.1
@@ -340,7 +342,7 @@ impl PathTable {
             Direction::Backward => "backward",
         };
         let path = format!("{from}>{to}");
-        ["", "/loss"].map(|what| StreamName::new("net", &path, &format!("{way}{what}")))
+        ["", "/loss"].map(|what| RandomStreamName::new("net", &path, &format!("{way}{what}")))
     }
 }
 
@@ -352,7 +354,7 @@ fn draw_losses(
     probability: Probability,
     chooser: &mut RandomChooser,
 ) -> u32 {
-    let topic = ChoiceTopic::from(LOSSES[direction.index()])
+    let topic = RandomChoicePurpose::from(LOSSES[direction.index()])
         .counted_with(DELAYS[direction.index()])
         .part_of(conn.number());
     let draw = |raw| u64::from(losses(raw, probability));

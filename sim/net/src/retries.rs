@@ -1,6 +1,6 @@
 //! Retransmission timeouts, and resets from ends that have forgotten a connection.
 
-use crate::connection::PipePayload;
+use crate::connection::TcpItemPayload;
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification};
 use rebound_engine::{Scheduler, Time};
@@ -51,10 +51,10 @@ impl<M: Copy> Network<M> {
         let pipe = &mut self.connections[index].pipes[side.other().sends().index()];
         let answered = pipe
             .front(&self.items)
-            .is_some_and(|item| !matches!(item.content, PipePayload::Rst));
+            .is_some_and(|item| !matches!(item.content, TcpItemPayload::Rst));
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         if answered {
-            self.transmit(sched, sched.now(), index, side, PipePayload::Rst);
+            self.transmit(sched, sched.now(), index, side, TcpItemPayload::Rst);
         }
     }
 

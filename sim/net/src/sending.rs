@@ -1,6 +1,6 @@
 //! The send path: coalesces writes into TCP segments, and samples their latency and loss.
 
-use crate::connection::{NagleDecision, NagleState, PipePayload, SegmentTiming, TcpState};
+use crate::connection::{NagleDecision, NagleState, SegmentTiming, TcpItemPayload, TcpState};
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, NetEvent};
 use rebound_engine::{Scheduler, Time};
@@ -35,7 +35,7 @@ impl<M: Copy> Network<M> {
         let at = at.max(sched.now()).max(pipe.last_sent_at);
         let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.is_recovering(at));
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
-            return self.transmit(sched, at, index, side, PipePayload::Message(*message));
+            return self.transmit(sched, at, index, side, TcpItemPayload::Message(*message));
         }
         // The fast path: no segment to join, no ACK to wait for, and no loss to recover.
         let path = (connection.path, conn);
@@ -44,7 +44,9 @@ impl<M: Copy> Network<M> {
             .draw(path, side.sends(), pipe.route(), &mut sched.chooser);
         let timing = SegmentTiming::new(at, drawn, &self.timers);
         self.in_flight += 1;
-        if let Some(due) = pipe.push(&mut self.items, timing, || PipePayload::Message(*message)) {
+        if let Some(due) = pipe.push(&mut self.items, timing, || {
+            TcpItemPayload::Message(*message)
+        }) {
             sched.schedule(due, NetEvent::Arrives(conn, side.other()).into());
         }
         if timing.is_late(self.timers.retries_limit) {
@@ -94,7 +96,7 @@ impl<M: Copy> Network<M> {
         at: Time,
         index: usize,
         side: ConnectionSide,
-        content: PipePayload<M>,
+        content: TcpItemPayload<M>,
     ) {
         let direction = side.sends();
         let id = self.id(index);
@@ -113,8 +115,8 @@ impl<M: Copy> Network<M> {
             && nagle.sender == side
         {
             placement = match content {
-                PipePayload::Message(_) => nagle.place_message(pipe, &self.items, at),
-                PipePayload::Fin | PipePayload::Rst => {
+                TcpItemPayload::Message(_) => nagle.place_message(pipe, &self.items, at),
+                TcpItemPayload::Fin | TcpItemPayload::Rst => {
                     nagle.place_close(pipe, &mut self.items, at, &self.timers)
                 }
             };
@@ -139,8 +141,8 @@ impl<M: Copy> Network<M> {
             && connection.recover_losses(&mut self.items, direction, &mut timing, &self.timers);
         let pipe = &mut connection.pipes[direction.index()];
         match content {
-            PipePayload::Message(_) => {}
-            PipePayload::Fin | PipePayload::Rst => pipe.ended = true,
+            TcpItemPayload::Message(_) => {}
+            TcpItemPayload::Fin | TcpItemPayload::Rst => pipe.ended = true,
         }
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {

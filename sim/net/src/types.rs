@@ -184,7 +184,7 @@ pub enum MoreArrivalsHint {
 
 /// The properties of a path in one direction, apart from faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PathProfile {
+pub struct LatencyLossProfile {
     /// One-way delay of a segment.
     pub latency: Distribution,
     /// The probability that a segment is lost, on each transmission.

@@ -6,7 +6,7 @@
 //!
 //! The crate is compiled twice. With `--cfg preload` it is the *guest*: a `no_std` shared library.
 //! Otherwise it is the simulator's safe interface to that library: [`LIBRARY`], [`SharedMemoryChannel`] and
-//! [`PreloadedCommand`]. On platforms other than Linux on x86-64 the crate is empty.
+//! [`PreloadProcessBuilder`]. On platforms other than Linux on x86-64 the crate is empty.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![cfg_attr(preload, no_std)]
@@ -24,7 +24,7 @@ mod spawn;
 mod syscall;
 
 #[cfg(not(preload))]
-pub use {channel::SharedMemoryChannel, spawn::PreloadedCommand};
+pub use {channel::SharedMemoryChannel, spawn::PreloadProcessBuilder};
 
 /// The guest, as an ELF shared object.
 #[cfg(not(preload))]

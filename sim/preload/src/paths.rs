@@ -4,7 +4,7 @@ use crate::abi::DATA_DIRECTORY;
 
 /// The classification of a path.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum FilePathClass {
+pub(crate) enum SandboxPathKind {
     /// Something in the private directory. The relative path begins at this offset.
     Private(usize),
     /// The private directory, by its absolute path.
@@ -20,39 +20,39 @@ pub(crate) enum FilePathClass {
 }
 
 /// Classifies `path`, given that the working directory is the private directory.
-pub(crate) fn locate(path: &[u8]) -> FilePathClass {
+pub(crate) fn locate(path: &[u8]) -> SandboxPathKind {
     let components = || path.split(|byte| *byte == b'/');
     let private = |location| {
         if components().any(|component| component == b"..") {
-            FilePathClass::Hidden
+            SandboxPathKind::Hidden
         } else {
             location
         }
     };
     if path.first() != Some(&b'/') {
-        return private(FilePathClass::Private(0));
+        return private(SandboxPathKind::Private(0));
     }
     if let Some(rest) = path.strip_prefix(DATA_DIRECTORY.as_bytes())
         && matches!(rest, [] | [b'/', ..])
         && components().all(|component| component != b"..")
     {
         return match rest.iter().position(|byte| *byte != b'/') {
-            Some(start) => FilePathClass::Private(DATA_DIRECTORY.len() + start),
-            None => FilePathClass::PrivateRoot,
+            Some(start) => SandboxPathKind::Private(DATA_DIRECTORY.len() + start),
+            None => SandboxPathKind::PrivateRoot,
         };
     }
     let name = components().next_back().unwrap_or_default();
     match path {
-        b"/dev/null" => FilePathClass::Null,
-        b"/dev/urandom" | b"/dev/random" => FilePathClass::Random,
+        b"/dev/null" => SandboxPathKind::Null,
+        b"/dev/urandom" | b"/dev/random" => SandboxPathKind::Random,
         _ if name
             .split(|byte| *byte == b'.')
             .skip(1)
             .any(|part| part == b"so") =>
         {
-            FilePathClass::Library
+            SandboxPathKind::Library
         }
-        _ => FilePathClass::Hidden,
+        _ => SandboxPathKind::Hidden,
     }
 }
 
@@ -63,20 +63,20 @@ mod tests {
     #[test]
     fn only_the_private_directory_and_libraries_are_visible() {
         for (path, location) in [
-            ("dump.rdb", FilePathClass::Private(0)),
-            ("/data/nodes.conf", FilePathClass::Private(6)),
-            ("/data//etc/passwd", FilePathClass::Private(7)),
-            ("/data", FilePathClass::PrivateRoot),
-            ("/data/", FilePathClass::PrivateRoot),
-            ("/database", FilePathClass::Hidden),
-            ("/data/../etc/passwd", FilePathClass::Hidden),
-            ("../other/dump.rdb", FilePathClass::Hidden),
-            ("/proc/cpuinfo", FilePathClass::Hidden),
-            ("/etc/resolv.sock", FilePathClass::Hidden),
-            ("/dev/urandom", FilePathClass::Random),
-            ("/dev/null", FilePathClass::Null),
-            ("/etc/ld.so.cache", FilePathClass::Library),
-            ("/opt/bin/../lib/libgcc_s.so.1", FilePathClass::Library),
+            ("dump.rdb", SandboxPathKind::Private(0)),
+            ("/data/nodes.conf", SandboxPathKind::Private(6)),
+            ("/data//etc/passwd", SandboxPathKind::Private(7)),
+            ("/data", SandboxPathKind::PrivateRoot),
+            ("/data/", SandboxPathKind::PrivateRoot),
+            ("/database", SandboxPathKind::Hidden),
+            ("/data/../etc/passwd", SandboxPathKind::Hidden),
+            ("../other/dump.rdb", SandboxPathKind::Hidden),
+            ("/proc/cpuinfo", SandboxPathKind::Hidden),
+            ("/etc/resolv.sock", SandboxPathKind::Hidden),
+            ("/dev/urandom", SandboxPathKind::Random),
+            ("/dev/null", SandboxPathKind::Null),
+            ("/etc/ld.so.cache", SandboxPathKind::Library),
+            ("/opt/bin/../lib/libgcc_s.so.1", SandboxPathKind::Library),
         ] {
             assert_eq!(locate(path.as_bytes()), location, "{path}");
         }

@@ -36,14 +36,14 @@ unsafe extern "C" {
 ///
 /// [`std::process::Command`] needs a full `fork` to run code before `exec`. That copies the
 /// simulator's page tables, and makes every thread fault on each page that it writes afterwards.
-pub struct PreloadedCommand<'a> {
+pub struct PreloadProcessBuilder<'a> {
     program: &'a Path,
     arguments: &'a [&'a str],
     directory: &'a Path,
 }
 
 /// The data of the child, which shares the parent's memory until `exec`.
-struct ChildSetUp<'a> {
+struct PreExecArgs<'a> {
     program: &'a CStr,
     directory: &'a CStr,
     arguments: &'a [*const c_char],
@@ -54,11 +54,11 @@ struct ChildSetUp<'a> {
     error: Option<io::Error>,
 }
 
-impl<'a> PreloadedCommand<'a> {
+impl<'a> PreloadProcessBuilder<'a> {
     /// Describes a run of `program`, an absolute path, in `directory`. The first of the `arguments`
     /// is the name of the process.
     pub fn new(program: &'a Path, arguments: &'a [&'a str], directory: &'a Path) -> Self {
-        PreloadedCommand {
+        PreloadProcessBuilder {
             program,
             arguments,
             directory,
@@ -91,7 +91,7 @@ impl<'a> PreloadedCommand<'a> {
         let arguments = c_strings(self.arguments)?;
         let paths = c_strings([self.program, self.directory])?;
         let null = std::fs::File::open("/dev/null")?;
-        start_child(&mut ChildSetUp {
+        start_child(&mut PreExecArgs {
             program: &paths[0],
             directory: &paths[1],
             arguments: &pointers(&arguments),
@@ -138,7 +138,7 @@ fn swap_signal_mask(mask: u64) -> u64 {
 
 /// Runs [`run_child`] in a new process, and waits until that has called `exec`, as `posix_spawn`
 /// does.
-fn start_child(set_up: &mut ChildSetUp<'_>) -> io::Result<i32> {
+fn start_child(set_up: &mut PreExecArgs<'_>) -> io::Result<i32> {
     const FLAGS: u64 = sys::CLONE_VM | sys::CLONE_VFORK | sys::SIGCHLD;
     // The elements give the stack its alignment of 16 bytes.
     let mut stack = Box::<[u128]>::new_uninit_slice(STACK_BYTES / size_of::<u128>());
@@ -161,8 +161,8 @@ fn start_child(set_up: &mut ChildSetUp<'_>) -> io::Result<i32> {
 
 /// The child's entry point. It neither allocates nor takes locks, and returns only on failure.
 extern "C" fn run_child(argument: *mut c_void) -> c_int {
-    // SAFETY: `start_child` passes a `ChildSetUp` and does not use it meanwhile.
-    let set_up = unsafe { &mut *argument.cast::<ChildSetUp<'_>>() };
+    // SAFETY: `start_child` passes a `PreExecArgs` and does not use it meanwhile.
+    let set_up = unsafe { &mut *argument.cast::<PreExecArgs<'_>>() };
     let prepared = inherit(set_up.descriptors)
         .and_then(|()| detach(set_up.directory))
         .and_then(|()| confine(set_up.parent));

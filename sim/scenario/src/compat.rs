@@ -5,45 +5,53 @@ use std::sync::Arc;
 use rebound_server::valkey::Addr;
 use serde_json::{Map, Value};
 
-use crate::results::{RecordedChoices, RunReport};
+use crate::results::{RecordedRandomChoices, RunReport};
 use crate::scenario::Plan;
 use crate::scenario::external_clients::{ExternalClient, RecordedClients};
 
 /// The former name of [`crate::scenario::external_clients`].
 pub mod guests {
     pub use crate::scenario::external_clients::{
-        ClientExit as Departure, ExternalClient as Guest, ExternalClients as Guests,
+        ClientExitState as Departure, ExternalClient as Guest, ExternalClients as Guests,
         RecordedClients as Visit,
     };
-    pub use crate::scenario::external_clients::{Effects, RealReply, RealServer};
+    pub use crate::scenario::external_clients::{Effects, RealReply, RealReplySource};
 }
 
 pub mod request {
-    pub use rebound_server::valkey::codec::EncodeError as NoWords;
+    pub use rebound_server::valkey::codec::CommandEncodeError as NoWords;
 }
 
 pub mod results {
     pub use crate::results::{
-        BounceConfig as Bounce, CauseGroup as Alike, CauseSummary as SweptCause,
-        ClientCounts as Clients, CommandCounts as Commands,
-        ConnectionStormConfig as ConnectionStorm, EarlyUnblockConfig as EarlyUnblock,
-        ErrorSurfacedConfig as ErrorSurfaced, FindingSignature as Same,
-        FlaggedCleanContrast as FigureApart, FlaggedVsClean as Apart,
-        LinearizabilityConfig as Linearizability, LostMessageConfig as LostMessage,
-        NoPrimaryConfig as NoPrimary, RankedSeed as Ranked, RedirectHeatMapTally as Heat,
-        RedirectPatternSummary as SweptHops, SeedTraceHash as SeedMark,
-        StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
-        StuckClientConfig as StuckClient, SweepDetailTally as Detail, SweepIdentity as SweepOf,
+        AllChecksConfig as CheckConfig, RecordedRandomChoices as RecordedChoices,
+        RedirectHeatMap as HeatMap, RegressionSeed as Regression,
+        RegressionSeedFile as Regressions, ScenarioTestKind as CheckKind,
+        ScenarioTestReport as CheckReport, ScenarioTestResult as CheckItem,
+        ScenarioTestTotals as CheckTotals, SweepSeedCoverage as SeedSpan,
+        TruncatedSeedList as SeedList,
+    };
+    pub use crate::results::{
+        BounceConfig as Bounce, CauseSummary as SweptCause, ClientCounts as Clients,
+        CommandCounts as Commands, ConnectionStormConfig as ConnectionStorm,
+        EarlyUnblockConfig as EarlyUnblock, ErrorSurfacedConfig as ErrorSurfaced,
+        FindingSignature as Same, FindingsOfCause as Alike, FlaggedCleanContrast as FigureApart,
+        FlaggedVsClean as Apart, LinearizabilityConfig as Linearizability,
+        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary,
+        RedirectHeatMapTally as Heat, RedirectPatternSummary as SweptHops,
+        SeedByChainLength as Ranked, SeedTraceHash as SeedMark, StaleReadConfig as StaleRead,
+        StaleRedirectConfig as StaleRedirect, StuckClientConfig as StuckClient,
+        SweepDetailTally as Detail, SweepIdentity as SweepOf,
         ThunderingHerdConfig as ThunderingHerd, TwoPrimariesConfig as TwoPrimaries,
         WriteCounts as Writes, describe_outcome as found_words,
     };
     pub use crate::results::{
-        BounceCounts as Bounces, CheckToggle as Toggle, ClientGroupReport as GroupReport,
-        ClientGroupTally as GroupTally, HeatMapRow as HeatRow, HistogramBucket as Bucket,
-        LatencyHistogram as Latencies, LatencyOutageReport as ServiceReport,
-        LatencyOutageTally as ServiceTally, LogHistogram as Buckets, ReadOrWrite as ServiceKind,
-        RedirectChainHop as ChainHop, RedirectChainLengths as ChainLengths, RedirectCounts as Hops,
-        RedirectEndpoints as Redirection, ResyncCounts as Resyncs,
+        BounceCounts as Bounces, ChainLengthBucket as ChainLengths, CheckToggle as Toggle,
+        ClientGroupReport as GroupReport, ClientGroupTally as GroupTally, HeatMapRow as HeatRow,
+        HistogramBucket as Bucket, LatencyHistogram as Latencies,
+        LatencyOutageReport as ServiceReport, LatencyOutageTally as ServiceTally,
+        LogScaleHistogram as Buckets, ReadOrWrite as ServiceKind, RedirectChainHop as ChainHop,
+        RedirectCounts as Hops, RedirectEndpoints as Redirection, ResyncCounts as Resyncs,
         SweepDetailReport as DetailReport, TimeBins as Bins, VerdictCounts as Verdicts,
     };
 }
@@ -55,6 +63,10 @@ pub mod scenario {
         LIVE_FALLBACK as AS_DRIVEN, LiveRunObstacle as Drivability,
         SentinelTarget as WhichSentinel, StepTiming as Occasion, live_obstacles as undrivable,
         reword_serde_error as phrase,
+    };
+    pub use crate::scenario::{
+        NetworkPathPlan as PathPlan, RandomFaultPlan as FaultSpec, RandomFaultsPlan as Faults,
+        TimelineStep as TimelineItem,
     };
     pub use rebound_server::text::{escape as plain, is_unprintable as is_unseen, truncate as cut};
 }
@@ -84,7 +96,7 @@ impl Plan {
     }
 }
 
-impl RecordedChoices {
+impl RecordedRandomChoices {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `all_unused`")]
     pub fn fits_nothing(&self, report: &RunReport) -> bool {

@@ -7,8 +7,8 @@
 //!              └─► session file
 //! ```
 //!
-//! The only nondeterministic input is the sequence of [`SessionStep`]s, which is recorded.
-//! Everything else follows from the seed, so a [`Session`] gives the same replies in every replay.
+//! The only nondeterministic input is the sequence of [`TimedClientAction`]s, which is recorded.
+//! Everything else follows from the seed, so a [`RealClientRecording`] gives the same replies in every replay.
 //!
 //! The checks rely on this. While a client runs, it is not known whether it will follow a redirect
 //! or give up. The complete transcript shows that, so a second pass replays the session with the
@@ -46,8 +46,8 @@ mod transcript;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use config::SessionConfig;
-pub use live::{ListenAddress, LiveServer, Options, ServeOutcome, ServerAddresses};
-pub use report::{ClientReport, WireTrafficReport};
+pub use live::{ListenAddress, LoopbackDeployment, ServeOptions, ServeOutcome, ServerAddresses};
+pub use report::{RealClientStats, WireTrafficReport};
 pub use resp::{Arg, RequestReader};
-pub use session::{Session, SessionFile};
-pub use step::{ClientAction, SessionEndReason, SessionStep};
+pub use session::{ClientRecordingFile, RealClientRecording};
+pub use step::{ClientAction, ServeEndReason, TimedClientAction};

@@ -12,14 +12,14 @@ use serde::Serialize;
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
-use crate::transcript::SessionTranscript;
+use crate::transcript::ClientTrafficTranscript;
 
 /// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename = "WireReport")]
 pub struct WireTrafficReport {
     /// The clients, in the order of their first connections with a command.
-    pub clients: Vec<ClientReport>,
+    pub clients: Vec<RealClientStats>,
     /// The number of requests for each command that was rejected as unknown.
     pub unknown_commands: BTreeMap<String, u64>,
     /// The number of keys that `stale-read` and `linearizability` cannot check; zero if both are
@@ -29,7 +29,8 @@ pub struct WireTrafficReport {
 
 /// The statistics of one real client.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
-pub struct ClientReport {
+#[serde(rename = "ClientReport")]
+pub struct RealClientStats {
     /// The name from `CLIENT SETNAME`, or else the library's name, or else the port of the first
     /// connection.
     pub name: String,
@@ -57,14 +58,14 @@ pub struct ClientReport {
 impl WireTrafficReport {
     pub(crate) fn of(
         config: &SessionConfig,
-        transcript: &SessionTranscript,
+        transcript: &ClientTrafficTranscript,
         reconstruction: &ReconstructedCommands,
     ) -> WireTrafficReport {
-        let named = |guest: &ExternalClient| ClientReport {
+        let named = |guest: &ExternalClient| RealClientStats {
             name: guest.name.clone(),
-            ..ClientReport::default()
+            ..RealClientStats::default()
         };
-        let mut clients: Vec<ClientReport> = reconstruction.guests.iter().map(named).collect();
+        let mut clients: Vec<RealClientStats> = reconstruction.guests.iter().map(named).collect();
         for (conn, connection) in (0..).zip(&transcript.connections) {
             let client = &mut clients[reconstruction.owner(conn).0 as usize];
             match connection.server_kind {

@@ -9,7 +9,7 @@ use crate::resp::Arg;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Step")]
-pub struct SessionStep {
+pub struct TimedClientAction {
     /// The virtual time in nanoseconds.
     pub at_ns: u64,
     /// The action.
@@ -51,14 +51,14 @@ pub enum ClientAction {
         on: u32,
     },
     /// The session ends.
-    End(SessionEndReason),
+    End(ServeEndReason),
 }
 
 /// The reason that a session ends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "End")]
-pub enum SessionEndReason {
+pub enum ServeEndReason {
     /// The scenario is over.
     Over,
     /// The client program has exited.
@@ -70,7 +70,7 @@ pub enum SessionEndReason {
 }
 
 /// Checks that the steps are in order and refer only to existing listeners and connections.
-pub(crate) fn check(steps: &[SessionStep], listeners: usize) -> Result<(), String> {
+pub(crate) fn check(steps: &[TimedClientAction], listeners: usize) -> Result<(), String> {
     let (mut latest, mut opened) = (0, 0);
     for (place, step) in steps.iter().enumerate() {
         let wrong = |what: String| Err(format!("steps[{place}]: {what}"));

@@ -8,50 +8,52 @@ use rebound_sim::valkey::{
     CommandKind, ExternalRequestId, Flags, MessageId, NodeId, Reply, WriteId,
 };
 
-use crate::commands::{ClientDataStore, ClientInfo, ConnectionMode, ServedCommand, ServerKind};
+use crate::commands::{
+    ClientInfo, CommandTableEntry, ProtocolAndSubscriptions, RealClientDataStore, ServerKind,
+};
 use crate::resp::{Arg, RespFrame};
-use crate::step::SessionEndReason;
+use crate::step::ServeEndReason;
 
 /// One input to the bridge: a step or a network event. Its number is the same in every pass over
 /// the session.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct BridgeInputEvent {
+pub(crate) struct TranscriptPosition {
     pub number: u64,
     pub at: Time,
 }
 
 /// The record of a session so far.
 #[derive(Debug, Default)]
-pub(crate) struct SessionTranscript {
-    pub connections: Vec<WireConnection>,
+pub(crate) struct ClientTrafficTranscript {
+    pub connections: Vec<TranscriptConnection>,
     /// Indexed by [`ExternalRequestId`].
     pub exchanges: Vec<RequestReplyExchange>,
-    pub store: ClientDataStore,
+    pub store: RealClientDataStore,
     /// Subscription events at nodes, with their connections.
-    pub subscriptions: Vec<(BridgeInputEvent, u32, SubscriptionEvent)>,
+    pub subscriptions: Vec<(TranscriptPosition, u32, SubscriptionEvent)>,
     /// The number of requests for each command that Rebound does not implement.
     pub unknown: BTreeMap<String, u64>,
-    pub latest: BridgeInputEvent,
-    pub end: Option<SessionEndReason>,
+    pub latest: TranscriptPosition,
+    pub end: Option<ServeEndReason>,
 }
 
-impl SessionTranscript {
+impl ClientTrafficTranscript {
     pub(crate) fn exchange(&self, call: ExternalRequestId) -> &RequestReplyExchange {
         &self.exchanges[call.0 as usize]
     }
 
-    pub(crate) fn connection(&self, number: u32) -> &WireConnection {
+    pub(crate) fn connection(&self, number: u32) -> &TranscriptConnection {
         &self.connections[number as usize]
     }
 }
 
 /// A real client's connection.
 #[derive(Debug)]
-pub(crate) struct WireConnection {
+pub(crate) struct TranscriptConnection {
     /// The server's state for the connection.
     pub client: ClientInfo,
     /// The mode as of the replies delivered so far.
-    pub mode: ConnectionMode,
+    pub mode: ProtocolAndSubscriptions,
     pub server_kind: ServerKind,
     /// The node that has read from the connection.
     pub node: Option<NodeId>,
@@ -59,7 +61,7 @@ pub(crate) struct WireConnection {
     pub is_connected: bool,
     /// True if the connection closes after the reply to its last request.
     pub is_quitting: bool,
-    pub closed: Option<(BridgeInputEvent, ConnectionCloseCause)>,
+    pub closed: Option<(TranscriptPosition, ConnectionCloseCause)>,
     /// Requests without a reply, in order.
     pub unanswered: VecDeque<ExternalRequestId>,
     /// Messages that the client gets after the next reply.
@@ -82,19 +84,19 @@ pub(crate) struct RequestReplyExchange {
     pub connection: u32,
     /// Empty for a protocol error.
     pub args: Vec<Arg>,
-    pub spec: Option<&'static ServedCommand>,
+    pub spec: Option<&'static CommandTableEntry>,
     pub kind: CommandKind,
     /// True for a data command that only a real server implements.
     pub is_other_data: bool,
     /// The IDs of its keys, in a cluster.
     pub keys: Vec<u32>,
-    pub sent: BridgeInputEvent,
+    pub sent: TranscriptPosition,
     /// The IDs of its writes.
     pub writes: Range<u32>,
     /// For an executed `GET`, `SET`, `DEL` or `INCR` without options, the key and its latest write
     /// afterwards.
     pub subject: Option<(u32, Option<WriteId>)>,
-    pub answer: Option<(BridgeInputEvent, Reply)>,
+    pub answer: Option<(TranscriptPosition, Reply)>,
     /// A summary of the reply.
     pub reply_summary: String,
 }

@@ -2,45 +2,65 @@
 
 use rebound_engine::Time;
 
-use crate::sentinel::{ConnSlot, Hello, HelloId, HelloLog, InstanceId, SentinelEvent};
+use crate::sentinel::{
+    ConnSlot, InstanceId, SentinelEvent, SentinelHello, SentinelHelloId, SentinelHelloInterner,
+};
 use crate::valkey::{
-    Behaviour, BehaviourRule, Belief, CannotFailOver, ClusterSlotsReplies, Config, ElectionReset,
-    InfoFields, InfoFieldsId, InfoFieldsLog, InjectedDefect, MgetValueTable, MigrationFailure,
-    NodeId, Remedy, RemedyTargetRule, ReplId, ReplyValuesRef, Server, StoredValue, TopologyId,
-    TopologyRange, VoteRefusal,
+    Behaviour, BehaviourRuleAccessor, Belief, CannotFailOver, ClusterSlotsEntry,
+    ClusterSlotsReplies, ClusterSlotsReplyId, Config, ElectionReset, InfoFields, InfoFieldsId,
+    InfoFieldsInterner, InjectedDefect, MgetValueTable, MigrationFailure, NodeId, Remedy,
+    RemedyTargetRule, ReplId, ReplyValuesRef, Server, StoredValue, VoteRefusal,
 };
 
 pub mod valkey {
     pub use crate::valkey::StoredValue as Value;
     pub use crate::valkey::{
-        BaseVersion as Base, BehaviourRule as Rule, BroadcastPolicy as News, BusDirection as Way,
+        BaseVersion as Base, BehaviourRuleAccessor as Rule, BusDirection as Way,
         ClusterInfo as ClusterSurvey, ConfigSetting as Setting, Dataset as Data,
-        DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
+        DroppedWrites as Dropped, ErrorWording as Wording, ExternalCommandOutcome as Outcome,
         HostClock as Clock, InfoFields as Particulars, InfoFieldsId as ParticularsId,
-        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd,
-        ModuleCallOutcome as Outcome, PeerAction as Relation, RandomSource as Chance,
-        RemedyTargetRule as Axis, ReplicaInfo as ReplicaSurvey,
-        ReplicationInfo as ReplicationSurvey, ReplicationStatus as Belief, ServerEvent as Note,
-        SlotClaim as Claim, StartMode as Start, WriteEffect as Writes,
+        InfoFieldsInterner as ParticularsLog, ManualFailoverOutcome as ManualEnd,
+        MembershipSubcommand as Relation, RandomSource as Chance, RemedyTargetRule as Axis,
+        ReplicaInfo as ReplicaSurvey, ReplicationInfo as ReplicationSurvey,
+        ReplicationStatus as Belief, RoleBroadcastTiming as News, ServerEvent as Note,
+        ServerStartMode as Start, SlotClaim as Claim, WriteEffect as Writes,
+        WriteLossCause as Replaced,
     };
     pub use crate::valkey::{
-        ClusterBusPackets as Packets, ClusterSlotsReplies as Topologies,
-        CountedVoteRefusals as CountedRefusals, EmptyReplStreamRule as EmptyStream,
-        EventLoopTurn as Turn, ExternalRequestId as CallId, InjectedDefect as Defect,
-        LostElectionRule as LostElection, MgetValueTable as ElementLog, PrimaryLinkId as LinkNo,
-        RedirectDuringFailover as WhileInProgress, RedirectLoopGuard as ClientGuard,
-        ReplyValuesRef as Elements, RequestTag as Tag, StalePacketRule as StalePackets,
-        WriteResult as Execution,
+        BehaviourNameError as CombinationError, BusLinkEvent as BusInput, BusPacketId as PacketId,
+        ClientUnblockMode as UnblockReason, ClusterSlotsEntry as TopologyRange,
+        ClusterSlotsReplyId as TopologyId, DatasetOrigin as LoadedFrom, DemotionTiming as Demotion,
+        DualChannelReplyRule as DualChannelReply, ElectionDelayRule as ElectionDelay,
+        ExternalCommandContext as ModuleContext, ExternalCommandHandler as Module,
+        FailoverRemedySet as Remedies, FailureReportCountRule as FailureReports,
+        GossipSelectionRule as GossipChoice, InitialClusterLayout as ClusterSpec,
+        LegacyRedisRules as RedisRules, PostponedUnblockRule as PostponedUnblock,
+        PromotionRetryRule as Promotion, RdbDownloadMode as SnapshotReader,
+        RdbSnapshotStore as Snapshots, RedirectEpochSupport as RedirectEpoch, ReplOffset as Offset,
+        ReplStreamEntry as StreamEntry, ReportedClusterNode as ClusterMember,
+        RoleChangeUnblockRule as BlockedClients, SyncSlotsSubcommand as SyncSlots,
+        TargetRedirectRule as FailoverTarget,
+    };
+    pub use crate::valkey::{
+        BusPacketStore as Packets, ClusterSlotsReplies as Topologies,
+        EmptyReplStreamRule as EmptyStream, EventLoopTurn as Turn, ExternalRequestId as CallId,
+        InjectedDefect as Defect, LostElectionRule as LostElection, MgetValueTable as ElementLog,
+        PrimaryLinkId as LinkNo, RedirectDuringFailover as WhileInProgress,
+        RedirectLoopGuard as ClientGuard, ReplyValuesRef as Elements, RequestTag as Tag,
+        StalePacketRule as StalePackets, VoteRefusalCountRule as CountedRefusals,
+        WriteDuplicateStatus as Execution,
     };
 }
 
 pub mod sentinel {
     pub use crate::sentinel::IncomingConnSlot as PeerSlot;
     pub use crate::sentinel::{
-        FailoverMode as Way, HelloLog as Hellos, InstanceId as Party, InstanceInfo as Watched,
-        SentinelEvent as Note, SentinelInfo as Survey, SentinelQuery as Query,
-        SentinelRelease as Release, SentinelReply as Answer, SentinelTimers as Timers,
+        FailoverMode as Way, InstanceId as Party, MonitoredInstanceInfo as Watched,
+        SentinelEvent as Note, SentinelHelloInterner as Hellos, SentinelInfo as Survey,
+        SentinelQuery as Query, SentinelRelease as Release, SentinelReply as Answer,
+        SentinelTimers as Timers,
     };
+    pub use crate::sentinel::{SentinelHello as Hello, SentinelHelloId as HelloId};
 }
 
 pub mod text {
@@ -55,7 +75,7 @@ impl Behaviour {
     }
 }
 
-impl BehaviourRule {
+impl BehaviourRuleAccessor {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `swap_in`")]
     pub fn of_other(&self, behaviour: &Behaviour, other: &Behaviour) -> &'static Behaviour {
@@ -103,15 +123,15 @@ impl MgetValueTable {
     }
 }
 
-impl HelloLog {
+impl SentinelHelloInterner {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `intern`")]
-    pub fn keep(&mut self, hello: Hello) -> HelloId {
+    pub fn keep(&mut self, hello: SentinelHello) -> SentinelHelloId {
         self.intern(hello)
     }
 }
 
-impl InfoFieldsLog {
+impl InfoFieldsInterner {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `intern`")]
     pub fn keep(&mut self, fields: InfoFields) -> InfoFieldsId {
@@ -168,7 +188,7 @@ impl Server {
 impl ClusterSlotsReplies {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `intern`")]
-    pub fn keep(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {
+    pub fn keep(&mut self, ranges: Vec<ClusterSlotsEntry>) -> ClusterSlotsReplyId {
         self.intern(ranges)
     }
 }

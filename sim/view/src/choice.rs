@@ -1,10 +1,10 @@
 //! Formats a run's recorded random choices as readable text.
 
-use rebound_engine::{ChoiceName, ChoiceValue};
+use rebound_engine::{ChoiceValue, RandomChoiceName};
 
 /// Describes a random choice as a clause, such as `the 3rd segment from app/0 to old on their 1st
 /// connection takes 40ms`.
-pub fn describe_choice(name: &ChoiceName, answer: ChoiceValue) -> String {
+pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
     let subject = &name.subject;
     let nth = ordinal(name.number);
     let part = name.part.map_or(String::new(), |part| {

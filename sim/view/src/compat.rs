@@ -2,17 +2,23 @@
 
 use rebound_sim::trace::Record;
 
-use crate::run::{NodeView, RoleStatus, RunState};
+use crate::run::{ReplicationRoleState, RunState, TrackedNodeState};
 use crate::story::{Story, StoryFilter, StoryLine};
 use crate::timeline::{RunDivergence, Timeline};
 
 pub mod root {
     pub use crate::{
-        ChangedHost as Changed, ClientView as Client, CommandView as Command,
-        EventColumns as Events, EventSummary as Told, MessageClass as Class, NodeView as Node,
-        RoleStatus as Said, RunDivergence as Parting, RunState as Run, StateColumns as States,
-        StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
-        TimelineBuilder as Painter, describe_choice as choice_in_words, render_line as line,
+        ActiveFaultReport as FaultState, ClientStateReport as ClientState,
+        NodeStateReport as NodeState, OpenCommandReport as CommandState,
+        RunStateReport as StateReport, TextTemplateTable as TextTable,
+    };
+    pub use crate::{
+        ChangedHost as Changed, ColumnarEvents as Events, ColumnarHostStates as States,
+        MessageClass as Class, ReplicationRoleState as Said, RunDivergence as Parting,
+        RunState as Run, StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
+        TimelineBuilder as Painter, TimelineEventText as Told, TrackedClientState as Client,
+        TrackedCommand as Command, TrackedNodeState as Node, describe_choice as choice_in_words,
+        render_line as line,
     };
     pub use crate::{
         StateBandKind as BandKind, TimelineLane as Lane, TimelineLaneKind as LaneKind,
@@ -25,6 +31,9 @@ pub mod diagram {
     pub use crate::diagram::{
         ArrowOutcome as Fate, ArrowStyle as ArrowLook, DiagramBuilder as Recorder,
         DiagramRowContent as What, HostStatus as Life, NoteStyle as NoteLook,
+    };
+    pub use crate::diagram::{
+        DiagramLifeline as Column, DiagramRow as Row, SequenceDiagram as Diagram,
     };
 }
 
@@ -53,10 +62,10 @@ impl Story {
     }
 }
 
-impl NodeView {
+impl TrackedNodeState {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `reported`")]
-    pub fn said(&self) -> Option<RoleStatus> {
+    pub fn said(&self) -> Option<ReplicationRoleState> {
         self.reported()
     }
 }

@@ -2,10 +2,10 @@
 //!
 //! [`RunState`] replays trace records into the state of every node and client. On top of it:
 //!
-//! - [`Story`] and [`StorySink`] describe the run event by event in English.
+//! - [`Story`] and [`NarratingSink`] describe the run event by event in English.
 //! - [`diagram`] builds a sequence diagram.
 //! - [`TimelineBuilder`] builds the data of the HTML report's timeline.
-//! - [`StateReport`] is a snapshot of all hosts at one instant.
+//! - [`RunStateReport`] is a snapshot of all hosts at one instant.
 //!
 //! For a cluster of more than 16 nodes, views show the shards in a [`ClusterFocus`] and summarize
 //! the others.
@@ -27,16 +27,18 @@ pub use focus::ClusterFocus;
 pub use format::{count, grouped, join_or_count};
 pub use large_cluster::is_routine_bus_event;
 pub use run::{
-    ChangedHost, ClientState, ClientView, CommandState, CommandView, FaultState, Hop, NodeState,
-    NodeView, RoleStatus, RunState, StateReport,
+    ActiveFaultReport, ChangedHost, ClientStateReport, Hop, NodeStateReport, OpenCommandReport,
+    ReplicationRoleState, RunState, RunStateReport, TrackedClientState, TrackedCommand,
+    TrackedNodeState,
 };
 pub use story::{
-    FocusedStory, LineSink, Story, StoryFilter, StoryKind, StoryLine, StorySink, render_line,
+    FocusedNarrator, NarratingSink, Story, StoryFilter, StoryKind, StoryLine, StoryLineOutput,
+    render_line,
 };
 pub use timeline::{
-    EventColumns, EventSummary, MessageClass, RunDivergence, StateBandKind, StateColumns,
-    TextTable, TimeWindow, Timeline, TimelineBuilder, TimelineLane, TimelineLaneKind,
-    TimelineStateBand, UndeliveredMessage,
+    ColumnarEvents, ColumnarHostStates, MessageClass, RunDivergence, StateBandKind,
+    TextTemplateTable, TimeWindow, Timeline, TimelineBuilder, TimelineEventText, TimelineLane,
+    TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
 };
 
 #[doc(hidden)]

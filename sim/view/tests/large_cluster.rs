@@ -7,7 +7,9 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::diagram::{DiagramBuilder, DiagramRowContent};
-use rebound_view::{ClusterFocus, StoryFilter, StoryLine, StorySink, TimeWindow, TimelineBuilder};
+use rebound_view::{
+    ClusterFocus, NarratingSink, StoryFilter, StoryLine, TimeWindow, TimelineBuilder,
+};
 
 /// Nine shards of two nodes, in which `s3` crashes.
 fn plan() -> Arc<Plan> {
@@ -28,7 +30,7 @@ fn run(plan: &Arc<Plan>, sink: &mut dyn Sink) -> RunReport {
 }
 
 fn story(plan: &Arc<Plan>, records: &[Record], filter: StoryFilter) -> Vec<StoryLine> {
-    let mut sink = StorySink::new(plan, plan.behaviour, filter, Vec::new());
+    let mut sink = NarratingSink::new(plan, plan.behaviour, filter, Vec::new());
     records.iter().for_each(|record| sink.record(record));
     sink.finish()
 }

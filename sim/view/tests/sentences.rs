@@ -18,7 +18,7 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Behaviour;
-use rebound_view::diagram::{Diagram, DiagramBuilder, DiagramRowContent};
+use rebound_view::diagram::{DiagramBuilder, DiagramRowContent, SequenceDiagram};
 use rebound_view::{ChangedHost, RunState, Story, StoryFilter, render_line};
 use serde_json::Value;
 
@@ -183,7 +183,7 @@ fn strings(value: &Value, into: &mut BTreeSet<String>) {
     }
 }
 
-fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
+fn diagram(diagram: SequenceDiagram, into: &mut BTreeSet<String>) {
     into.insert(diagram.title);
     into.extend(diagram.columns.into_iter().map(|column| column.name));
     for arrow in diagram.arrows {

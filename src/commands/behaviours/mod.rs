@@ -8,12 +8,12 @@ use std::iter::{once, repeat_n};
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, Gate, Remedies, Remedy};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, FailoverRemedySet, Gate, Remedy};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::remedies::RemedyEntry;
-use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE, VersionRule};
+use self::rules::{BehaviourRuleRow, CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE};
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -105,7 +105,7 @@ struct BehaviourEntry {
 
 impl From<&'static Behaviour> for BehaviourEntry {
     fn from(behaviour: &'static Behaviour) -> BehaviourEntry {
-        let values = |rules: &[VersionRule]| {
+        let values = |rules: &[BehaviourRuleRow]| {
             rules
                 .iter()
                 .map(|rule| (rule.key, (rule.value)(behaviour)))
@@ -189,22 +189,27 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
     // Each distinct set of cluster rules is listed under its last version, and each distinct set
     // of Redis rules under its first.
     let (mut cluster, mut redis): (Vec<&Behaviour>, Vec<&Behaviour>) = (Vec::new(), Vec::new());
-    for version in behaviours.iter().filter(|b| b.remedies == Remedies::NONE) {
+    for version in behaviours
+        .iter()
+        .filter(|b| b.remedies == FailoverRemedySet::NONE)
+    {
         cluster.retain(|other| other.cluster != version.cluster);
         cluster.push(version);
         if redis.iter().all(|other| other.redis != version.redis) {
             redis.push(version);
         }
     }
-    let section =
-        |heading: &str, mut table: AlignedTable, rules: &[VersionRule], columns: &[&Behaviour]| {
-            push_rules(&mut table, rules, columns);
-            format!(
-                "{}\n{}",
-                wrap(heading, ""),
-                table.render_split(out, width::text())
-            )
-        };
+    let section = |heading: &str,
+                   mut table: AlignedTable,
+                   rules: &[BehaviourRuleRow],
+                   columns: &[&Behaviour]| {
+        push_rules(&mut table, rules, columns);
+        format!(
+            "{}\n{}",
+            wrap(heading, ""),
+            table.render_split(out, width::text())
+        )
+    };
     let mut sections = vec![
         section(
             "The order of the gates, and other rules:",
@@ -236,7 +241,7 @@ fn new_table(behaviours: &[&Behaviour]) -> AlignedTable {
     table
 }
 
-fn push_rules(table: &mut AlignedTable, rules: &[VersionRule], behaviours: &[&Behaviour]) {
+fn push_rules(table: &mut AlignedTable, rules: &[BehaviourRuleRow], behaviours: &[&Behaviour]) {
     for rule in rules {
         table.push(once(rule.label).chain(behaviours.iter().map(|b| rule.display(b))));
     }
@@ -254,7 +259,7 @@ fn detail(out: &Output, behaviour: &Behaviour) -> String {
     for (index, gate) in behaviour.gates.iter().enumerate() {
         text.push_str(&format!("  {}. {}\n", index + 1, gate.name()));
     }
-    let list = |groups: &[&[VersionRule]]| {
+    let list = |groups: &[&[BehaviourRuleRow]]| {
         let mut table = AlignedTable::new(2, [Left, Left]);
         for rules in groups {
             push_rules(&mut table, rules, &[behaviour]);

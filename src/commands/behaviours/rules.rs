@@ -1,14 +1,15 @@
 //! The rules in which server versions differ, with their JSON names and their display names.
 
 use rebound_sim::valkey::{
-    Behaviour, BlockedClients, BroadcastPolicy, CountedVoteRefusals, Demotion, DualChannelReply,
-    ElectionDelay, EmptyReplStreamRule, FailoverTarget, FailureReports, Gate, GossipChoice,
-    LostElectionRule, PostponedUnblock, Promotion, RedirectDuringFailover, RedirectEpoch,
-    RedirectInMulti, RedirectLoopGuard, SnapshotReader, StalePacketRule,
+    Behaviour, DemotionTiming, DualChannelReplyRule, ElectionDelayRule, EmptyReplStreamRule,
+    FailureReportCountRule, Gate, GossipSelectionRule, LostElectionRule, PostponedUnblockRule,
+    PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport,
+    RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming, RoleChangeUnblockRule,
+    StalePacketRule, TargetRedirectRule, VoteRefusalCountRule,
 };
 
 /// One row of `rebound behaviours`.
-pub(super) struct VersionRule {
+pub(super) struct BehaviourRuleRow {
     /// The JSON key. It is part of the released format.
     pub key: &'static str,
     /// The name in the text output.
@@ -21,11 +22,11 @@ const fn rule(
     key: &'static str,
     label: &'static str,
     value: fn(&Behaviour) -> &'static str,
-) -> VersionRule {
-    VersionRule { key, label, value }
+) -> BehaviourRuleRow {
+    BehaviourRuleRow { key, label, value }
 }
 
-impl VersionRule {
+impl BehaviourRuleRow {
     /// Returns the value for the text output, which replaces the JSON values that are cryptic.
     pub fn display(&self, behaviour: &Behaviour) -> &'static str {
         match (self.value)(behaviour) {
@@ -74,7 +75,7 @@ impl VersionRule {
 }
 
 /// The rules of `FAILOVER` and replication in which the listed versions differ.
-pub(super) const STANDALONE: &[VersionRule] = &[
+pub(super) const STANDALONE: &[BehaviourRuleRow] = &[
     rule(
         "while_in_progress",
         "redirect in FAILOVER",
@@ -108,7 +109,7 @@ pub(super) const STANDALONE: &[VersionRule] = &[
 ];
 
 /// The rules that only remedies change.
-pub(super) const REMEDIED: &[VersionRule] = &[
+pub(super) const REMEDIED: &[BehaviourRuleRow] = &[
     rule("failover_target", "failover target", failover_target),
     rule("demotion", "demotion", demotion),
     rule("promotion", "repeated PSYNC FAILOVER", promotion),
@@ -121,7 +122,7 @@ pub(super) const REMEDIED: &[VersionRule] = &[
 ];
 
 /// The rules that changed between Redis 6.2 and 7.0.
-pub(super) const REDIS: &[VersionRule] = &[
+pub(super) const REDIS: &[BehaviourRuleRow] = &[
     rule("pauses", "client pauses", |b| {
         either(b.redis.pauses_are_apart, "each its own", "one for all")
     }),
@@ -163,11 +164,11 @@ pub(super) const REDIS: &[VersionRule] = &[
 ];
 
 /// The rules of cluster mode.
-pub(super) const CLUSTER: &[VersionRule] = &[
+pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     rule("election delay", "election delay", |b| {
         match b.cluster.election_delay {
-            ElectionDelay::HalfASecond => "0.5-1 s",
-            ElectionDelay::ByNodeTimeout { survives_zero } => {
+            ElectionDelayRule::HalfASecond => "0.5-1 s",
+            ElectionDelayRule::ByNodeTimeout { survives_zero } => {
                 either(survives_zero, "T/30", "T/30 (*)")
             }
         }
@@ -199,8 +200,8 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     rule("refusals count", "NACKs counted", |b| {
         match (b.cluster.refusal_is_told, b.cluster.counted_refusals) {
             (false, _) => "no",
-            (true, CountedVoteRefusals::All) => "all",
-            (true, CountedVoteRefusals::Curable) => "curable",
+            (true, VoteRefusalCountRule::All) => "all",
+            (true, VoteRefusalCountRule::Curable) => "curable",
         }
     }),
     rule("votes in reach", "lost election detected", |b| {
@@ -234,9 +235,9 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     }),
     rule("reports", "failure reports", |b| {
         match b.cluster.failure_reports {
-            FailureReports::OfAll => "all",
-            FailureReports::OfVoters => "of voters",
-            FailureReports::BySecond => "by second",
+            FailureReportCountRule::OfAll => "all",
+            FailureReportCountRule::OfVoters => "of voters",
+            FailureReportCountRule::BySecond => "by second",
         }
     }),
     rule("dials rationed", "reconnects throttled", |b| {
@@ -247,16 +248,16 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     }),
     rule("gossip chosen", "gossip selection", |b| {
         match b.cluster.gossip_choice {
-            GossipChoice::OneByOne => "one by one",
-            GossipChoice::InARow => "in a row",
+            GossipSelectionRule::OneByOne => "one by one",
+            GossipSelectionRule::InARow => "in a row",
         }
     }),
     rule("gossip about lost", "gossip revives lost node", |b| {
         yes_or_no(b.cluster.gossip_about_lost)
     }),
     rule("news", "role change announced", |b| match b.cluster.news {
-        BroadcastPolicy::WithNextPing => "next ping",
-        BroadcastPolicy::AtOnce | BroadcastPolicy::AlsoOfSubReplicas => "at once",
+        RoleBroadcastTiming::WithNextPing => "next ping",
+        RoleBroadcastTiming::AtOnce | RoleBroadcastTiming::AlsoOfSubReplicas => "at once",
     }),
     rule("demoted: slots", "demoted primary's slots", |b| {
         either(b.cluster.slots_outlive_role, "until claimed", "nobody's")
@@ -350,35 +351,35 @@ pub(super) fn redirect_in_multi(behaviour: &Behaviour) -> &'static str {
 
 pub(super) fn blocked_clients(behaviour: &Behaviour) -> &'static str {
     match behaviour.blocked_clients {
-        BlockedClients::UnblockAtDemotion => "demotion",
-        BlockedClients::UnblockAtCompletion => "completion",
-        BlockedClients::RedirectAtCompletion => "redirect",
+        RoleChangeUnblockRule::UnblockAtDemotion => "demotion",
+        RoleChangeUnblockRule::UnblockAtCompletion => "completion",
+        RoleChangeUnblockRule::RedirectAtCompletion => "redirect",
     }
 }
 
 pub(super) fn failover_target(behaviour: &Behaviour) -> &'static str {
     match behaviour.failover_target {
-        FailoverTarget::Redirects => "redirect",
-        FailoverTarget::Holds => "hold",
+        TargetRedirectRule::Redirects => "redirect",
+        TargetRedirectRule::Holds => "hold",
     }
 }
 
 pub(super) fn demotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.demotion {
-        Demotion::BeforeDialling => "before dialling",
-        Demotion::WhenConnected => "when connected",
+        DemotionTiming::BeforeDialling => "before dialling",
+        DemotionTiming::WhenConnected => "when connected",
     }
 }
 
 pub(super) fn promotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.promotion {
-        Promotion::Once => "refuse",
-        Promotion::Idempotent => "answer again",
+        PromotionRetryRule::Once => "refuse",
+        PromotionRetryRule::Idempotent => "answer again",
     }
 }
 
 pub(super) fn redirect_epoch(behaviour: &Behaviour) -> bool {
-    behaviour.redirect_epoch == RedirectEpoch::Carried
+    behaviour.redirect_epoch == RedirectEpochSupport::Carried
 }
 
 pub(super) fn client_guard(behaviour: &Behaviour) -> bool {
@@ -387,8 +388,8 @@ pub(super) fn client_guard(behaviour: &Behaviour) -> bool {
 
 pub(super) fn postponed_unblock(behaviour: &Behaviour) -> &'static str {
     match behaviour.postponed_unblock {
-        PostponedUnblock::Panics => "panic",
-        PostponedUnblock::Refused => "refuse",
+        PostponedUnblockRule::Panics => "panic",
+        PostponedUnblockRule::Refused => "refuse",
     }
 }
 
@@ -397,15 +398,15 @@ pub(super) fn dual_channel_reply(behaviour: &Behaviour) -> &'static str {
         return "-";
     }
     match behaviour.dual_channel_reply {
-        DualChannelReply::Refuses => "abort",
-        DualChannelReply::Accepts => "success",
+        DualChannelReplyRule::Refuses => "abort",
+        DualChannelReplyRule::Accepts => "success",
     }
 }
 
 pub(super) fn snapshot_load(behaviour: &Behaviour) -> &'static str {
     match behaviour.snapshot_reader {
-        SnapshotReader::EventLoop => "at once",
-        SnapshotReader::Thread => "by the cron",
+        RdbDownloadMode::EventLoop => "at once",
+        RdbDownloadMode::Thread => "by the cron",
     }
 }
 

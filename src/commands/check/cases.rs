@@ -2,20 +2,22 @@
 
 use std::sync::Arc;
 
-use rebound_batch::check::{CheckError, CheckTask, CheckTaskResult, CheckTaskSubject};
+use rebound_batch::check::{
+    RegressionCheckError, RegressionTask, RegressionTaskKind, RegressionTaskResult,
+};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
 use crate::render::ci::{
-    CiCase, CiCaseStatus, CiCaseSubject, CiReport, Reproducer, SourceLocation,
+    CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
 
 /// Adds the cases of a check that failed with `error`: invalid files, items that could not run, and
 /// the items that did.
-pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
+pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
     let mistakes = error.mistakes.iter().map(|mistake| {
         let index = SourceLocation::from(&mistake.location);
-        CiCase::broken(CiCaseSubject::File, index, mistake.message.clone())
+        CiCase::broken(CiAssertionKind::File, index, mistake.message.clone())
     });
     ci_report.cases.extend(mistakes);
     let items = error.items.iter().map(|(item, judged)| match judged {
@@ -30,12 +32,12 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
 }
 
 /// Adds a case for each item.
-pub fn add(ci_report: &mut CiReport, items: &[(CheckTask, CheckTaskResult)]) {
+pub fn add(ci_report: &mut CiReport, items: &[(RegressionTask, RegressionTaskResult)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
     ci_report.cases.extend(cases);
 }
 
-fn case(item: &CheckTask, judged: &CheckTaskResult) -> CiCase {
+fn case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     CiCase {
@@ -58,13 +60,13 @@ fn case(item: &CheckTask, judged: &CheckTaskResult) -> CiCase {
 }
 
 /// Returns the checks that must have no finding, with the explicitly named ones first.
-fn forbidden_checks(item: &CheckTask) -> Vec<CheckId> {
+fn forbidden_checks(item: &RegressionTask) -> Vec<CheckId> {
     let expectation = match &item.what {
-        CheckTaskSubject::Seed(_, regression) => {
+        RegressionTaskKind::Seed(_, regression) => {
             let is_new = |check: &CheckId| !regression.findings.contains(check);
             return CheckId::ALL.into_iter().filter(is_new).collect();
         }
-        CheckTaskSubject::Expectation(index, _) => &item.plan.expect[*index],
+        RegressionTaskKind::Expectation(index, _) => &item.plan.expect[*index],
     };
     let mut checks = expectation.never.clone();
     checks.extend(expectation.max_chain.map(|_| CheckId::Bounce));
@@ -76,13 +78,13 @@ fn forbidden_checks(item: &CheckTask) -> Vec<CheckId> {
 }
 
 /// Returns the item's case without a result.
-fn pending(item: &CheckTask) -> CiCase {
+fn pending(item: &RegressionTask) -> CiCase {
     let (subject, seeds) = match item.what {
-        CheckTaskSubject::Seed(seed, _) => {
-            (CiCaseSubject::Regression(seed), format!("seed {seed}"))
+        RegressionTaskKind::Seed(seed, _) => {
+            (CiAssertionKind::Regression(seed), format!("seed {seed}"))
         }
-        CheckTaskSubject::Expectation(_, seeds) => {
-            (CiCaseSubject::Expectation, format!("seeds 0..{seeds}"))
+        RegressionTaskKind::Expectation(_, seeds) => {
+            (CiAssertionKind::Expectation, format!("seeds 0..{seeds}"))
         }
     };
     CiCase {

@@ -6,11 +6,11 @@ mod text;
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::CheckOptions;
+use rebound_batch::RegressionCheckOptions;
 use rebound_batch::check::regression_file;
 
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{JobsArgument, OverrideArguments, ServerArguments, report_all};
+use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, report_all};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -22,7 +22,7 @@ use crate::render::text::format::check_totals;
 #[derive(Args)]
 pub struct Arguments {
     /// Number of seeds to test each expectation with
-    #[arg(long, value_name = "N", default_value_t = CheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = RegressionCheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
     seeds_per_scenario: u64,
     /// The folder with the scenarios and regressions.json
     #[arg(long, value_name = "DIR", default_value = "scenarios")]
@@ -36,7 +36,7 @@ pub struct Arguments {
     #[arg(long, conflicts_with_all = ["servers", "overrides"])]
     bless: bool,
     #[command(flatten)]
-    servers: ServerArguments,
+    servers: RealServerArguments,
     #[command(flatten)]
     overrides: OverrideArguments,
     #[command(flatten)]
@@ -63,7 +63,7 @@ fn check_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let options = CheckOptions {
+    let options = RegressionCheckOptions {
         folder: arguments.scenarios.clone(),
         seeds_per_scenario: arguments.seeds_per_scenario,
         threads: arguments.jobs.threads(),

@@ -1,14 +1,14 @@
 //! The text output of `rebound check`.
 
-use rebound_batch::CheckOptions;
-use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport};
+use rebound_batch::RegressionCheckOptions;
+use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestReport};
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::text::format::check_totals;
 
 /// Lists the items that did not pass, then the totals. With `passed`, it lists all items.
-pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
+pub fn text(out: &Output, report: &ScenarioTestReport, passed: bool) -> String {
     let mut text = String::new();
     for item in &report.items {
         let (style, word) = match item.outcome {
@@ -20,8 +20,8 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             CheckOutcome::NotJudged => (Style::Warning, "not judged"),
         };
         let kind = match item.kind {
-            CheckKind::Regression => "seed",
-            CheckKind::Expectation => "seeds",
+            ScenarioTestKind::Regression => "seed",
+            ScenarioTestKind::Expectation => "seeds",
         };
         text.push_str(&format!(
             "{}  {} under {}, {kind} {}: {}\n",
@@ -41,7 +41,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
         }
     }
     if report.totals.not_judged > 0 && !out.quiet() {
-        let seeds = CheckOptions::SEEDS_PER_SCENARIO;
+        let seeds = RegressionCheckOptions::SEEDS_PER_SCENARIO;
         text.push_str(&format!(
             "Shares and min_max_chain are judged only with --seeds-per-scenario {seeds} or more.\n"
         ));

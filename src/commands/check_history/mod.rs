@@ -9,7 +9,7 @@ use clap::Args;
 use clap::builder::TypedValueParser;
 use itertools::Itertools;
 use rebound_batch::files;
-use rebound_history::{History, ObjectKind, ParseOptions};
+use rebound_history::{History, HistoryDataType, HistoryParseOptions};
 
 pub use self::report::HistoriesReport;
 use self::report::{HistoryReport, HistoryVerdict};
@@ -26,19 +26,19 @@ pub struct Arguments {
     files: Vec<PathBuf>,
     /// The data type that the operations act on [default: guessed from their names]
     #[arg(long, value_name = "OBJECT", value_parser = object_parser())]
-    model: Option<ObjectKind>,
+    model: Option<HistoryDataType>,
     /// The initial value of each register, in EDN [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
 }
 
-fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
-    one_of(ObjectKind::ALL, |object| object.name().into())
+fn object_parser() -> impl TypedValueParser<Value = HistoryDataType> {
+    one_of(HistoryDataType::ALL, |object| object.name().into())
 }
 
 /// Checks each history. All files are parsed first, so that an invalid one fails early.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let reading = ParseOptions {
+    let reading = HistoryParseOptions {
         object: arguments.model,
         initial: arguments.initial.clone(),
     };
@@ -53,7 +53,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(exit(&report))
 }
 
-fn read(path: &Path, reading: &ParseOptions) -> Result<History, Failure> {
+fn read(path: &Path, reading: &HistoryParseOptions) -> Result<History, Failure> {
     let text = files::read_text(path)?;
     History::read(&text, reading)
         .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))

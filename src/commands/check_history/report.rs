@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use rebound_history::{History, LinearizabilityResult, LinearizabilityViolation, ParseOptions};
+use rebound_history::{
+    History, HistoryParseOptions, LinearizabilityResult, LinearizabilityViolation,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -57,7 +59,7 @@ pub struct HistoryReport {
     /// The number of operations with each outcome.
     pub operations: OperationCounts,
     /// For each object that is not linearizable, the first operation that shows this.
-    pub misfits: Vec<ViolationReport>,
+    pub misfits: Vec<NonLinearizableOperation>,
     /// The reason for an `undecided` verdict.
     pub why: Option<String>,
 }
@@ -79,7 +81,7 @@ pub struct OperationCounts {
 /// An operation that no linearization of the preceding history explains.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "MisfitReport")]
-pub struct ViolationReport {
+pub struct NonLinearizableOperation {
     /// The operation's keys, in EDN; empty if the history has a single object.
     pub keys: Vec<String>,
     /// The process that invoked it.
@@ -122,7 +124,7 @@ impl HistoriesReport {
 
 impl HistoryReport {
     /// Checks `history`.
-    pub fn new(path: &Path, history: &History, reading: &ParseOptions) -> HistoryReport {
+    pub fn new(path: &Path, history: &History, reading: &HistoryParseOptions) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
             // Such a history is trivially linearizable, which says nothing about the system.
             LinearizabilityResult::Linearizable if history.counts.ok == 0 => {
@@ -150,7 +152,10 @@ impl HistoryReport {
                 failed: counts.failed as u64,
                 unknown: counts.unknown as u64,
             },
-            misfits: misfits.into_iter().map(ViolationReport::from).collect(),
+            misfits: misfits
+                .into_iter()
+                .map(NonLinearizableOperation::from)
+                .collect(),
             why,
         }
     }
@@ -161,10 +166,10 @@ impl HistoryReport {
     }
 }
 
-impl From<LinearizabilityViolation> for ViolationReport {
-    fn from(violation: LinearizabilityViolation) -> ViolationReport {
+impl From<LinearizabilityViolation> for NonLinearizableOperation {
+    fn from(violation: LinearizabilityViolation) -> NonLinearizableOperation {
         let operation = violation.operation;
-        ViolationReport {
+        NonLinearizableOperation {
             keys: violation.keys,
             process: operation.process,
             operation: operation.what,

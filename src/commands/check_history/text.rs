@@ -2,7 +2,7 @@
 
 use rebound_sim::scenario::escape;
 
-use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, ViolationReport};
+use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, NonLinearizableOperation};
 use crate::output::{Output, Style, sanitize};
 use crate::render::text::format::{count, grouped, row, wrap};
 
@@ -73,7 +73,7 @@ fn details(history: &HistoryReport) -> String {
     text
 }
 
-fn explain(violation: &ViolationReport) -> String {
+fn explain(violation: &NonLinearizableOperation) -> String {
     let on = match &violation.keys[..] {
         [] => String::new(),
         [key] => format!(" on key {key}"),

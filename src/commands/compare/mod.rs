@@ -11,16 +11,16 @@ use std::sync::Arc;
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
 use rebound_batch::compare::{
-    CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
+    CompareCompletion, CompareReport, Metric, ScenarioComparison, check_behaviours,
 };
 use rebound_batch::{CompareOptions, files};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::ci::SummaryArgument;
+use crate::arguments::ci::CiSummaryArgument;
 use crate::arguments::{
-    JobsArgument, OverrideArguments, SeedArguments, ServerArguments, behaviour_named,
+    JobsArgument, OverrideArguments, RealServerArguments, SeedArguments, behaviour_named,
     check_runnable, load_plan,
 };
 use crate::exit::{Exit, Failure};
@@ -67,27 +67,27 @@ pub struct Arguments {
     #[command(flatten)]
     overrides: OverrideArguments,
     #[command(flatten)]
-    servers: ServerArguments,
+    servers: RealServerArguments,
     #[command(flatten)]
     jobs: JobsArgument,
     #[command(flatten)]
-    table: TableArgument,
+    table: TableFormatArgument,
     #[command(flatten)]
-    summary: SummaryArgument,
+    summary: CiSummaryArgument,
 }
 
 /// `--table`, shared by `compare` and `merge`.
 #[derive(Args, Clone, Copy)]
-pub struct TableArgument {
+pub struct TableFormatArgument {
     /// Layout of a comparison's table: for a terminal, as Markdown, or as CSV with one figure per
     /// line
     #[arg(long, value_name = "LAYOUT", default_value = "terminal")]
-    table: TableLayout,
+    table: TableFormat,
 }
 
 /// The layout of a comparison's text output.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-pub enum TableLayout {
+pub enum TableFormat {
     /// Aligned columns
     Terminal,
     /// Markdown tables
@@ -186,8 +186,8 @@ fn compare_behaviours(
     };
     let result = progress::compare(&options, out)?;
     let report = match result.outcome {
-        CompareOutcome::Done(report) => report,
-        CompareOutcome::Stopped { runs, of } => {
+        CompareCompletion::Done(report) => report,
+        CompareCompletion::Stopped { runs, of } => {
             let stopped = format!("stopped after {runs} of {of} runs");
             print_message(&format!("{stopped}: the same command continues from there"));
             arguments
@@ -226,10 +226,10 @@ fn warnings_of(
     of_scenario.chain(of_results).unique().collect()
 }
 
-impl TableArgument {
+impl TableFormatArgument {
     /// Rejects `--table` in combination with `--format json`.
     pub fn check(self, out: &Output) -> Result<(), Failure> {
-        if out.json_wanted() && self.table != TableLayout::Terminal {
+        if out.json_wanted() && self.table != TableFormat::Terminal {
             Err(Failure::usage(
                 "--table lays out text: leave it out with --format json",
             ))
@@ -243,7 +243,7 @@ impl TableArgument {
         self,
         report: &CompareReport,
         warnings: &[Vec<String>],
-        summary: &SummaryArgument,
+        summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
         let markdown = || match &report.variants {
@@ -251,14 +251,14 @@ impl TableArgument {
             None => table::markdown(report),
         };
         out.report(report, |out| match (self.table, &report.variants) {
-            (TableLayout::Terminal, Some(variants)) => {
+            (TableFormat::Terminal, Some(variants)) => {
                 variant_table::terminal(out, report, variants, warnings)
             }
-            (TableLayout::Terminal, None) if out.quiet() => table::verdicts(report),
-            (TableLayout::Terminal, None) => table::terminal(out, report, warnings),
-            (TableLayout::Markdown, _) => markdown(),
-            (TableLayout::Csv, Some(variants)) => variant_table::csv(variants),
-            (TableLayout::Csv, None) => table::csv(report),
+            (TableFormat::Terminal, None) if out.quiet() => table::verdicts(report),
+            (TableFormat::Terminal, None) => table::terminal(out, report, warnings),
+            (TableFormat::Markdown, _) => markdown(),
+            (TableFormat::Csv, Some(variants)) => variant_table::csv(variants),
+            (TableFormat::Csv, None) => table::csv(report),
         })?;
         out.flush()?;
         summary.write(|| format!("{}\n", markdown()))?;

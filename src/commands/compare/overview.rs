@@ -1,6 +1,6 @@
 //! The default text output of `rebound compare`: the conclusion, then the main metrics.
 
-use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
+use rebound_batch::compare::{BehaviourResults, Metric, ScenarioComparison};
 use rebound_sim::scenario::scenario_arguments;
 
 use crate::commands::compare::table::text_table;
@@ -9,7 +9,7 @@ use crate::render::text::comparison::conclusion::{conclusion, sentences};
 use crate::render::text::comparison::rows::{ComparisonRow, spread, sum};
 use crate::render::text::format::behaviour_options;
 use crate::render::text::format::{grouped, short_span, unvalidated_row};
-use crate::render::text::summary::{ScreenLayout, paragraph, warnings};
+use crate::render::text::summary::{OneScreenReport, paragraph, warnings};
 
 /// The most lines for one scenario.
 const MAX_LINES: usize = 50;
@@ -21,7 +21,7 @@ pub fn text(
     scenario: &ScenarioComparison,
     warnings: &[String],
 ) -> String {
-    let mut layout = ScreenLayout::default();
+    let mut layout = OneScreenReport::default();
     layout.required(format!("{}\n", out.paint(Style::Bold, title)));
     layout.required(paragraph(&conclusion(scenario), ""));
     layout.required("\n");
@@ -71,7 +71,11 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
 
 /// Returns a table with a row for each behaviour. It leaves out columns of zeros.
 fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
-    type KeyFigureColumn = (&'static str, fn(&BehaviourColumn) -> u64, fn(u64) -> String);
+    type KeyFigureColumn = (
+        &'static str,
+        fn(&BehaviourResults) -> u64,
+        fn(u64) -> String,
+    );
     let figures: [KeyFigureColumn; 7] = [
         ("flagged", |it| it.verdicts.flagged, grouped),
         ("inconclusive", |it| it.verdicts.inconclusive, grouped),
@@ -99,7 +103,7 @@ fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
     if figures.is_empty() {
         return String::new();
     }
-    let row = |column: &BehaviourColumn| ComparisonRow {
+    let row = |column: &BehaviourResults| ComparisonRow {
         label: column.behaviour.clone(),
         cells: (figures.iter())
             .map(|(_, value, show)| show(value(column)))

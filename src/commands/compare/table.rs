@@ -4,7 +4,7 @@ use std::iter::{once, repeat_n};
 
 use itertools::Itertools;
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
-use rebound_sim::results::SeedList;
+use rebound_sim::results::TruncatedSeedList;
 
 use super::overview;
 use crate::output::{Output, Style};
@@ -102,7 +102,7 @@ pub fn verdicts(report: &CompareReport) -> String {
 }
 
 /// Returns a suffix such as `: seeds 1, 4, 7, …`, or an empty string.
-fn first_seeds(seeds: &SeedList) -> String {
+fn first_seeds(seeds: &TruncatedSeedList) -> String {
     const SHOWN: usize = 3;
     let first = seeds.first.iter().take(SHOWN).join(", ");
     if first.is_empty() {

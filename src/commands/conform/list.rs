@@ -12,52 +12,53 @@ use crate::output::{Output, Style};
 
 /// The output of `rebound conform --list --format json`.
 #[derive(Serialize, JsonSchema)]
-pub struct ConformList {
+#[serde(rename = "ConformList")]
+pub struct LiveSupportList {
     /// Always `rebound.conform-list/1`.
     schema: String,
     /// The scenarios, by file name.
-    scenarios: Vec<ListedScenario>,
+    scenarios: Vec<ScenarioLiveSupport>,
 }
 
 /// A scenario's support for live servers.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Listed")]
-struct ListedScenario {
+struct ScenarioLiveSupport {
     /// The scenario's path.
     scenario: String,
     /// The scenario's `live` field.
     live: bool,
     /// The parts that cannot run on live servers.
-    cannot: Vec<UnsupportedPart>,
+    cannot: Vec<LiveUnsupportedFeature>,
 }
 
 /// A part of a scenario, or a check, that live servers do not support.
 #[derive(Clone, Serialize, JsonSchema)]
 #[schemars(rename = "Step")]
-pub struct UnsupportedPart {
+pub struct LiveUnsupportedFeature {
     /// Its JSON path, such as `timeline[2]`, or the name of the check.
     pub place: String,
     /// The reason.
     pub why: String,
 }
 
-impl From<LiveRunObstacle> for UnsupportedPart {
-    fn from(LiveRunObstacle { place, why }: LiveRunObstacle) -> UnsupportedPart {
-        UnsupportedPart { place, why }
+impl From<LiveRunObstacle> for LiveUnsupportedFeature {
+    fn from(LiveRunObstacle { place, why }: LiveRunObstacle) -> LiveUnsupportedFeature {
+        LiveUnsupportedFeature { place, why }
     }
 }
 
 pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, Failure> {
     let plans = load_all(named, folder)?;
-    let listed = plans.iter().map(|plan| ListedScenario {
+    let listed = plans.iter().map(|plan| ScenarioLiveSupport {
         scenario: plan.path.clone(),
         live: plan.live,
         cannot: live_obstacles(plan)
             .into_iter()
-            .map(UnsupportedPart::from)
+            .map(LiveUnsupportedFeature::from)
             .collect(),
     });
-    let list = ConformList {
+    let list = LiveSupportList {
         schema: "rebound.conform-list/1".to_owned(),
         scenarios: listed.collect(),
     };

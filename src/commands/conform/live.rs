@@ -9,7 +9,7 @@ use std::time::Duration;
 use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_conform::live::{ServerBinary, plan_for_seed, verdict};
 use rebound_conform::recording::RecordingFileLine;
-use rebound_conform::{ModelRunEnvelope, check_live_support};
+use rebound_conform::{ReferenceModelRuns, check_live_support};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{
     LiveRunObstacle, Plan, live_obstacles, portable_file_name, shell_path,
@@ -18,7 +18,7 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
-use super::list::UnsupportedPart;
+use super::list::LiveUnsupportedFeature;
 use super::random::{self, RandomScenarioTrial};
 use super::repeated::RepeatedRunCollector;
 use super::report::{ConformResults, ConformRun};
@@ -30,7 +30,7 @@ use crate::panic::catch;
 use rebound_batch::files;
 
 /// One live run.
-struct LiveJob<'a> {
+struct LiveRunJob<'a> {
     binary: &'a ServerBinary,
     plan: &'a Arc<Plan>,
     /// `plan`, with its random faults fixed to those of the seed.
@@ -41,7 +41,7 @@ struct LiveJob<'a> {
 
 /// The model's runs for each scenario path and behaviour. The first job that needs them computes
 /// them.
-type ModelRunCache = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ModelRunEnvelope>>>>;
+type ModelRunCache = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ReferenceModelRuns>>>>;
 
 /// Runs and compares all jobs. If one fails, the completed runs are returned with the failure.
 ///
@@ -85,7 +85,7 @@ pub fn run(
     for binary in binaries {
         for plan in &plans {
             let (driven, left_out) = plan_for_seed(plan, arguments.seed.unwrap_or(0));
-            items.extend((1..=arguments.repeat).map(|n| LiveJob {
+            items.extend((1..=arguments.repeat).map(|n| LiveRunJob {
                 binary,
                 plan,
                 driven: driven.clone(),
@@ -157,7 +157,7 @@ fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
     )))
 }
 
-impl LiveJob<'_> {
+impl LiveRunJob<'_> {
     fn work(
         &self,
         arguments: &Arguments,
@@ -194,7 +194,7 @@ impl LiveJob<'_> {
             None => None,
         };
         let not_judged = CheckId::ALL.into_iter().filter_map(|check| {
-            Some(UnsupportedPart {
+            Some(LiveUnsupportedFeature {
                 place: check.name().to_owned(),
                 why: check_live_support(check).err()?.to_owned(),
             })
@@ -213,7 +213,7 @@ impl LiveJob<'_> {
 /// Writes a recording as JSON Lines and returns its path.
 fn save_recording(
     folder: &Path,
-    item: &LiveJob<'_>,
+    item: &LiveRunJob<'_>,
     lines: &[RecordingFileLine],
 ) -> Result<String, Failure> {
     let name = format!(

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use rebound_batch::Seeds;
 use rebound_batch::files;
-use rebound_conform::live::{LiveError, LiveRun, ServerBinary, verdict};
-use rebound_conform::{ModelAgreement, ModelRunEnvelope};
+use rebound_conform::live::{LiveError, LiveRunResult, ServerBinary, verdict};
+use rebound_conform::{ModelAgreement, ReferenceModelRuns};
 use rebound_sim::scenario::{Plan, escape, parse};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -27,7 +27,8 @@ const CONFIRMATIONS: u32 = 3;
 
 /// The part of a run's result that is specific to `--random`.
 #[derive(Serialize, JsonSchema)]
-pub struct RandomRun {
+#[serde(rename = "RandomRun")]
+pub struct RandomScenarioResult {
     /// The scenario's seed.
     pub seed: u64,
     /// Observations that differed only intermittently. They do not count as differences.
@@ -58,10 +59,10 @@ pub struct RandomScenarioTrial<'a> {
 }
 
 /// One live run and its comparison.
-struct LiveAttempt {
+struct ComparedLiveRun {
     agreement: ModelAgreement,
     /// `None` if the run did not finish.
-    run: Option<LiveRun>,
+    run: Option<LiveRunResult>,
     thrown_away: u32,
 }
 
@@ -71,7 +72,7 @@ struct ConsecutiveLiveRuns {
     persistent: BTreeSet<String>,
     /// The observations that differed in any run.
     observed: BTreeSet<String>,
-    last: LiveAttempt,
+    last: ComparedLiveRun,
     thrown_away: u32,
 }
 
@@ -107,7 +108,7 @@ impl RandomScenarioTrial<'_> {
         if first.persistent.is_empty() {
             return Ok(ConformRun {
                 thrown_away,
-                random: Some(RandomRun {
+                random: Some(RandomScenarioResult {
                     seed: self.seed,
                     once: first.observed.into_iter().collect(),
                     smallest: None,
@@ -145,7 +146,7 @@ impl RandomScenarioTrial<'_> {
         }
         Ok(ConformRun {
             thrown_away,
-            random: Some(RandomRun {
+            random: Some(RandomScenarioResult {
                 seed: self.seed,
                 once: Vec::new(),
                 smallest: Some(smallest),
@@ -195,15 +196,15 @@ impl RandomScenarioTrial<'_> {
 fn attempt(
     trial: &LiveScenarioTrial<'_>,
     n: u32,
-    envelope: &mut ModelRunEnvelope,
-) -> Result<LiveAttempt, LiveError> {
+    envelope: &mut ReferenceModelRuns,
+) -> Result<ComparedLiveRun, LiveError> {
     match trial.drive(n) {
-        Ok(driven) => Ok(LiveAttempt {
+        Ok(driven) => Ok(ComparedLiveRun {
             agreement: trial.compare(&driven.run, n, envelope),
             run: Some(driven.run),
             thrown_away: driven.thrown_away,
         }),
-        Err(error) if error.underway => Ok(LiveAttempt {
+        Err(error) if error.underway => Ok(ComparedLiveRun {
             agreement: trial.agreement(n, vec![verdict::aborted_run(&error)]),
             run: None,
             thrown_away: 0,

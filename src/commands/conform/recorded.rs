@@ -9,7 +9,7 @@ use flate2::read::MultiGzDecoder;
 use rebound_batch::files::{BoundedReader, are_same, is_special};
 use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::{
-    AspectOutcome, ComparedAspect, ModelAgreement, cluster, compare_recording, parse,
+    ComparedAspect, ConformanceOutcome, ModelAgreement, cluster, compare_recording, parse,
 };
 use rebound_sim::scenario::{escape, quoted};
 use rebound_sim::valkey::Behaviour;
@@ -44,7 +44,7 @@ pub fn run(
         }
     }
     let mut runs: Vec<ConformRun> = Vec::new();
-    let mut series = RecordingSeries::default();
+    let mut series = ClusterRecordingGroup::default();
     for file in files {
         match compare(&file.path, forced) {
             Ok((run, lines, behaviour)) => {
@@ -69,12 +69,12 @@ pub fn run(
 
 /// Consecutive cluster recordings of the same script and version.
 #[derive(Default)]
-struct RecordingSeries {
+struct ClusterRecordingGroup {
     of: Option<(String, String, &'static Behaviour)>,
     recordings: Vec<Vec<RecordingFileLine>>,
 }
 
-impl RecordingSeries {
+impl ClusterRecordingGroup {
     fn accepts(&self, agreement: &ModelAgreement) -> bool {
         let same = |(label, variant, _): &(String, String, _)| {
             *label == agreement.label && *variant == agreement.variant
@@ -111,7 +111,7 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
     let row = ComparedAspect {
         what: "the file".to_owned(),
         compared: 0,
-        outcome: AspectOutcome::NotCompared { why: escape(&why) },
+        outcome: ConformanceOutcome::NotCompared { why: escape(&why) },
     };
     ConformRun::new(
         file,

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use rebound_conform::distributions::{RunMeasurements, compare, not_compared};
+use rebound_conform::distributions::{PhaseTimesAndCounts, compare, not_compared};
 use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
-use rebound_conform::{AspectOutcome, ComparedAspect, format_observations};
+use rebound_conform::{ComparedAspect, ConformanceOutcome, format_observations};
 use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -19,7 +19,7 @@ use crate::output::{Output, Style};
 /// A comparison of phase lengths and counts between repeated live runs and the model's runs.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Together")]
-pub struct RepeatedRuns {
+pub struct RepeatedRunComparison {
     /// The path of the server binary.
     source: String,
     /// The server's short version name.
@@ -34,7 +34,7 @@ pub struct RepeatedRuns {
     observations: Vec<ComparedAspect>,
 }
 
-/// The overall result of [`RepeatedRuns`].
+/// The overall result of [`RepeatedRunComparison`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RepeatedRunsVerdict {
     Agrees,
@@ -42,11 +42,11 @@ pub enum RepeatedRunsVerdict {
     NotCompared,
 }
 
-impl RepeatedRuns {
+impl RepeatedRunComparison {
     /// Restates a comparison in virtual time, which always covers several runs.
-    pub fn of(run: &ConformRun) -> RepeatedRuns {
+    pub fn of(run: &ConformRun) -> RepeatedRunComparison {
         let real_runs = run.distributions.as_ref().map(|all| all.real_runs);
-        RepeatedRuns {
+        RepeatedRunComparison {
             source: run.source.clone(),
             label: run.agreement.label.clone(),
             behaviour: run.agreement.behaviour,
@@ -58,7 +58,7 @@ impl RepeatedRuns {
 
     pub fn verdict(&self) -> RepeatedRunsVerdict {
         let mut all = self.observations.iter();
-        let agrees = all.any(|one| one.outcome == AspectOutcome::Agrees);
+        let agrees = all.any(|one| one.outcome == ConformanceOutcome::Agrees);
         if self.observations.iter().any(ComparedAspect::differs) {
             RepeatedRunsVerdict::Differs
         } else if agrees {
@@ -95,8 +95,8 @@ pub struct RepeatedRunCollector {
     repeat: u32,
     /// The value of `--seed`.
     seed: Option<u64>,
-    measured: Mutex<BTreeMap<ServerAndScenario, Vec<RunMeasurements>>>,
-    compared: Mutex<BTreeMap<ServerAndScenario, RepeatedRuns>>,
+    measured: Mutex<BTreeMap<ServerAndScenario, Vec<PhaseTimesAndCounts>>>,
+    compared: Mutex<BTreeMap<ServerAndScenario, RepeatedRunComparison>>,
 }
 
 impl RepeatedRunCollector {
@@ -110,7 +110,7 @@ impl RepeatedRunCollector {
     }
 
     /// Adds a run's measurements. The last repeat triggers the comparison.
-    pub fn add(&self, binary: &ServerBinary, plan: &Arc<Plan>, run: RunMeasurements) {
+    pub fn add(&self, binary: &ServerBinary, plan: &Arc<Plan>, run: PhaseTimesAndCounts) {
         if self.repeat == 1 {
             return;
         }
@@ -130,7 +130,7 @@ impl RepeatedRunCollector {
                 not_compared("with --seed, clients make the same choices in every run".to_owned())
             }
         };
-        let together = RepeatedRuns {
+        let together = RepeatedRunComparison {
             source: binary.path.display().to_string(),
             label: binary.label.clone(),
             behaviour: binary.behaviour.name,
@@ -142,7 +142,7 @@ impl RepeatedRunCollector {
     }
 
     /// Removes and returns the comparison, if all repeats have finished.
-    pub fn take(&self, binary: &ServerBinary, plan: &Plan) -> Option<RepeatedRuns> {
+    pub fn take(&self, binary: &ServerBinary, plan: &Plan) -> Option<RepeatedRunComparison> {
         let key = (binary.path.clone(), plan.path.clone());
         lock(&self.compared).remove(&key)
     }

@@ -4,16 +4,16 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_conform::ModelAgreement;
-use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
+use rebound_conform::live::verdict::{FindingConfirmation, LiveVerifiedFindings};
 use rebound_conform::virtual_time::DistributionComparison;
 use rebound_sim::scenario::escape;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::hosted::{DefectDetection, DifferenceKind};
-use super::list::UnsupportedPart;
-use super::random::{RandomRun, field};
-use super::repeated::{RepeatedRuns, RepeatedRunsVerdict};
+use super::hosted::{DefectDetection, MismatchGroup};
+use super::list::LiveUnsupportedFeature;
+use super::random::{RandomScenarioResult, field};
+use super::repeated::{RepeatedRunComparison, RepeatedRunsVerdict};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
@@ -24,9 +24,9 @@ use crate::render::text::table::TextAlign::Left;
 #[derive(Default)]
 pub struct ConformResults {
     pub runs: Vec<ConformRun>,
-    pub together: Vec<RepeatedRuns>,
-    pub skipped: Vec<UnsupportedPart>,
-    pub kinds: Vec<DifferenceKind>,
+    pub together: Vec<RepeatedRunComparison>,
+    pub skipped: Vec<LiveUnsupportedFeature>,
+    pub kinds: Vec<MismatchGroup>,
     pub defects: Vec<DefectDetection>,
     /// The first failure, which cancelled the remaining comparisons.
     pub failure: Option<Failure>,
@@ -48,11 +48,11 @@ pub struct ConformReport {
     /// time.
     pub thrown_away: u64,
     /// With `--repeat`, the comparison of distributions for each scenario and server.
-    pub together: Vec<RepeatedRuns>,
+    pub together: Vec<RepeatedRunComparison>,
     /// With `--all` or `--random`, the scenarios that could not be compared.
-    pub skipped: Vec<UnsupportedPart>,
+    pub skipped: Vec<LiveUnsupportedFeature>,
     /// With `--random` in virtual time, the differences by kind.
-    pub kinds: Vec<DifferenceKind>,
+    pub kinds: Vec<MismatchGroup>,
     /// With `--defects`, each defect that applies to the model of each server.
     pub defects: Vec<DefectDetection>,
 }
@@ -66,18 +66,18 @@ pub struct ConformRun {
     /// a recording.
     pub agreement: ModelAgreement,
     /// The checks that cannot be judged from outside a server.
-    pub not_judged: Vec<UnsupportedPart>,
+    pub not_judged: Vec<LiveUnsupportedFeature>,
     /// With `--seed`, the parts of the simulated run that live servers do not support.
-    pub left_out: Vec<UnsupportedPart>,
+    pub left_out: Vec<LiveUnsupportedFeature>,
     /// With `--seed`, the verdict of the real servers on each simulated finding.
-    pub findings: Vec<FindingVerdict>,
+    pub findings: Vec<LiveVerifiedFindings>,
     /// The path of the saved recording.
     pub recording: Option<String>,
     /// The number of earlier attempts that were discarded because the machine was too busy to keep
     /// time.
     pub thrown_away: u32,
     /// With `--random`, the intermittent and persistent differences.
-    pub random: Option<RandomRun>,
+    pub random: Option<RandomScenarioResult>,
     /// In virtual time, the values of both sides and the test's result for each observation.
     pub distributions: Option<DistributionComparison>,
 }
@@ -101,7 +101,8 @@ impl ConformRun {
     /// Returns whether every comparison agrees and no finding is refuted. For a random scenario,
     /// only persistent differences count.
     fn agrees(&self) -> bool {
-        let refuted = |finding: &FindingVerdict| finding.verdict == LiveVerdict::Refuted;
+        let refuted =
+            |finding: &LiveVerifiedFindings| finding.verdict == FindingConfirmation::Refuted;
         match &self.random {
             Some(random) => random.smallest.is_none(),
             None => self.agreement.agrees() && !self.findings.iter().any(refuted),
@@ -192,7 +193,7 @@ impl ConformReport {
     /// Returns the lines about skipped scenarios, kinds of difference and injected defects.
     fn lists(&self, out: &Output) -> String {
         let mut text = String::new();
-        for UnsupportedPart { place, why } in &self.skipped {
+        for LiveUnsupportedFeature { place, why } in &self.skipped {
             let (word, why) = (out.paint(Style::Warning, "skipped"), escape(why));
             text.push_str(&format!("{word}  {place}: {why}\n"));
         }
@@ -267,9 +268,9 @@ impl ConformRun {
         }
         for finding in &self.findings {
             let (style, word) = match finding.verdict {
-                LiveVerdict::Confirmed => (Style::Good, "confirmed"),
-                LiveVerdict::Refuted => (Style::Bad, "REFUTED"),
-                LiveVerdict::CannotBeJudged => (Style::Warning, "not judged"),
+                FindingConfirmation::Confirmed => (Style::Good, "confirmed"),
+                FindingConfirmation::Refuted => (Style::Bad, "REFUTED"),
+                FindingConfirmation::CannotBeJudged => (Style::Warning, "not judged"),
             };
             text += &field(&out.paint(style, word), finding.check.name());
             text += &format!(

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use rebound_conform::after_warm_up;
-use rebound_conform::live::LiveRun;
-use rebound_conform::virtual_time::ComparablePlan;
+use rebound_conform::live::LiveRunResult;
+use rebound_conform::virtual_time::ModelVsRealPlan;
 use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
-use rebound_view::{StoryFilter, StoryLine, StorySink};
+use rebound_view::{NarratingSink, StoryFilter, StoryLine};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -47,7 +47,7 @@ fn story(
 ) -> Vec<StoryLine> {
     let mut filter = filter(plan);
     filter.from = begins;
-    let mut sink = StorySink::new(plan, behaviour, filter, Vec::new());
+    let mut sink = NarratingSink::new(plan, behaviour, filter, Vec::new());
     ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut sink);
     let mut lines = sink.finish();
     for line in &mut lines {
@@ -61,9 +61,9 @@ impl LiveAndModelEvents {
     pub fn collect(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
-        live: Option<&LiveRun>,
+        live: Option<&LiveRunResult>,
     ) -> LiveAndModelEvents {
-        let mut real = StorySink::new(plan, behaviour, filter(plan), Vec::new());
+        let mut real = NarratingSink::new(plan, behaviour, filter(plan), Vec::new());
         for record in live.iter().flat_map(|live| &live.records) {
             real.record(record);
         }
@@ -78,7 +78,7 @@ impl LiveAndModelEvents {
 
     /// Runs `seed` on the `real` servers and on the `model`, and collects their events.
     pub fn in_virtual_time(
-        plan: &ComparablePlan,
+        plan: &ModelVsRealPlan,
         real: &'static Behaviour,
         model: &'static Behaviour,
         seed: u64,

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rebound_conform::cluster::live_history;
-use rebound_conform::live::{LiveError, LiveRun, ServerBinary, drive, verdict};
+use rebound_conform::live::{LiveError, LiveRunResult, ServerBinary, drive, verdict};
 use rebound_conform::recording::DRIVEN;
-use rebound_conform::{ComparedAspect, ModelAgreement, ModelRunEnvelope};
+use rebound_conform::{ComparedAspect, ModelAgreement, ReferenceModelRuns};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::SentinelRelease;
 
@@ -29,19 +29,19 @@ pub struct LiveScenarioTrial<'a> {
 
 /// A live run, and the number of attempts discarded because the machine was too busy to keep time.
 pub struct LagFreeLiveRun {
-    pub run: LiveRun,
+    pub run: LiveRunResult,
     pub thrown_away: u32,
 }
 
 impl LiveScenarioTrial<'_> {
     /// Returns the simulated runs to compare with.
-    pub fn envelope(&self) -> ModelRunEnvelope {
+    pub fn envelope(&self) -> ReferenceModelRuns {
         let mut plan = (**self.plan).clone();
         if let Some(sentinel) = &mut plan.sentinel {
             // Live Sentinels use the same binary as the servers.
             sentinel.config.release = SentinelRelease::of_server(&self.binary.label);
         }
-        ModelRunEnvelope::new(Arc::new(plan), self.binary.behaviour, SEEDS)
+        ReferenceModelRuns::new(Arc::new(plan), self.binary.behaviour, SEEDS)
     }
 
     /// Executes run number `n`, and repeats it until its timing is accurate.
@@ -59,9 +59,9 @@ impl LiveScenarioTrial<'_> {
     /// Compares a live run with the simulated runs.
     pub fn compare(
         &self,
-        run: &LiveRun,
+        run: &LiveRunResult,
         n: u32,
-        envelope: &mut ModelRunEnvelope,
+        envelope: &mut ReferenceModelRuns,
     ) -> ModelAgreement {
         let mut observations = verdict::check_replies(run);
         let cluster = self.plan.cluster.as_ref();

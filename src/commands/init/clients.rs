@@ -4,7 +4,7 @@ use rebound_sim::client::{ClientLibraryPreset, PRESETS, preset};
 use rebound_sim::scenario::{hint, quoted};
 use serde_json::{Value, json};
 
-use super::deployment::Deployment;
+use super::deployment::ImportedDeployment;
 use super::options::{Arguments, DeploymentMode, MAX_CLIENTS};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
@@ -16,7 +16,7 @@ const MAX_COMMANDS: u64 = 250_000;
 
 /// Returns the group of clients, without its pace.
 pub fn group(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     mode: DeploymentMode,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,

@@ -9,13 +9,13 @@ use super::directive::InputLineError;
 use super::info::{InfoOutput, member};
 use super::input::{InitInput, InitInputContent};
 use super::options::{Arguments, DeploymentMode};
-use super::report::{InitInputReport, SettingReport};
-use super::sentinel::{self, MonitoredService};
+use super::report::{InitInputReport, SettingImportReport};
+use super::sentinel::{self, MonitoredPrimary};
 use super::settings::ImportedSettings;
 
 /// The facts that the inputs give about a deployment.
 #[derive(Default)]
-pub struct Deployment {
+pub struct ImportedDeployment {
     /// The settings of the files without `replicaof`, merged in order.
     pub primary: Option<ImportedSettings>,
     /// The settings of each file with `replicaof`.
@@ -24,19 +24,19 @@ pub struct Deployment {
     pub observed: ImportedSettings,
     pub server_infos: Vec<InfoOutput>,
     pub sentinel_infos: Vec<InfoOutput>,
-    pub service: MonitoredService,
+    pub service: MonitoredPrimary,
     pub cluster_nodes: Vec<ClusterNodesEntry>,
     has_sentinels: bool,
 }
 
-impl Deployment {
+impl ImportedDeployment {
     /// Combines `inputs`, and returns the treatment of their settings.
     pub fn collect(
         inputs: Vec<InitInput>,
         arguments: &Arguments,
         assumptions: &mut Vec<String>,
-    ) -> Result<(Deployment, Vec<InitInputReport>), String> {
-        let mut deployment = Deployment::default();
+    ) -> Result<(ImportedDeployment, Vec<InitInputReport>), String> {
+        let mut deployment = ImportedDeployment::default();
         deployment.service.name = choose_service(&inputs, arguments, assumptions)?;
         let mut reports = Vec::new();
         for input in inputs {
@@ -55,7 +55,7 @@ impl Deployment {
         file: &str,
         content: InitInputContent,
         assumptions: &mut Vec<String>,
-    ) -> Result<Vec<SettingReport>, InputLineError> {
+    ) -> Result<Vec<SettingImportReport>, InputLineError> {
         match content {
             InitInputContent::Server(directives) => {
                 let (settings, reports) = ImportedSettings::read(&directives)?;

@@ -1,6 +1,6 @@
 //! Parser for the directives of `valkey.conf` and `sentinel.conf`.
 
-use super::report::{SettingReport, SettingTreatment};
+use super::report::{SettingImportReport, SettingTreatment};
 
 /// A line of an input, with its number from 1.
 pub type InputLine<'t> = (usize, &'t str);
@@ -53,8 +53,8 @@ impl ConfigDirective {
     pub fn report(
         &self,
         (treatment, reason): (SettingTreatment, Option<&'static str>),
-    ) -> SettingReport {
-        SettingReport {
+    ) -> SettingImportReport {
+        SettingImportReport {
             line: self.line,
             name: self.name.clone(),
             treatment,

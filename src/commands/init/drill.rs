@@ -5,7 +5,7 @@ use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
-use super::options::Drill;
+use super::options::FailoverDrill;
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
 const START: u64 = 10;
@@ -39,7 +39,7 @@ pub fn seconds(span: Duration) -> u64 {
 
 /// Returns the steps of `drill` for the servers of `plan`. An upgrade installs `upgrade_to`.
 pub fn timeline(
-    drill: Drill,
+    drill: FailoverDrill,
     plan: &Plan,
     upgrade_to: Option<&str>,
 ) -> Result<DrillTimeline, String> {
@@ -48,24 +48,26 @@ pub fn timeline(
     let lasts = detection(plan, node) + OVERRUN;
     let span = format!("{lasts}s");
     let (what, action) = match drill {
-        Drill::PlannedFailover => {
+        FailoverDrill::PlannedFailover => {
             let replica =
                 replica.ok_or("planned-failover needs a replica: choose another --drill")?;
             return Ok(planned_failover(plan, primary, replica));
         }
-        Drill::RollingRestart | Drill::RollingUpgrade => return Ok(rolling(plan, upgrade_to)),
-        Drill::PrimaryCrash => (
+        FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
+            return Ok(rolling(plan, upgrade_to));
+        }
+        FailoverDrill::PrimaryCrash => (
             "crashes, and restarts after",
             json!({"crash": {"node": name, "restart_after": span}}),
         ),
-        Drill::HostLoss => (
+        FailoverDrill::HostLoss => (
             "loses its host, which stays silent for",
             json!({"host_down": {"node": name, "lasts": span}}),
         ),
-        Drill::Partition if plan.nodes.len() == 1 && plan.sentinel.is_none() => {
+        FailoverDrill::Partition if plan.nodes.len() == 1 && plan.sentinel.is_none() => {
             return Err("partition needs a second node: choose another --drill".to_owned());
         }
-        Drill::Partition => {
+        FailoverDrill::Partition => {
             let others =
                 (plan.sentinel.as_ref()).map_or(json!("nodes"), |_| json!(["nodes", "sentinel"]));
             (

@@ -28,7 +28,7 @@ use rebound_batch::files;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
-use deployment::Deployment;
+use deployment::ImportedDeployment;
 pub use options::Arguments;
 pub use report::InitReport;
 
@@ -74,7 +74,7 @@ fn build(arguments: &Arguments) -> Result<InitReport, String> {
     let mut assumptions = Vec::new();
     let inputs = arguments.files.iter().map(|path| input::read(path));
     let inputs = inputs.collect::<Result<Vec<_>, _>>()?;
-    let (deployment, inputs) = Deployment::collect(inputs, arguments, &mut assumptions)?;
+    let (deployment, inputs) = ImportedDeployment::collect(inputs, arguments, &mut assumptions)?;
     let scenario = scenario::build(&deployment, arguments, &mut assumptions)?;
     Ok(InitReport {
         schema: InitReport::SCHEMA,

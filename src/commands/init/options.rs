@@ -16,7 +16,7 @@ pub struct Arguments {
     pub(super) files: Vec<PathBuf>,
     /// The operation or fault to rehearse [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL")]
-    pub(super) drill: Option<Drill>,
+    pub(super) drill: Option<FailoverDrill>,
     /// The client library, such as lettuce; `rebound policies` lists them [default: valkey-go]
     #[arg(long, value_name = "LIBRARY")]
     pub(super) client: Option<String>,
@@ -55,7 +55,7 @@ pub const MAX_CLIENTS: u32 = 100_000;
 // Doc comments on the variants would switch the help to its long layout.
 #[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Drill {
+pub enum FailoverDrill {
     PlannedFailover,
     PrimaryCrash,
     HostLoss,
@@ -75,9 +75,11 @@ pub enum DeploymentMode {
 
 impl Arguments {
     /// Returns the drill that was chosen or implied.
-    pub(super) fn drill(&self) -> Drill {
-        let implied = self.to.as_ref().map(|_| Drill::RollingUpgrade);
-        self.drill.or(implied).unwrap_or(Drill::PlannedFailover)
+    pub(super) fn drill(&self) -> FailoverDrill {
+        let implied = self.to.as_ref().map(|_| FailoverDrill::RollingUpgrade);
+        self.drill
+            .or(implied)
+            .unwrap_or(FailoverDrill::PlannedFailover)
     }
 
     /// Returns whether `--set` changes `key`.

@@ -40,7 +40,7 @@ pub struct InitInputReport {
     /// The format that its content has.
     pub format: InitInputFormat,
     /// Each line that sets something.
-    pub settings: Vec<SettingReport>,
+    pub settings: Vec<SettingImportReport>,
 }
 
 /// The format of an input.
@@ -67,7 +67,8 @@ pub enum InitInputFormat {
 /// A line of an input. The value is left out, because it may be a password.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SettingReport {
+#[serde(rename = "SettingReport")]
+pub struct SettingImportReport {
     /// The line's number, from 1.
     pub line: usize,
     /// The setting's name as it is written, in lower case.
@@ -182,7 +183,7 @@ impl InitInputReport {
         let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
         if treatment == Unsupported {
             let reason =
-                |it: &SettingReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
+                |it: &SettingImportReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
             return settings.map(reason).collect();
         }
         let names: Vec<&str> = settings.map(|it| &*it.name).collect();

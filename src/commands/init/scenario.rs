@@ -8,10 +8,10 @@ use rebound_sim::valkey::{behaviour_named, canonical_version};
 use serde_json::{Map, Value, json};
 
 use super::clients;
-use super::deployment::Deployment;
+use super::deployment::ImportedDeployment;
 use super::drill::{self, DrillTimeline, SERVICE, seconds};
 use super::info::InfoOutput;
-use super::options::{Arguments, DeploymentMode, Drill};
+use super::options::{Arguments, DeploymentMode, FailoverDrill};
 use super::settings::ImportedSettings;
 use super::topology::{self, ImportedNode};
 
@@ -24,7 +24,7 @@ const LONGEST_RUN: u64 = 3_600;
 
 /// Returns a valid scenario in canonical form.
 pub fn build(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
 ) -> Result<Value, String> {
@@ -75,11 +75,11 @@ fn version(text: &str) -> Result<String, String> {
 
 /// Returns the version that the servers run, and the one that an upgrade installs.
 fn versions(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
 ) -> Result<(String, Option<String>), String> {
-    let is_upgrade = arguments.drill() == Drill::RollingUpgrade;
+    let is_upgrade = arguments.drill() == FailoverDrill::RollingUpgrade;
     let mut infos = deployment
         .server_infos
         .iter()
@@ -120,7 +120,7 @@ fn versions(
 
 fn add_servers(
     document: &mut Value,
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     mode: DeploymentMode,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
@@ -203,7 +203,7 @@ fn add_settings(
 }
 
 fn sentinels(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     server_version: &str,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
@@ -233,7 +233,7 @@ fn sentinels(
     }
     if matches!(
         arguments.drill(),
-        Drill::RollingRestart | Drill::RollingUpgrade
+        FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
     ) {
         assumptions.push("The Sentinels keep running, and keep their version.".to_owned());
     }
@@ -243,12 +243,16 @@ fn sentinels(
 /// Adds the times that depend on the machine and on the size of the dataset.
 fn add_machine(
     document: &mut Value,
-    deployment: &Deployment,
-    drill: Drill,
+    deployment: &ImportedDeployment,
+    drill: FailoverDrill,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
 ) {
-    if matches!(drill, Drill::RollingRestart | Drill::RollingUpgrade) && !arguments.sets("boot") {
+    if matches!(
+        drill,
+        FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
+    ) && !arguments.sets("boot")
+    {
         document["config"]["boot"] = POD_START.into();
         assumptions.push(format!(
             "A stopped server listens again after {POD_START}, at the same address and with its \

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use super::catalog;
 use super::directive::{ConfigDirective, InputLineError, is_name};
 use super::info::{InfoOutput, member};
-use super::report::{SettingReport, SettingTreatment};
+use super::report::{SettingImportReport, SettingTreatment};
 use super::settings::node_name;
 
 /// The subcommands whose first argument is not the name of a monitored primary.
@@ -24,7 +24,7 @@ const GLOBAL: [&str; 9] = [
 
 /// A primary that Sentinels monitor.
 #[derive(Default)]
-pub struct MonitoredService {
+pub struct MonitoredPrimary {
     /// The name under which it is monitored.
     pub name: String,
     pub primary: Option<String>,
@@ -55,7 +55,7 @@ pub fn services(directives: &[ConfigDirective]) -> Vec<String> {
     monitors.filter_map(|it| it.first().cloned()).collect()
 }
 
-impl MonitoredService {
+impl MonitoredPrimary {
     /// Adds what a Sentinel's `INFO` says about this service.
     pub fn add_info(&mut self, info: &InfoOutput) {
         let mut entries = info.list("master");
@@ -74,7 +74,7 @@ impl MonitoredService {
     pub fn add_file(
         &mut self,
         directives: &[ConfigDirective],
-    ) -> Result<Vec<SettingReport>, InputLineError> {
+    ) -> Result<Vec<SettingImportReport>, InputLineError> {
         let peers = arguments_of(directives, "known-sentinel");
         let peers = peers.filter(|it| it.first() == Some(&self.name)).count() as u64;
         self.sentinel_count = self.sentinel_count.max((peers > 0).then_some(peers + 1));
@@ -89,7 +89,7 @@ impl MonitoredService {
     }
 
     /// `sentinelHandleConfiguration` (8.0.1, sentinel.c:1812)
-    fn apply(&mut self, line: &ConfigDirective) -> Result<SettingReport, InputLineError> {
+    fn apply(&mut self, line: &ConfigDirective) -> Result<SettingImportReport, InputLineError> {
         let (written, mut arguments) = match &line.arguments[..] {
             [word, arguments @ ..] if is_name(word) && !arguments.is_empty() => (word, arguments),
             _ => return Err(line.error("expected a subcommand and its arguments")),
@@ -166,7 +166,7 @@ fn is_simulated(word: &str) -> bool {
 }
 
 /// Classifies a setting of the Sentinel's own process, which holds no data.
-fn process_setting(directive: &ConfigDirective) -> SettingReport {
+fn process_setting(directive: &ConfigDirective) -> SettingImportReport {
     let name = setting_name(&directive.name);
     directive.report(match catalog::classify(&name, &directive.value()) {
         unsupported @ (SettingTreatment::Unsupported, _) => unsupported,

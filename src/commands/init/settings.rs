@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::catalog::{self, TOPOLOGY};
 use super::directive::{ConfigDirective, InputLineError};
-use super::report::{SettingReport, SettingTreatment};
+use super::report::{SettingImportReport, SettingTreatment};
 
 /// The settings of a server.
 #[derive(Clone, Default)]
@@ -38,7 +38,7 @@ impl ImportedSettings {
     /// Applies the directives of one file in order, and returns the treatment of each.
     pub fn read(
         directives: &[ConfigDirective],
-    ) -> Result<(ImportedSettings, Vec<SettingReport>), InputLineError> {
+    ) -> Result<(ImportedSettings, Vec<SettingImportReport>), InputLineError> {
         let mut settings = ImportedSettings::default();
         let reports = directives.iter().map(|it| settings.apply(it));
         let reports = reports.collect::<Result<_, _>>()?;
@@ -91,7 +91,10 @@ impl ImportedSettings {
         )
     }
 
-    fn apply(&mut self, directive: &ConfigDirective) -> Result<SettingReport, InputLineError> {
+    fn apply(
+        &mut self,
+        directive: &ConfigDirective,
+    ) -> Result<SettingImportReport, InputLineError> {
         let name = setting_name(&directive.name);
         let value = directive.value();
         let treatment = if TOPOLOGY.contains(&&*name) {

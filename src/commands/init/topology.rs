@@ -4,7 +4,7 @@ use rebound_sim::scenario::MAX_NODES;
 use rebound_sim::valkey::HASH_SLOTS;
 
 use super::cluster_nodes::ClusterNodesEntry;
-use super::deployment::Deployment;
+use super::deployment::ImportedDeployment;
 use super::info::member;
 use super::settings::{ImportedSettings, node_name};
 use crate::render::text::format::count;
@@ -23,7 +23,7 @@ pub struct ImportedNode {
 
 /// Returns the complete settings of a node with the file `own`. A node without a file is taken to
 /// be configured like the other nodes.
-fn settings(deployment: &Deployment, own: Option<&ImportedSettings>) -> ImportedSettings {
+fn settings(deployment: &ImportedDeployment, own: Option<&ImportedSettings>) -> ImportedSettings {
     let shared = deployment.primary.as_ref();
     let own = own.or(shared).or(deployment.replicas.first());
     let included = shared.filter(|_| own.is_some_and(|own| own.has_include));
@@ -36,7 +36,7 @@ fn settings(deployment: &Deployment, own: Option<&ImportedSettings>) -> Imported
 
 /// Returns a primary, followed by its replicas.
 pub fn replicated(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     wanted: Option<usize>,
     assumptions: &mut Vec<String>,
 ) -> Vec<ImportedNode> {
@@ -65,7 +65,7 @@ pub fn replicated(
     nodes
 }
 
-fn primary_name(deployment: &Deployment) -> String {
+fn primary_name(deployment: &ImportedDeployment) -> String {
     let mut infos = deployment.server_infos.iter();
     (deployment.service.primary.clone())
         .or_else(|| infos.find_map(|it| node_name(it.get("master_host")?, it.get("master_port")?)))
@@ -75,7 +75,7 @@ fn primary_name(deployment: &Deployment) -> String {
 }
 
 fn replica_names(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     primary: &str,
     wanted: Option<usize>,
     assumptions: &mut Vec<String>,
@@ -134,7 +134,7 @@ fn sibling(primary: &str, ordinal: usize) -> String {
 
 /// Returns the nodes of a cluster: each primary, followed by its replicas.
 pub fn cluster(
-    deployment: &Deployment,
+    deployment: &ImportedDeployment,
     replicas: Option<usize>,
     assumptions: &mut Vec<String>,
 ) -> Result<Vec<ImportedNode>, String> {

@@ -5,7 +5,7 @@ mod text;
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::{CheckOptions, MutateOptions, MutateReport, Seeds};
+use rebound_batch::{MutateOptions, MutateReport, RegressionCheckOptions, Seeds};
 use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::InjectedDefect;
 
@@ -34,7 +34,7 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let usual = Seeds(0..CheckOptions::SEEDS_PER_SCENARIO);
+    let usual = Seeds(0..RegressionCheckOptions::SEEDS_PER_SCENARIO);
     let defects = match arguments.broken[..] {
         [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),

@@ -13,13 +13,15 @@ use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Record, Sink};
-use rebound_view::{ClusterFocus, LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
+use rebound_view::{
+    ClusterFocus, NarratingSink, StoryFilter, StoryKind, StoryLine, StoryLineOutput,
+};
 
-use crate::arguments::{SeededRunArguments, WindowArguments, one_of};
+use crate::arguments::{SeededRunArguments, TimeWindowArguments, one_of};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
-use crate::render::diagram::{self, AffectedClientTracker, DiagramOptions};
+use crate::render::diagram::{self, DiagramClientPicker, DiagramOptions};
 use crate::render::text::format::{count, wrap};
 
 /// Arguments of `rebound replay`.
@@ -35,7 +37,7 @@ pub struct Arguments {
     #[arg(long, value_name = "NAME")]
     node: Vec<String>,
     #[command(flatten)]
-    window: WindowArguments,
+    window: TimeWindowArguments,
     /// Print only this kind of event; can be repeated
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind_parser())]
     kind: Vec<StoryKind>,
@@ -104,12 +106,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             Ok(compare(printed)?)
         });
     }
-    let mut first = FirstPassSink {
-        troubled: AffectedClientTracker::default(),
+    let mut first = ReplayFocusSelector {
+        troubled: DiagramClientPicker::default(),
         focus: ClusterFocus::new(&case.plan),
     };
     let report = out.with_spinner(&case.title(), || case.run(&mut first))?;
-    let FirstPassSink {
+    let ReplayFocusSelector {
         troubled,
         mut focus,
     } = first;
@@ -151,12 +153,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 /// A sink that chooses the client and the shards to show.
-struct FirstPassSink {
-    troubled: AffectedClientTracker,
+struct ReplayFocusSelector {
+    troubled: DiagramClientPicker,
     focus: Option<ClusterFocus>,
 }
 
-impl Sink for FirstPassSink {
+impl Sink for ReplayFocusSelector {
     fn record(&mut self, record: &Record) {
         self.troubled.record(record);
         if let Some(focus) = &mut self.focus {
@@ -189,7 +191,7 @@ fn print_story(
         out,
     };
     let mut sink =
-        StorySink::with_focus(&case.plan, case.behaviour, filter.clone(), focus, printer);
+        NarratingSink::with_focus(&case.plan, case.behaviour, filter.clone(), focus, printer);
     let report = case.run(&mut sink);
     let summarized = sink.focus().filter(|_| filter.nodes.is_none());
     let summarized = summarized.map(ClusterFocus::name_others);
@@ -283,7 +285,7 @@ struct StoryPrinter<'a> {
     out: &'a mut Output,
 }
 
-impl LineSink for StoryPrinter<'_> {
+impl StoryLineOutput for StoryPrinter<'_> {
     fn line(&mut self, line: &StoryLine, _: Option<&Record>) {
         if self.marks.peek().is_some() {
             self.print_marks(line.at_ns);

@@ -7,7 +7,8 @@ use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{
-    ClientState, ClusterFocus, NodeState, RunState, StateReport, StoryFilter, join_or_count,
+    ClientStateReport, ClusterFocus, NodeStateReport, RunState, RunStateReport, StoryFilter,
+    join_or_count,
 };
 
 use crate::exit::{Failure, check_identical};
@@ -28,7 +29,7 @@ pub fn show(
     (filter, focus): (&StoryFilter, Option<&ClusterFocus>),
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let mut sink = StateSink {
+    let mut sink = StateSnapshotSink {
         run: RunState::new(&case.plan, case.behaviour),
         until: filter.until,
     };
@@ -61,12 +62,12 @@ pub fn show(
 }
 
 /// Applies the records before `until` to `run`.
-struct StateSink {
+struct StateSnapshotSink {
     run: RunState,
     until: Time,
 }
 
-impl Sink for StateSink {
+impl Sink for StateSnapshotSink {
     fn record(&mut self, record: &Record) {
         if record.at < self.until {
             self.run.observe(record);
@@ -74,7 +75,7 @@ impl Sink for StateSink {
     }
 }
 
-fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> String {
+fn text(out: &Output, state: &RunStateReport, report: &RunReport, all: bool) -> String {
     let mut text = String::new();
     if !out.quiet() {
         text.push_str(&format!(
@@ -118,7 +119,7 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
 }
 
 /// Highlights a node that is down, has a fault or is in a failover.
-fn node_style(node: &NodeState) -> Option<Style> {
+fn node_style(node: &NodeStateReport) -> Option<Style> {
     if !node.up || !node.faults.is_empty() {
         Some(Style::Bad)
     } else if node.failover != "no-failover" || node.manual_failover {
@@ -129,7 +130,7 @@ fn node_style(node: &NodeState) -> Option<Style> {
 }
 
 /// Summarises the clients that are not listed individually.
-fn summarize_clients(others: &[&ClientState], none_listed: bool) -> String {
+fn summarize_clients(others: &[&ClientStateReport], none_listed: bool) -> String {
     let mut by_nodes: BTreeMap<String, u64> = BTreeMap::new();
     let (mut disconnected, mut open) = (0, 0);
     for client in others {

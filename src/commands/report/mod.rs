@@ -10,7 +10,7 @@ mod simulate;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rebound_batch::baseline::{TrackedFinding, check_scenario, follow};
+use rebound_batch::baseline::{FindingWithStatus, check_scenario, follow};
 use rebound_sim::results::FindingSignature;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
@@ -18,7 +18,8 @@ use serde::Serialize;
 use crate::arguments::baseline::findings_of;
 use crate::arguments::input::{ReportInput, read_input};
 use crate::arguments::{
-    JobsArgument, ScenarioSource, SeedRange, TargetArguments, WindowArguments, parse_seed_range,
+    JobsArgument, ModelOrServerArguments, ScenarioSource, SeedRange, TimeWindowArguments,
+    parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
@@ -53,7 +54,7 @@ pub struct Arguments {
     )]
     seeds: Option<SeedRange>,
     #[command(flatten)]
-    behaviour: TargetArguments,
+    behaviour: ModelOrServerArguments,
     /// Show the run under each of these server versions; with --seeds, compare them
     #[arg(
         long,
@@ -68,7 +69,7 @@ pub struct Arguments {
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
     scenario: Option<PathBuf>,
     #[command(flatten)]
-    window: WindowArguments,
+    window: TimeWindowArguments,
     /// Find the root cause, as `rebound cause` does, and mark it in the diagram
     #[arg(long, conflicts_with_all = ["seeds", "behaviours"])]
     cause: bool,
@@ -86,12 +87,12 @@ struct ReportCommandOutput<'a> {
     path: String,
     /// The status of each finding, if earlier reports were given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    findings: Vec<FindingEntry<'a>>,
+    findings: Vec<FindingBaselineEntry<'a>>,
 }
 
 /// A finding's status relative to earlier reports.
 #[derive(Serialize)]
-struct FindingEntry<'a> {
+struct FindingBaselineEntry<'a> {
     course: &'a str,
     #[serde(flatten)]
     same: &'a FindingSignature,
@@ -100,9 +101,9 @@ struct FindingEntry<'a> {
     first_seed: &'a str,
 }
 
-impl<'a> From<&'a TrackedFinding> for FindingEntry<'a> {
-    fn from(entry: &'a TrackedFinding) -> FindingEntry<'a> {
-        FindingEntry {
+impl<'a> From<&'a FindingWithStatus> for FindingBaselineEntry<'a> {
+    fn from(entry: &'a FindingWithStatus) -> FindingBaselineEntry<'a> {
+        FindingBaselineEntry {
             course: entry.course.name(),
             same: &entry.same,
             runs: entry.seen.runs,
@@ -154,7 +155,7 @@ fn announce(
     kind: &str,
     path: &Path,
     remark: &str,
-    statuses: &[TrackedFinding],
+    statuses: &[FindingWithStatus],
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let shown = path.display().to_string();
@@ -163,7 +164,7 @@ fn announce(
             schema: "rebound.report/1",
             kind,
             path: shown,
-            findings: statuses.iter().map(FindingEntry::from).collect(),
+            findings: statuses.iter().map(FindingBaselineEntry::from).collect(),
         })?;
     } else if out.quiet() {
         out.text(&format!("{}\n", sanitize::file_name(&shown)))?;
@@ -210,7 +211,7 @@ impl Arguments {
 fn read(
     arguments: &Arguments,
     out: &Output,
-) -> Result<(ReportDocument, Vec<TrackedFinding>), Failure> {
+) -> Result<(ReportDocument, Vec<FindingWithStatus>), Failure> {
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
     for path in &arguments.inputs {

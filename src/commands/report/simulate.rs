@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use rebound_batch::compare::CompareOutcome;
+use rebound_batch::compare::CompareCompletion;
 use rebound_batch::verify::RunSpec;
-use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
+use rebound_batch::{CompareOptions, RegressionCheckOptions, Seeds, SweepOptions};
 
 use super::{Arguments, first_given};
 use crate::arguments::{RunArguments, SeedRange, load};
@@ -79,8 +79,8 @@ fn comparison_document(
         ..CompareOptions::new(plans, behaviours, seeds)
     };
     match progress::compare(&options, out)?.outcome {
-        CompareOutcome::Done(report) => Ok(ReportDocument::Compare(report)),
-        CompareOutcome::Stopped { .. } => Err(Failure::new(
+        CompareCompletion::Done(report) => Ok(ReportDocument::Compare(report)),
+        CompareCompletion::Stopped { .. } => Err(Failure::new(
             Exit::Inconclusive,
             "the comparison was stopped: no page was written",
         )),
@@ -111,7 +111,7 @@ pub fn check(
         )));
     }
     let seeds_per_scenario = match arguments.seeds.as_ref().map(|range| &range.seeds) {
-        None => CheckOptions::SEEDS_PER_SCENARIO,
+        None => RegressionCheckOptions::SEEDS_PER_SCENARIO,
         Some(Seeds(seeds)) if seeds.start == 0 => seeds.end,
         Some(seeds) => {
             return Err(Failure::usage(format!(
@@ -121,10 +121,10 @@ pub fn check(
             )));
         }
     };
-    let options = CheckOptions {
+    let options = RegressionCheckOptions {
         seeds_per_scenario,
         threads: arguments.jobs.threads(),
-        ..CheckOptions::new(folder)
+        ..RegressionCheckOptions::new(folder)
     };
     let target = &arguments.behaviour;
     let (servers, overrides) = target.servers.single_with(&target.overrides)?;

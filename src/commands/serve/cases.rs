@@ -6,7 +6,7 @@ use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
 use crate::render::ci::{
-    CiCase, CiCaseStatus, CiCaseSubject, CiReport, Reproducer, SourceLocation,
+    CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
 use crate::render::text::format::{SummaryFigures, count, judged_checks};
 
@@ -19,7 +19,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
     ci_report.figures = SummaryFigures::of_run(report).named();
     let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(
-        CiCaseSubject::Verdict,
+        CiAssertionKind::Verdict,
         place,
         &report.behaviour,
         format!("seed {}", run.seed),

@@ -15,7 +15,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use clap::{Args, value_parser};
 use rebound_batch::files;
 use rebound_serve::{
-    LiveServer, Options, ServeOutcome, SessionConfig, SessionEndReason, WireTrafficReport,
+    LoopbackDeployment, ServeEndReason, ServeOptions, ServeOutcome, SessionConfig,
+    WireTrafficReport,
 };
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::NoTrace;
@@ -26,7 +27,7 @@ use signal_hook::flag;
 
 use self::program::ChildProgram;
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{RunArguments, TargetArguments, session};
+use crate::arguments::{ModelOrServerArguments, RunArguments, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -48,7 +49,7 @@ pub struct Arguments {
     #[arg(last = true)]
     program: Vec<OsString>,
     #[command(flatten)]
-    behaviour: TargetArguments,
+    behaviour: ModelOrServerArguments,
     /// Determines the scenario's delays, losses and faults
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = RunArguments::DEFAULT_SEED)]
     seed: u64,
@@ -142,14 +143,14 @@ fn serve(
     }
     let group = arguments.group.as_deref();
     let setting = SessionConfig::new(Arc::clone(&plan), behaviour, arguments.seed, group);
-    let options = Options {
+    let options = ServeOptions {
         port: arguments.port,
         pace: arguments.pace,
         max_connections: arguments.max_connections.into(),
         stays: !arguments.program.is_empty(),
     };
     let setting = setting.map_err(Failure::usage)?;
-    let server = LiveServer::bind(setting, options).map_err(Failure::usage)?;
+    let server = LoopbackDeployment::bind(setting, options).map_err(Failure::usage)?;
     let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
@@ -162,10 +163,10 @@ fn serve(
     let mut status = None;
     let mut poll_end = || {
         if is_stopped() {
-            return Some(SessionEndReason::Stopped);
+            return Some(ServeEndReason::Stopped);
         }
         status = program.as_mut()?.status();
-        status.map(|_| SessionEndReason::Left)
+        status.map(|_| ServeEndReason::Left)
     };
     let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
     let print_line = |line| {
@@ -233,7 +234,7 @@ Failure::new(Exit::Nondeterminism, message)
             None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
-        let context = crate::commands::run::RunTextDetails {
+        let context = crate::commands::run::RunOutputExtras {
             replay: &replay,
             more: &text::wire(&report),
             verified: true,

@@ -1,6 +1,6 @@
 //! The text output of `rebound serve`, apart from the run report that it shares with `run`.
 
-use rebound_serve::{ClientReport, ServerAddresses};
+use rebound_serve::{RealClientStats, ServerAddresses};
 
 use super::ServeReport;
 use crate::render::text::format::{count, counts, grouped, row, short_span, wrap, wrapped_row};
@@ -51,7 +51,7 @@ pub fn wire(report: &ServeReport) -> String {
     text
 }
 
-fn client(client: &ClientReport) -> String {
+fn client(client: &RealClientStats) -> String {
     let library = client.library.as_ref();
     let library = library.map_or(String::new(), |library| format!(" ({library})"));
     let redirects = match (client.redirects, client.hops) {

@@ -7,7 +7,7 @@ use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;
 use super::text::{current_plan, featured_seed, seed_to_inspect, seeds_done, verdicts, worst};
-use crate::render::ci::{CiCase, CiCaseSubject, CiReport, Reproducer, SourceLocation};
+use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
@@ -130,6 +130,6 @@ impl FinishedSweep<'_> {
     fn pending_case(&self) -> CiCase {
         let place = SourceLocation::of(self.path());
         let seeds = format!("seeds {}", self.seeds);
-        CiCase::pending(CiCaseSubject::Verdict, place, self.behaviour.name, seeds)
+        CiCase::pending(CiAssertionKind::Verdict, place, self.behaviour.name, seeds)
     }
 }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use rebound_batch::baseline::{ReportFindings, TrackedFinding};
-use rebound_batch::stored::StoredSweep;
+use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
+use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
 use rebound_sim::results::{SweepReport, Verdict};
 use rebound_sim::scenario::{Plan, replay_command};
@@ -29,7 +29,7 @@ pub struct FinishedSweep<'a> {
     /// This process's statistics. `None` for a merged sweep.
     pub progress: Option<&'a SweepProgress>,
     /// The status of each finding relative to the `--since` reports.
-    pub followed: Vec<TrackedFinding>,
+    pub followed: Vec<FindingWithStatus>,
     /// True if the JSON report includes wall-clock figures.
     pub timing: bool,
 }
@@ -40,7 +40,7 @@ impl<'a> FinishedSweep<'a> {
         options: &'a SweepOptions,
         report: &'a SweepReport,
         progress: Option<&'a SweepProgress>,
-        earlier: &[ReportFindings],
+        earlier: &[FindingsOfReport],
     ) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: Some(&options.plan),
@@ -55,7 +55,10 @@ impl<'a> FinishedSweep<'a> {
     }
 
     /// Wraps a sweep that was merged from checkpoints.
-    pub fn stored(sweep: &'a StoredSweep, earlier: &[ReportFindings]) -> FinishedSweep<'a> {
+    pub fn stored(
+        sweep: &'a SweepFromCheckpoints,
+        earlier: &[FindingsOfReport],
+    ) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: sweep.plan.as_ref(),
             behaviour: sweep.behaviour,

@@ -22,12 +22,13 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    JobsArgument, ScenarioSource, SeedArguments, TargetArguments, parse_wall_time, report_all,
+    JobsArgument, ModelOrServerArguments, ScenarioSource, SeedArguments, parse_wall_time,
+    report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::ci::{CiCase, CiCaseSubject, CiReport, SourceLocation};
+use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
 use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
@@ -38,7 +39,7 @@ pub struct Arguments {
     #[command(flatten)]
     seeds: SeedArguments,
     #[command(flatten)]
-    behaviour: TargetArguments,
+    behaviour: ModelOrServerArguments,
     #[command(flatten)]
     jobs: JobsArgument,
     /// Run every seed twice and compare
@@ -110,7 +111,7 @@ fn load(
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = arguments.behaviour.find()?;
     let mut broken = |place, message: String| {
-        let case = CiCase::broken(CiCaseSubject::File, place, message.clone());
+        let case = CiCase::broken(CiAssertionKind::File, place, message.clone());
         ci_report.cases.push(case);
         message
     };

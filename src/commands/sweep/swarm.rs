@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::swarm::{
-    CoverageReport, FaultSearchStrategy, SwarmFinding, SwarmReport, TriggerSet,
+    CoverageReport, FaultSearchFinding, FaultSearchReport, FaultSearchStrategy, MinimalFaultSet,
 };
-use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
+use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
 use rebound_sim::scenario::{scenario_arguments, shell_path};
 
 use super::Arguments;
@@ -29,7 +29,7 @@ pub struct SwarmArguments {
     #[arg(long)]
     pub swarm: bool,
     /// The most faults and commands to add to a run (with --swarm)
-    #[arg(long, value_name = "N", default_value_t = SwarmOptions::BUDGET, requires = "swarm",
+    #[arg(long, value_name = "N", default_value_t = FaultSearchOptions::BUDGET, requires = "swarm",
           value_parser = clap::value_parser!(u32).range(1..=20))]
     budget: u32,
     /// Stop after this many seeds in a row without anything new (with --swarm)
@@ -49,7 +49,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         files::prepare_folder(folder)?;
     }
     let (seeds, _) = arguments.seeds.resolve()?;
-    let options = SwarmOptions {
+    let options = FaultSearchOptions {
         behaviour,
         plan,
         seeds,
@@ -77,7 +77,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(finished.exit(&arguments.since))
 }
 
-fn save_finds(finds: &[SwarmFinding], folder: &Path) -> Result<(), Failure> {
+fn save_finds(finds: &[FaultSearchFinding], folder: &Path) -> Result<(), Failure> {
     for find in finds {
         files::prepare_folder(&folder.join(find.folder()))?;
         for way in &find.ways {
@@ -122,7 +122,7 @@ fn text(
     out: &Output,
     arguments: &Arguments,
     finished: &FinishedSweep<'_>,
-    report: &SwarmReport,
+    report: &FaultSearchReport,
 ) -> String {
     let mut text = format!(
         "{} under {}, searched with seeds {}: {}\n",
@@ -156,7 +156,11 @@ fn coverage(report: &CoverageReport) -> String {
 }
 
 /// Lists the findings, and the commands that reproduce them.
-fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep<'_>) -> String {
+fn finds(
+    finds: &[FaultSearchFinding],
+    arguments: &Arguments,
+    finished: &FinishedSweep<'_>,
+) -> String {
     if finds.is_empty() {
         return String::new();
     }
@@ -206,10 +210,10 @@ fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep
 }
 
 /// Lists a finding's triggers: every injection that suffices alone, and a few combinations.
-fn describe_triggers(ways: &[TriggerSet]) -> String {
+fn describe_triggers(ways: &[MinimalFaultSet]) -> String {
     let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
     let shown = single.max(3).min(ways.len());
-    let names = ways[..shown].iter().map(TriggerSet::name).join(" or ");
+    let names = ways[..shown].iter().map(MinimalFaultSet::name).join(" or ");
     match ways.len() - shown {
         0 => format!("needs {names}"),
         more => format!("needs {names} ({})", count(more as u64, "more way")),

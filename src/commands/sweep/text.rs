@@ -7,7 +7,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{
-    CheckId, Finding, MODEL, RedirectChainLengths, SeedList, SweepReport, Verdict,
+    ChainLengthBucket, CheckId, Finding, MODEL, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
@@ -256,7 +256,7 @@ const HISTOGRAM_COLUMNS: usize = 80;
 
 /// Returns a histogram of the runs by their longest redirect chain.
 fn longest_chains(report: &SweepReport) -> String {
-    let label = |lengths: &RedirectChainLengths| match (lengths.from, lengths.to) {
+    let label = |lengths: &ChainLengthBucket| match (lengths.from, lengths.to) {
         (0, _) => "none".to_owned(),
         (from, to) if from == to => grouped(from),
         (from, to) => format!("{} to {}", grouped(from), grouped(to)),
@@ -288,7 +288,7 @@ fn longest_chains(report: &SweepReport) -> String {
     text
 }
 
-fn seed_row(label: &str, seeds: &SeedList) -> String {
+fn seed_row(label: &str, seeds: &TruncatedSeedList) -> String {
     if seeds.count == 0 {
         return String::new();
     }

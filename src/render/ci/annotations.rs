@@ -78,7 +78,7 @@ fn escape_property(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::render::ci::location::SourceLocation;
-    use crate::render::ci::report::{CiCaseStatus, CiCaseSubject};
+    use crate::render::ci::report::{CiAssertionKind, CiCaseStatus};
 
     fn failed(file: &str, status: CiCaseStatus) -> CiCase {
         let place = SourceLocation {
@@ -89,7 +89,7 @@ mod tests {
             status,
             behaviour: Some("8.0.1".to_owned()),
             expected: "100% clean".to_owned(),
-            ..CiCase::broken(CiCaseSubject::Expectation, place, "a, b: c".to_owned())
+            ..CiCase::broken(CiAssertionKind::Expectation, place, "a, b: c".to_owned())
         }
     }
 

@@ -11,7 +11,7 @@ use rebound_sim::scenario::{Plan, escape, replay_command};
 use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent};
-use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
+use rebound_view::{NarratingSink, StoryFilter, StoryKind, StoryLine, StoryLineOutput};
 
 use super::json_path;
 use super::location::SourceLocation;
@@ -99,7 +99,7 @@ impl Reproducer {
             steps: Vec::new(),
         };
         let mut sink =
-            StorySink::with_focus(&self.plan, self.behaviour, filter, focus.as_ref(), picker);
+            NarratingSink::with_focus(&self.plan, self.behaviour, filter, focus.as_ref(), picker);
         case.run(&mut sink)?;
         Ok(Some(sink.finish().into_explanation()))
     }
@@ -226,7 +226,7 @@ fn cut(steps: &mut Vec<PickedExplanationStep>, before: usize) -> usize {
     left_out
 }
 
-impl LineSink for ExplanationStepPicker<'_> {
+impl StoryLineOutput for ExplanationStepPicker<'_> {
     fn line(&mut self, line: &StoryLine, trigger: Option<&Record>) {
         let event = trigger.map(|record| &record.event);
         // Only these kinds can be deferred, so for all others `trigger` is the line's own record.

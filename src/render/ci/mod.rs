@@ -15,4 +15,4 @@ pub mod summary;
 
 pub use explanation::Reproducer;
 pub use location::SourceLocation;
-pub use report::{CiCase, CiCaseStatus, CiCaseSubject, CiReport};
+pub use report::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::baseline::FindingStatus;
+use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use strum::{IntoStaticStr, VariantArray};
@@ -68,7 +68,9 @@ impl CiReport {
     /// Returns the passing cases that had a finding in an earlier report.
     pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
-        cases.filter(|case| case.course == Some(FindingStatus::Resolved) && case.rule().is_none())
+        cases.filter(|case| {
+            case.course == Some(FindingBaselineStatus::Resolved) && case.rule().is_none()
+        })
     }
 
     /// Repeats the runs of the first problems to explain them. A case without a line number gets
@@ -97,7 +99,7 @@ impl CiReport {
         let is_broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
         if !self.cases.iter().any(is_broken) {
             let (place, why) = (self.default_location.clone(), failure.message.clone());
-            (self.cases).push(CiCase::broken(CiCaseSubject::Command, place, why));
+            (self.cases).push(CiCase::broken(CiAssertionKind::Command, place, why));
         }
     }
 }
@@ -105,7 +107,7 @@ impl CiReport {
 /// One test case in a CI report.
 #[derive(Clone, Debug)]
 pub struct CiCase {
-    pub subject: CiCaseSubject,
+    pub subject: CiAssertionKind,
     /// The place that defines the case.
     pub place: SourceLocation,
     /// The scenario's file, as [`SourceLocation::file`] has it.
@@ -120,7 +122,7 @@ pub struct CiCase {
     /// The actual result, or the error of a broken case.
     pub found: String,
     /// The finding's status relative to the `--since` reports.
-    pub course: Option<FindingStatus>,
+    pub course: Option<FindingBaselineStatus>,
     /// Labelled details of the result.
     pub details: Vec<(&'static str, String)>,
     /// The run that shows the problem.
@@ -131,7 +133,7 @@ pub struct CiCase {
 
 /// The assertion that a case makes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum CiCaseSubject {
+pub enum CiAssertionKind {
     /// A regression seed gives its recorded result.
     Regression(u64),
     /// A scenario meets its expectation under a behaviour.
@@ -182,7 +184,7 @@ impl CiCaseStatus {
 impl CiCase {
     /// Returns a case about the runs of `seeds` under `behaviour`, without a result yet.
     pub fn pending(
-        subject: CiCaseSubject,
+        subject: CiAssertionKind,
         place: SourceLocation,
         behaviour: &str,
         seeds: String,
@@ -195,7 +197,7 @@ impl CiCase {
     }
 
     /// Returns a case that could not run, for the reason `why`.
-    pub fn broken(subject: CiCaseSubject, place: SourceLocation, why: String) -> CiCase {
+    pub fn broken(subject: CiAssertionKind, place: SourceLocation, why: String) -> CiCase {
         CiCase {
             subject,
             scenario: place.file.clone(),
@@ -216,7 +218,7 @@ impl CiCase {
     /// check's findings, if it has any.
     pub fn for_check(&self, check: CheckId, found: Option<String>) -> CiCase {
         CiCase {
-            subject: CiCaseSubject::Check(check),
+            subject: CiAssertionKind::Check(check),
             status: match found {
                 None => CiCaseStatus::Passed,
                 Some(_) if check == CheckId::BudgetExceeded => CiCaseStatus::Inconclusive,
@@ -233,16 +235,17 @@ impl CiCase {
     fn rule(&self) -> Option<CiRule> {
         match (self.status, self.subject) {
             (CiCaseStatus::Passed | CiCaseStatus::NotJudged, _)
-            | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiCaseSubject::Verdict) => None,
-            (_, CiCaseSubject::Check(check)) => Some(CiRule::Check(check)),
-            (_, CiCaseSubject::File) => Some(CiRule::File),
-            (CiCaseStatus::Broken, _) | (_, CiCaseSubject::Command) => Some(CiRule::Command),
+            | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiAssertionKind::Verdict) => None,
+            (_, CiAssertionKind::Check(check)) => Some(CiRule::Check(check)),
+            (_, CiAssertionKind::File) => Some(CiRule::File),
+            (CiCaseStatus::Broken, _) | (_, CiAssertionKind::Command) => Some(CiRule::Command),
             (CiCaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
-            (CiCaseStatus::Drifted, CiCaseSubject::Regression(_) | CiCaseSubject::Expectation) => {
-                Some(CiRule::Drift)
-            }
-            (CiCaseStatus::Failed, CiCaseSubject::Regression(_)) => Some(CiRule::Regression),
-            (CiCaseStatus::Failed, CiCaseSubject::Expectation) => Some(CiRule::Expectation),
+            (
+                CiCaseStatus::Drifted,
+                CiAssertionKind::Regression(_) | CiAssertionKind::Expectation,
+            ) => Some(CiRule::Drift),
+            (CiCaseStatus::Failed, CiAssertionKind::Regression(_)) => Some(CiRule::Regression),
+            (CiCaseStatus::Failed, CiAssertionKind::Expectation) => Some(CiRule::Expectation),
         }
     }
 
@@ -250,12 +253,12 @@ impl CiCase {
     /// change.
     pub fn name(&self) -> String {
         let what = match self.subject {
-            CiCaseSubject::Regression(seed) => format!("regression seed {seed}"),
-            CiCaseSubject::Expectation => "expectation".to_owned(),
-            CiCaseSubject::Check(check) => check.name().to_owned(),
-            CiCaseSubject::Verdict => "verdict".to_owned(),
-            CiCaseSubject::File => "can be read".to_owned(),
-            CiCaseSubject::Command => "runs to its end".to_owned(),
+            CiAssertionKind::Regression(seed) => format!("regression seed {seed}"),
+            CiAssertionKind::Expectation => "expectation".to_owned(),
+            CiAssertionKind::Check(check) => check.name().to_owned(),
+            CiAssertionKind::Verdict => "verdict".to_owned(),
+            CiAssertionKind::File => "can be read".to_owned(),
+            CiAssertionKind::Command => "runs to its end".to_owned(),
         };
         match &self.behaviour {
             Some(behaviour) => format!("{what} under {behaviour}"),
@@ -368,12 +371,15 @@ mod tests {
     fn a_flagged_sweep_is_reported_through_its_checks() {
         let mut ci_report = CiReport::new("rebound sweep", "a.json");
         for (subject, status) in [
-            (CiCaseSubject::Check(CheckId::Bounce), CiCaseStatus::Failed),
             (
-                CiCaseSubject::Check(CheckId::LostWrite),
+                CiAssertionKind::Check(CheckId::Bounce),
+                CiCaseStatus::Failed,
+            ),
+            (
+                CiAssertionKind::Check(CheckId::LostWrite),
                 CiCaseStatus::Passed,
             ),
-            (CiCaseSubject::Verdict, CiCaseStatus::Failed),
+            (CiAssertionKind::Verdict, CiCaseStatus::Failed),
         ] {
             ci_report.cases.push(CiCase {
                 status,

@@ -1,7 +1,7 @@
 //! The subset of SARIF 2.1.0 that Rebound writes: results with their rules and locations.
 
 use percent_encoding::utf8_percent_encode;
-use rebound_batch::baseline::FindingStatus;
+use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -183,8 +183,8 @@ fn result(rule: CiRule, case: &CiCase) -> SarifResult {
             "rebound/v1": fingerprint,
         }),
         baseline_state: case.course.map(|course| match course {
-            FindingStatus::New | FindingStatus::Regressed => "new",
-            FindingStatus::Ongoing | FindingStatus::Resolved => "unchanged",
+            FindingBaselineStatus::New | FindingBaselineStatus::Regressed => "new",
+            FindingBaselineStatus::Ongoing | FindingBaselineStatus::Resolved => "unchanged",
         }),
         properties,
     }
@@ -233,7 +233,7 @@ fn artifact(file: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::render::ci::report::CiCaseSubject;
+    use crate::render::ci::report::CiAssertionKind;
 
     /// A changed fingerprint would reopen every alert that users have uploaded.
     #[test]
@@ -245,7 +245,7 @@ mod tests {
         let mut case = CiCase {
             status: CiCaseStatus::Failed,
             behaviour: Some("8.0.1".to_owned()),
-            ..CiCase::broken(CiCaseSubject::Expectation, place, "found".to_owned())
+            ..CiCase::broken(CiAssertionKind::Expectation, place, "found".to_owned())
         };
         let first = fingerprint(CiRule::Expectation, &case);
         assert_eq!(first, "89d85fdd334c2046d2456922a91f1608");

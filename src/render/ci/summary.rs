@@ -3,7 +3,7 @@
 use strum::VariantArray;
 
 use super::markdown::{code_block, escape, table};
-use super::report::{CiCase, CiCaseStatus, CiCaseSubject, CiReport};
+use super::report::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::text::format::{count, grouped};
 
 /// GitHub accepts 1 MiB for a step. This leaves some room for the step's other summaries.
@@ -41,7 +41,7 @@ fn problems(ci_report: &CiReport) -> String {
 /// Renders one item of the numbered list.
 fn problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
-    let what = if seeds.is_empty() || matches!(case.subject, CiCaseSubject::Regression(_)) {
+    let what = if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
         case.name()
     } else {
         format!("{}, {seeds}", case.name())

@@ -1,6 +1,6 @@
 //! Renderer of diagrams as Mermaid `sequenceDiagram` text, for pasting into an issue.
 
-use rebound_view::diagram::{Arrow, ArrowOutcome, Diagram, DiagramRowContent, Row};
+use rebound_view::diagram::{Arrow, ArrowOutcome, DiagramRow, DiagramRowContent, SequenceDiagram};
 
 use super::layout::delay;
 use crate::render::text::format::count;
@@ -12,7 +12,7 @@ const MAX_TEXT_SIZE: usize = 50_000;
 const RESERVED_FOR_NOTE: usize = 200;
 
 /// Renders the diagram. Rows beyond GitHub's size limit are replaced by a note.
-pub fn render(diagram: &Diagram) -> String {
+pub fn render(diagram: &SequenceDiagram) -> String {
     let mut text = format!("sequenceDiagram\n    title {}\n", escape(&diagram.title));
     for (index, column) in diagram.columns.iter().enumerate() {
         text.push_str(&format!(
@@ -47,14 +47,14 @@ pub fn render(diagram: &Diagram) -> String {
 }
 
 /// Returns the participant range that spans the whole diagram.
-fn all_participants(diagram: &Diagram) -> String {
+fn all_participants(diagram: &SequenceDiagram) -> String {
     match diagram.columns.len() {
         0 | 1 => "p0".to_owned(),
         n => format!("p0,p{}", n - 1),
     }
 }
 
-fn row_line(diagram: &Diagram, row: &Row) -> String {
+fn row_line(diagram: &SequenceDiagram, row: &DiagramRow) -> String {
     let at = row.at;
     match &row.what {
         DiagramRowContent::Note(note) => {

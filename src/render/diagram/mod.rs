@@ -10,7 +10,7 @@ use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, ServerEvent};
-use rebound_view::diagram::{Diagram, DiagramBuilder};
+use rebound_view::diagram::{DiagramBuilder, SequenceDiagram};
 use rebound_view::{ClusterFocus, StoryFilter};
 
 use crate::exit::{Failure, check_identical};
@@ -92,7 +92,7 @@ pub fn story_svg(
 }
 
 /// Returns the summary line below a text diagram.
-fn summary_line(diagram: &Diagram, report: &RunReport, out: &Output) -> String {
+fn summary_line(diagram: &SequenceDiagram, report: &RunReport, out: &Output) -> String {
     if out.quiet() {
         return String::new();
     }
@@ -105,7 +105,7 @@ fn summary_line(diagram: &Diagram, report: &RunReport, out: &Output) -> String {
 }
 
 /// Returns the note about omitted rows, if there are any.
-fn omitted_rows_note(diagram: &Diagram) -> Option<String> {
+fn omitted_rows_note(diagram: &SequenceDiagram) -> Option<String> {
     (diagram.cut > 0).then(|| {
         format!(
             "{} left out: select with --from, --until, --limit",
@@ -116,12 +116,12 @@ fn omitted_rows_note(diagram: &Diagram) -> Option<String> {
 
 /// A sink that picks a client to show when no client has a finding.
 #[derive(Default)]
-pub struct AffectedClientTracker {
+pub struct DiagramClientPicker {
     redirected: Option<ClientId>,
     held: Option<HostId>,
 }
 
-impl AffectedClientTracker {
+impl DiagramClientPicker {
     /// Returns the first client that was redirected, or else the first that was postponed.
     pub fn client(&self, case: &RunSpec) -> Option<ClientId> {
         let held = self.held.and_then(|host| case.plan.client_at(host));
@@ -129,7 +129,7 @@ impl AffectedClientTracker {
     }
 }
 
-impl Sink for AffectedClientTracker {
+impl Sink for DiagramClientPicker {
     fn record(&mut self, record: &Record) {
         if let Event::Client(client, ClientEvent::Hop { .. }) = record.event {
             self.redirected.get_or_insert(client);

@@ -1,8 +1,8 @@
 //! Renderer of diagrams as self-contained SVG, which follows the reader's light or dark theme.
 
 use rebound_view::diagram::{
-    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, DiagramRowContent, FoldedDiagramRows,
-    HostStatus, Note,
+    Arrow, ArrowOutcome, ArrowStyle, DiagramLifeline, DiagramRowContent, FoldedDiagramRows,
+    HostStatus, Note, SequenceDiagram,
 };
 
 use super::layout::{arrow_label, delay, wrap_label};
@@ -33,8 +33,8 @@ const ARROW_HEIGHT: f64 = 34.0;
 const SLANT: f64 = 7.0;
 
 /// Renders the diagram as an SVG document.
-pub fn render(diagram: &Diagram) -> String {
-    let layout = SvgLayout::new(diagram);
+pub fn render(diagram: &SequenceDiagram) -> String {
+    let layout = SvgDiagramLayout::new(diagram);
     let mut svg = SvgWriter::default();
     layout.lifelines(diagram, &mut svg);
     // Drawn first, so that the rows that they cross stay legible.
@@ -122,7 +122,7 @@ impl SvgWriter {
 }
 
 /// The positions of columns and rows, in pixels.
-struct SvgLayout {
+struct SvgDiagramLayout {
     width: f64,
     /// The y coordinate at which the lifelines start.
     top: f64,
@@ -133,9 +133,9 @@ struct SvgLayout {
     title: Vec<String>,
 }
 
-impl SvgLayout {
-    fn new(diagram: &Diagram) -> SvgLayout {
-        let half = |column: &Column| text_width(&column.name) / 2.0 + 10.0;
+impl SvgDiagramLayout {
+    fn new(diagram: &SequenceDiagram) -> SvgDiagramLayout {
+        let half = |column: &DiagramLifeline| text_width(&column.name) / 2.0 + 10.0;
         let halves: Vec<_> = diagram.columns.iter().map(half).collect();
         let edge = |column: Option<&f64>| column.copied().unwrap_or(0.0).max(MARGIN);
         let mut at = vec![GUTTER + edge(halves.first())];
@@ -147,7 +147,7 @@ impl SvgLayout {
         let width = width.max(MIN_WIDTH);
         let title = wrap_label(&diagram.title, ((width - 16.0) / CHAR_WIDTH) as usize);
         let top = 12.0 + LINE_HEIGHT * title.len() as f64 + 44.0;
-        let mut layout = SvgLayout {
+        let mut layout = SvgDiagramLayout {
             width,
             top,
             bottom: 0.0,
@@ -178,7 +178,7 @@ impl SvgLayout {
         }
     }
 
-    fn document(&self, diagram: &Diagram, svg: Markup) -> Markup {
+    fn document(&self, diagram: &SequenceDiagram, svg: Markup) -> Markup {
         let mut more = SvgWriter::default();
         for (place, line) in self.title.iter().enumerate() {
             more.text("title", 8.0, 24.0 + LINE_HEIGHT * place as f64, line);
@@ -221,7 +221,7 @@ impl SvgLayout {
     }
 
     /// Draws the lifelines, thick or dashed according to each node's status.
-    fn lifelines(&self, diagram: &Diagram, svg: &mut SvgWriter) {
+    fn lifelines(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             for (place, (row, life)) in column.lives.iter().enumerate() {
                 let from = if place == 0 {
@@ -243,7 +243,7 @@ impl SvgLayout {
     }
 
     /// Draws the column names and the nodes' initial roles.
-    fn column_headers(&self, diagram: &Diagram, svg: &mut SvgWriter) {
+    fn column_headers(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let half = text_width(&column.name) / 2.0 + 8.0;
             let (x, y) = (at - half, self.top - 44.0);
@@ -262,7 +262,7 @@ impl SvgLayout {
     }
 
     /// Draws the line of an arrow that spans several rows, once per arrow.
-    fn long_arrow(&self, diagram: &Diagram, place: usize, svg: &mut SvgWriter) {
+    fn long_arrow(&self, diagram: &SequenceDiagram, place: usize, svg: &mut SvgWriter) {
         let (index, begins) = match diagram.rows[place].what {
             DiagramRowContent::Departs(arrow) => (arrow, Some(place)),
             DiagramRowContent::Arrives(arrow) => (arrow, None),
@@ -453,7 +453,7 @@ fn class(look: ArrowStyle) -> &'static str {
 }
 
 /// Summarizes the diagram in one sentence, for screen readers.
-fn description(diagram: &Diagram) -> String {
+fn description(diagram: &SequenceDiagram) -> String {
     let names = diagram.columns.iter().map(|column| column.name.as_str());
     let is_bounce = |arrow: usize| diagram.arrows[arrow].look == ArrowStyle::Bounce;
     let bounces = diagram

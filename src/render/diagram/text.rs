@@ -1,8 +1,8 @@
 //! Renderer of diagrams as terminal text.
 
 use rebound_view::diagram::{
-    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, DiagramRowContent, FoldedDiagramRows,
-    HostStatus, Note, NoteStyle, Row,
+    Arrow, ArrowOutcome, ArrowStyle, DiagramLifeline, DiagramRow, DiagramRowContent,
+    FoldedDiagramRows, HostStatus, Note, NoteStyle, SequenceDiagram,
 };
 
 use super::layout::{arrow_label, centre, wrap_label};
@@ -71,7 +71,7 @@ const ASCII: DiagramGlyphs = DiagramGlyphs {
 /// # Errors
 /// Fails if the columns do not fit. The message names the width needed.
 pub fn render(
-    diagram: &Diagram,
+    diagram: &SequenceDiagram,
     options: &DiagramOptions,
     out: &Output,
 ) -> Result<String, Failure> {
@@ -80,7 +80,7 @@ pub fn render(
         return Ok(format!("{}\n\nnothing to draw\n", diagram.title));
     }
     let ascii = options.ascii;
-    let layout = TextLayout::new(diagram, width, ascii)?;
+    let layout = TextDiagramLayout::new(diagram, width, ascii)?;
     let mut text = String::new();
     for line in wrap_label(&to_charset(&diagram.title, ascii), width) {
         text.push_str(&out.paint(Style::Bold, &line));
@@ -171,7 +171,7 @@ pub fn max_nodes(options: &DiagramOptions, name_width: usize) -> usize {
 }
 
 /// The horizontal positions of the columns.
-struct TextLayout {
+struct TextDiagramLayout {
     width: usize,
     /// The width of the time gutter.
     gutter: usize,
@@ -181,11 +181,15 @@ struct TextLayout {
     ascii: bool,
 }
 
-impl TextLayout {
-    fn new(diagram: &Diagram, width: usize, ascii: bool) -> Result<TextLayout, Failure> {
+impl TextDiagramLayout {
+    fn new(
+        diagram: &SequenceDiagram,
+        width: usize,
+        ascii: bool,
+    ) -> Result<TextDiagramLayout, Failure> {
         let times = diagram.rows.iter().map(|row| row.at.to_string().len());
         let gutter = times.max().unwrap_or(0) + 2;
-        let half = |column: &Column| {
+        let half = |column: &DiagramLifeline| {
             let roles = column.lives.iter().filter_map(|(_, life)| life.name());
             let roles = roles.map(|role| role.chars().count()).max().unwrap_or(0);
             column.name.chars().count().max(roles).div_ceil(2)
@@ -219,7 +223,7 @@ impl TextLayout {
         for gap in gaps {
             at.push(at[at.len() - 1] + gap);
         }
-        Ok(TextLayout {
+        Ok(TextDiagramLayout {
             width,
             gutter,
             at,
@@ -229,7 +233,7 @@ impl TextLayout {
     }
 
     /// Renders the column names and each node's status at `row`.
-    fn heading(&self, diagram: &Diagram, row: usize, out: &Output) -> String {
+    fn heading(&self, diagram: &SequenceDiagram, row: usize, out: &Output) -> String {
         let mut names = self.empty();
         let mut roles = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
@@ -258,7 +262,7 @@ impl TextLayout {
     }
 
     /// Returns a line with only the lifelines.
-    fn blank(&self, diagram: &Diagram, row: usize) -> StyledCellLine {
+    fn blank(&self, diagram: &SequenceDiagram, row: usize) -> StyledCellLine {
         let mut line = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let (glyph, style) = match status_at(column, row) {
@@ -274,7 +278,12 @@ impl TextLayout {
         line
     }
 
-    fn row(&self, diagram: &Diagram, place: usize, row: &Row) -> Vec<StyledCellLine> {
+    fn row(
+        &self,
+        diagram: &SequenceDiagram,
+        place: usize,
+        row: &DiagramRow,
+    ) -> Vec<StyledCellLine> {
         let blank = || self.blank(diagram, place);
         match &row.what {
             DiagramRowContent::Note(note) => self.note(note, &blank),
@@ -454,7 +463,7 @@ enum ArrowPart {
 }
 
 /// Returns a column's status at `row`.
-fn status_at(column: &Column, row: usize) -> HostStatus {
+fn status_at(column: &DiagramLifeline, row: usize) -> HostStatus {
     let until = column.lives.iter().rev().find(|(from, _)| *from <= row);
     until
         .or(column.lives.first())
@@ -480,7 +489,7 @@ fn note_style(look: NoteStyle) -> Style {
 }
 
 /// Renders a legend of the glyphs that the diagram uses.
-fn legend(diagram: &Diagram, layout: &TextLayout, out: &Output) -> String {
+fn legend(diagram: &SequenceDiagram, layout: &TextDiagramLayout, out: &Output) -> String {
     let glyphs = &layout.glyphs;
     let mut entries = Vec::new();
     for (status, glyph) in [

@@ -14,5 +14,5 @@ pub use anchors::anchor;
 pub use elements::{answer, caveats, command, facts, heading, section};
 pub(crate) use markup::markup;
 pub use markup::{HtmlEscaped, Markup};
-pub use page::{Page, with_notice};
+pub use page::{HtmlPage, with_notice};
 pub use table::{Cell, Table};

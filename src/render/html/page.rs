@@ -7,7 +7,7 @@ use super::{Markup, markup};
 const BASE_STYLE: &str = include_str!("base.css");
 
 /// The parts of an HTML page.
-pub struct Page<'a> {
+pub struct HtmlPage<'a> {
     /// The text of `<title>`.
     pub title: &'a str,
     /// The content of `<main>`.
@@ -20,7 +20,7 @@ pub struct Page<'a> {
     pub scripts: &'a [&'static str],
 }
 
-impl Page<'_> {
+impl HtmlPage<'_> {
     /// Renders the HTML document.
     ///
     /// Its Content Security Policy forbids all network access, so opening a shared report contacts
@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_title_cannot_leave_its_element_and_nothing_may_be_loaded() {
-        let page = Page {
+        let page = HtmlPage {
             title: "</title><script>alert(1)</script>",
             body: Markup::default(),
             data: Some("{\"a\":\"</script>\"}".to_owned()),

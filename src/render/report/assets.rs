@@ -1,6 +1,6 @@
 //! The style sheets and scripts that all report pages share.
 
-use crate::render::html::{Markup, Page};
+use crate::render::html::{HtmlPage, Markup};
 
 /// The style sheets, in addition to the base one.
 pub const STYLES: &[&str] = &[
@@ -18,7 +18,7 @@ pub const SCRIPTS: &[&str] = &[
 
 /// Renders a page with the shared styles and scripts. `data` is JSON for the scripts.
 pub fn page(title: &str, body: impl IntoIterator<Item = Markup>, data: Option<String>) -> String {
-    let page = Page {
+    let page = HtmlPage {
         title,
         body: body.into_iter().collect(),
         data,

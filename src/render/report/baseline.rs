@@ -1,12 +1,12 @@
 //! The page section that compares findings with earlier reports.
 
-use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::baseline::FindingWithStatus;
 
 use crate::render::html::{self, Cell, Markup, Table};
 use crate::render::text::baseline;
 
 /// Renders the section, which is empty if there is no earlier report.
-pub fn section(followed: &[TrackedFinding]) -> Markup {
+pub fn section(followed: &[FindingWithStatus]) -> Markup {
     if followed.is_empty() {
         return Markup::default();
     }

@@ -1,14 +1,16 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
-use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
+use rebound_sim::results::{
+    CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, Verdict,
+};
 
 use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{count, grouped};
 
-pub fn page(report: &CheckReport) -> String {
+pub fn page(report: &ScenarioTestReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
     let subtitle = markup!(
@@ -39,7 +41,7 @@ pub fn page(report: &CheckReport) -> String {
 }
 
 /// Returns the overall result as a verdict, which selects the colour, and as text.
-pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
+pub fn verdict(report: &ScenarioTestReport) -> (Verdict, &'static str) {
     let totals = &report.totals;
     if report.items.is_empty() {
         (Verdict::Inconclusive, "nothing was checked")
@@ -55,10 +57,10 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
 }
 
 /// An item with its index in the report, which its HTML anchor uses.
-type NumberedCheckItem<'a> = (usize, &'a CheckItem);
+type NumberedCheckItem<'a> = (usize, &'a ScenarioTestResult);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
-fn matrix(report: &CheckReport) -> Markup {
+fn matrix(report: &ScenarioTestReport) -> Markup {
     let behaviours = report.items.iter().map(|item| &*item.behaviour).unique();
     let scenarios = report.items.iter().map(|item| &*item.scenario).unique();
     let (behaviours, scenarios): (Vec<_>, Vec<_>) = (behaviours.collect(), scenarios.collect());
@@ -118,7 +120,7 @@ const fn rank(outcome: CheckOutcome) -> u8 {
 }
 
 /// Renders the filter bar. It stays hidden until `filter.js` activates it.
-fn filter(report: &CheckReport) -> Markup {
+fn filter(report: &ScenarioTestReport) -> Markup {
     let totals = &report.totals;
     let button = |value, label, count: u64, pressed| {
         markup!(
@@ -146,7 +148,7 @@ fn filter(report: &CheckReport) -> Markup {
     )
 }
 
-fn items(report: &CheckReport) -> Markup {
+fn items(report: &ScenarioTestReport) -> Markup {
     // The sort is stable, so items with the same outcome keep their order.
     let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| rank(item.outcome));
     let items: Markup = items.map(render_item).collect();
@@ -155,8 +157,8 @@ fn items(report: &CheckReport) -> Markup {
 
 fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {
     let kind = match item.kind {
-        CheckKind::Regression => "regression, seed",
-        CheckKind::Expectation => "seeds",
+        ScenarioTestKind::Regression => "regression, seed",
+        ScenarioTestKind::Expectation => "seeds",
     };
     let found = (item.outcome != CheckOutcome::Passed).then(|| markup!("{}", item.found));
     let facts = [

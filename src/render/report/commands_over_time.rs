@@ -1,9 +1,9 @@
 //! The HTML chart of served and failed commands over time, with the scenario's steps marked.
 
-use rebound_batch::compare::{BinnedActivity, TimedStep};
+use rebound_batch::compare::{CommandTimeSeries, ExecutedTimelineStep};
 
 use crate::render::html::chart::{
-    AxisUnit, ChartFigure, CommandRateScale, CommandRates, command_rates, figure, label,
+    AxisUnit, ChartAnnotations, CommandRateScale, CommandRates, command_rates, figure, label,
 };
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
@@ -12,14 +12,14 @@ use crate::render::text::format::short_span;
 const MAX_OPEN_STEPS: usize = 12;
 
 /// The data of one figure.
-pub struct CommandActivity<'a> {
+pub struct CommandRateFigure<'a> {
     pub name: &'a str,
-    pub activity: &'a BinnedActivity,
+    pub activity: &'a CommandTimeSeries,
     /// The steps that ran, in the order of their times.
-    pub steps: &'a [TimedStep],
+    pub steps: &'a [ExecutedTimelineStep],
 }
 
-impl CommandActivity<'_> {
+impl CommandRateFigure<'_> {
     /// Returns the commands served and failed per second and run, for each time bin.
     fn rates(&self) -> [Vec<f64>; 2] {
         [&self.activity.served, &self.activity.failed].map(|counts| {
@@ -52,7 +52,7 @@ impl CommandActivity<'_> {
             marks: &marks,
             scale,
         };
-        let frame = ChartFigure {
+        let frame = ChartAnnotations {
             name: self.name,
             caption: markup!("Averages over {} of virtual time.", short_span(step_ns)),
             table: &table,
@@ -68,7 +68,7 @@ impl CommandActivity<'_> {
         if self.steps.is_empty() {
             return Markup::default();
         }
-        let item = |step: &TimedStep| {
+        let item = |step: &ExecutedTimelineStep| {
             let at = short_span(step.at_ns);
             markup!("<li>{}: {}</li>\n", at, step.action)
         };
@@ -82,7 +82,7 @@ impl CommandActivity<'_> {
 
 /// Renders a section with a figure for each of `all`, on shared scales. It is empty if no command
 /// ended.
-pub fn section(all: &[CommandActivity<'_>]) -> Markup {
+pub fn section(all: &[CommandRateFigure<'_>]) -> Markup {
     let mut scale = CommandRateScale::default();
     for one in all {
         let [served, failed] = one.rates();

@@ -1,7 +1,7 @@
 //! The results that can be rendered as an HTML page.
 
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
+use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
 use super::run::{RunPageData, SideBySideRuns};
@@ -13,7 +13,7 @@ pub enum ReportDocument {
     SideBySide(Box<SideBySideRuns>),
     Sweep(Box<SweepReport>),
     Compare(Box<CompareReport>),
-    Check(Box<CheckReport>),
+    Check(Box<ScenarioTestReport>),
 }
 
 impl ReportDocument {
@@ -68,7 +68,7 @@ impl ReportDocumentKind {
             ReportDocumentKind::Run => RunReport::SCHEMA,
             ReportDocumentKind::Sweep => SweepReport::SCHEMA,
             ReportDocumentKind::Compare => CompareReport::SCHEMA,
-            ReportDocumentKind::Check => CheckReport::SCHEMA,
+            ReportDocumentKind::Check => ScenarioTestReport::SCHEMA,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{CheckReport, RunReport, SweepReport, Verdict};
+use rebound_sim::results::{RunReport, ScenarioTestReport, SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::document::ReportDocument;
@@ -144,7 +144,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
     }
 }
 
-fn of_check(kind: String, report: &CheckReport) -> PageMetadata {
+fn of_check(kind: String, report: &ScenarioTestReport) -> PageMetadata {
     let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
     PageMetadata {
         kind,

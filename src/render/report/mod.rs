@@ -12,7 +12,7 @@ pub mod metadata;
 pub mod run;
 mod sweep;
 
-use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::baseline::FindingWithStatus;
 use rebound_batch::verify::RunSpec;
 use rebound_view::TimeWindow;
 
@@ -36,7 +36,7 @@ pub fn of_run(case: &RunSpec) -> Result<ReportDocument, Failure> {
 
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
 /// reports.
-pub fn page(document: &ReportDocument, followed: &[TrackedFinding]) -> String {
+pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String {
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),

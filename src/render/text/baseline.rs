@@ -1,12 +1,12 @@
 //! The status of findings relative to earlier reports (`--since`), as text.
 
-use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::scenario::escape;
 
 use super::format::{count, grouped, labelled};
 
 /// Describes the number of runs that have the finding or, if it is resolved, had it.
-pub fn frequency(finding: &TrackedFinding) -> String {
+pub fn frequency(finding: &FindingWithStatus) -> String {
     let seen = &finding.seen;
     let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
     match finding.missed_by_chance() {
@@ -19,12 +19,12 @@ pub fn frequency(finding: &TrackedFinding) -> String {
 }
 
 /// Returns a finding and its frequency on one line.
-pub fn line(finding: &TrackedFinding) -> String {
+pub fn line(finding: &FindingWithStatus) -> String {
     escape(&format!("{}: {}", finding.same, frequency(finding)))
 }
 
 /// Returns the section for a terminal, which is empty without earlier reports.
-pub fn text(followed: &[TrackedFinding]) -> String {
+pub fn text(followed: &[FindingWithStatus]) -> String {
     if followed.is_empty() {
         return String::new();
     }

@@ -9,12 +9,12 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BounceCounts, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, MODEL,
-    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, SweepReport, Verdict, WriteCounts,
+    BounceCounts, CheckId, ClientCounts, CommandCounts, Finding, MODEL, RedirectChainHop,
+    RedirectCounts, ResyncCounts, RunReport, ScenarioTestTotals, SweepReport, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
-use rebound_view::{ClientState, StoryLine};
+use rebound_view::{ClientStateReport, StoryLine};
 use textwrap::core::display_width;
 
 use super::table::TextAlign::{Left, Right};
@@ -445,7 +445,7 @@ pub fn model_notice(model: &str) -> Option<String> {
 }
 
 /// Formats the number of checked items with each outcome.
-pub fn check_totals(totals: &CheckTotals) -> String {
+pub fn check_totals(totals: &ScenarioTestTotals) -> String {
     let not_judged = match totals.not_judged {
         0 => String::new(),
         some => format!(", {} not judged", grouped(some)),
@@ -490,7 +490,7 @@ pub fn faint(out: &Output, text: &str) -> String {
 }
 
 /// Formats the numbers of a client's commands and redirects.
-pub fn client_totals(client: &ClientState) -> String {
+pub fn client_totals(client: &ClientStateReport) -> String {
     format!(
         "{} served, {} failed, {}, {}",
         grouped(client.served),

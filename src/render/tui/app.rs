@@ -4,11 +4,11 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 
 use super::breakpoints::{BreakpointList, TraceBreakpoint};
-use super::cursor::{CursorPosition, RecordCursor, SeekDirection};
+use super::cursor::{CursorPosition, SeekDirection, TraceCursor};
 use super::findings::LocatedFinding;
-use super::keys::{KEYS, KeyAction, PromptEdit, Zoom};
+use super::keys::{KEYS, KeyAction, PromptEdit, ZoomAction};
 use super::overview::{LEGEND, TimeSpan};
-use super::prompt::{Prompt, PromptKind, PromptState};
+use super::prompt::{Prompt, PromptEditOutcome, PromptKind};
 use super::recording::{PositionedStoryLine, Recording};
 use crate::render::text::format::{count, grouped};
 
@@ -16,13 +16,13 @@ use crate::render::text::format::{count, grouped};
 pub struct TuiApp<'a> {
     /// The recorded run.
     pub recording: &'a Recording<'a>,
-    cursor: RecordCursor,
+    cursor: TraceCursor,
     /// The followed client, or `None` if the run has no clients.
     pub followed: Option<ClientId>,
     /// The condensed story of the followed client.
     pub story: Vec<PositionedStoryLine>,
     /// The mode of the record pane.
-    pub list_mode: RecordPaneMode,
+    pub list_mode: TracePaneMode,
     breakpoints: BreakpointList,
     /// The open prompt, if any.
     pub prompt: Option<Prompt>,
@@ -50,7 +50,7 @@ pub enum TuiOverlay {
 
 /// The content of the record pane.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RecordPaneMode {
+pub enum TracePaneMode {
     Everything,
     /// Only the condensed story.
     Story,
@@ -76,10 +76,10 @@ impl<'a> TuiApp<'a> {
     pub fn new(recording: &'a Recording<'a>, client: Option<ClientId>) -> TuiApp<'a> {
         let mut app = TuiApp {
             recording,
-            cursor: RecordCursor::new(recording.records().len()),
+            cursor: TraceCursor::new(recording.records().len()),
             followed: client,
             story: recording.story(client),
-            list_mode: RecordPaneMode::Everything,
+            list_mode: TracePaneMode::Everything,
             breakpoints: BreakpointList::default(),
             prompt: None,
             notice: None,
@@ -153,8 +153,8 @@ impl<'a> TuiApp<'a> {
         }
         match action {
             KeyAction::Step(direction, by) => match self.list_mode {
-                RecordPaneMode::Everything => self.cursor.step(direction, by),
-                RecordPaneMode::Story => self.step_story(direction, by),
+                TracePaneMode::Everything => self.cursor.step(direction, by),
+                TracePaneMode::Story => self.step_story(direction, by),
             },
             KeyAction::Edge(direction) => self.cursor.step(direction, usize::MAX),
             KeyAction::Finding(_) | KeyAction::Choose if self.recording.findings().is_empty() => {
@@ -174,8 +174,8 @@ impl<'a> TuiApp<'a> {
             KeyAction::Ask(question) => self.ask(question),
             KeyAction::ToggleStory => {
                 self.list_mode = match self.list_mode {
-                    RecordPaneMode::Everything => RecordPaneMode::Story,
-                    RecordPaneMode::Story => RecordPaneMode::Everything,
+                    TracePaneMode::Everything => TracePaneMode::Story,
+                    TracePaneMode::Story => TracePaneMode::Everything,
                 }
             }
             KeyAction::NextFlagged => self.follow_flagged(),
@@ -242,9 +242,9 @@ impl<'a> TuiApp<'a> {
         };
         self.notice = None;
         match prompt.edit(edit) {
-            PromptState::More => {}
-            PromptState::Dropped => self.prompt = None,
-            PromptState::Done => {
+            PromptEditOutcome::More => {}
+            PromptEditOutcome::Dropped => self.prompt = None,
+            PromptEditOutcome::Done => {
                 let (question, answer) = (prompt.question, prompt.answer.trim().to_owned());
                 match self.answer(question, &answer) {
                     Ok(()) => self.prompt = None,
@@ -391,11 +391,11 @@ impl<'a> TuiApp<'a> {
         near.unwrap_or(findings.len().saturating_sub(1))
     }
 
-    fn zoom(&mut self, zoom: Zoom) {
+    fn zoom(&mut self, zoom: ZoomAction) {
         let zoom_level = match zoom {
-            Zoom::In => self.zoom_level + 1,
-            Zoom::Out => self.zoom_level.saturating_sub(1),
-            Zoom::Whole => 0,
+            ZoomAction::In => self.zoom_level + 1,
+            ZoomAction::Out => self.zoom_level.saturating_sub(1),
+            ZoomAction::Whole => 0,
         };
         if self.recording.span().can_zoom(zoom_level) {
             self.zoom_level = zoom_level;

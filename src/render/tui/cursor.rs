@@ -13,15 +13,15 @@ pub enum SeekDirection {
 
 /// A position that is clamped to the recording.
 #[derive(Copy, Clone, Debug)]
-pub struct RecordCursor {
+pub struct TraceCursor {
     position: CursorPosition,
     last: CursorPosition,
 }
 
-impl RecordCursor {
+impl TraceCursor {
     /// Creates a cursor at the start of a recording with this many records.
-    pub fn new(records: usize) -> RecordCursor {
-        RecordCursor {
+    pub fn new(records: usize) -> TraceCursor {
+        TraceCursor {
             position: CursorPosition(0),
             last: CursorPosition(records),
         }
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_cursor_stays_in_its_run() {
-        let mut cursor = RecordCursor::new(150);
+        let mut cursor = TraceCursor::new(150);
         cursor.step(SeekDirection::Back, 1);
         assert_eq!(cursor.position(), CursorPosition(0));
         cursor.step(SeekDirection::Forward, 100);
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn a_run_without_records_has_one_place() {
-        let mut cursor = RecordCursor::new(0);
+        let mut cursor = TraceCursor::new(0);
         cursor.step(SeekDirection::Forward, 1);
         assert_eq!(cursor.position(), CursorPosition(0));
     }

@@ -19,7 +19,7 @@ pub enum KeyAction {
     /// Open the list of findings or, if it is open, go to the selected one.
     Choose,
     /// Zoom the overview.
-    Zoom(Zoom),
+    Zoom(ZoomAction),
     /// Go to the next record at which a breakpoint is hit.
     Continue(SeekDirection),
     /// Go to the next match of the last search.
@@ -40,7 +40,7 @@ pub enum KeyAction {
 
 /// A change of the overview's zoom.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Zoom {
+pub enum ZoomAction {
     /// Halve the span.
     In,
     /// Double the span.
@@ -91,9 +91,9 @@ pub const KEYS: [KeyBinding; 32] = [
     (&[Enter], "Enter", KeyAction::Choose, "choose from all findings"),
     (&[Char('b')], "b", KeyAction::Bounce(Forward), "next bounce"),
     (&[Char('B')], "B", KeyAction::Bounce(Back), "previous bounce"),
-    (&[Char('+'), Char('=')], "+", KeyAction::Zoom(Zoom::In), "zoom the top line in"),
-    (&[Char('-')], "-", KeyAction::Zoom(Zoom::Out), "zoom the top line out"),
-    (&[Char('0')], "0", KeyAction::Zoom(Zoom::Whole), "the whole run on the top line"),
+    (&[Char('+'), Char('=')], "+", KeyAction::Zoom(ZoomAction::In), "zoom the top line in"),
+    (&[Char('-')], "-", KeyAction::Zoom(ZoomAction::Out), "zoom the top line out"),
+    (&[Char('0')], "0", KeyAction::Zoom(ZoomAction::Whole), "the whole run on the top line"),
     (&[Char('a')], "a", KeyAction::Ask(PromptKind::Breakpoint), "add a breakpoint"),
     (&[Char('c')], "c", KeyAction::Continue(Forward), "continue to a breakpoint"),
     (&[Char('C')], "C", KeyAction::Continue(Back), "continue backwards"),
@@ -226,9 +226,9 @@ mod tests {
 
         assert_bound(&[Char('B')], KeyAction::Bounce(Back));
         assert_bound(&[Enter], KeyAction::Choose);
-        assert_bound(&[Char('+'), Char('=')], KeyAction::Zoom(Zoom::In));
-        assert_bound(&[Char('-')], KeyAction::Zoom(Zoom::Out));
-        assert_bound(&[Char('0')], KeyAction::Zoom(Zoom::Whole));
+        assert_bound(&[Char('+'), Char('=')], KeyAction::Zoom(ZoomAction::In));
+        assert_bound(&[Char('-')], KeyAction::Zoom(ZoomAction::Out));
+        assert_bound(&[Char('0')], KeyAction::Zoom(ZoomAction::Whole));
         assert_bound(&[Char('a')], KeyAction::Ask(PromptKind::Breakpoint));
     }
 

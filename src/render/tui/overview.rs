@@ -36,7 +36,7 @@ const MAX_SHIFT: usize = 3;
 
 /// The phase of a failover.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum OverviewPhase {
+enum OverviewFailoverPhase {
     /// No failover is under way.
     #[default]
     Idle,
@@ -48,7 +48,7 @@ enum OverviewPhase {
 
 /// The events that the overview shows, collected during the run.
 #[derive(Clone, Debug, Default)]
-pub struct RunOverviewBar {
+pub struct OverviewBarData {
     /// Redirects that clients follow, other than bounces.
     redirects: Vec<Time>,
     bounces: Vec<Time>,
@@ -56,12 +56,12 @@ pub struct RunOverviewBar {
     /// The times at which a fault begins (`true`) or ends.
     faults: Vec<(Time, bool)>,
     /// The changes of the most advanced phase among all nodes.
-    phases: Vec<(Time, OverviewPhase)>,
+    phases: Vec<(Time, OverviewFailoverPhase)>,
     /// The phase of each node.
-    nodes: Vec<OverviewPhase>,
+    nodes: Vec<OverviewFailoverPhase>,
 }
 
-impl RunOverviewBar {
+impl OverviewBarData {
     /// Collects a record that `now` has just observed.
     pub fn note(&mut self, record: &Record, now: &RunState) {
         if let Event::Client(_, ClientEvent::Hop { bounce, .. }) = record.event {
@@ -86,10 +86,10 @@ impl RunOverviewBar {
         self.promotions.push(at);
     }
 
-    fn note_phase(&mut self, node: NodeId, phase: OverviewPhase, at: Time) {
+    fn note_phase(&mut self, node: NodeId, phase: OverviewFailoverPhase, at: Time) {
         let node = usize::from(node.0);
         if self.nodes.len() <= node {
-            self.nodes.resize(node + 1, OverviewPhase::Idle);
+            self.nodes.resize(node + 1, OverviewFailoverPhase::Idle);
         }
         if self.nodes[node] == phase {
             return;
@@ -102,7 +102,7 @@ impl RunOverviewBar {
     }
 
     /// Returns the phase just after `at`.
-    fn phase_at(&self, at: Time) -> OverviewPhase {
+    fn phase_at(&self, at: Time) -> OverviewFailoverPhase {
         let next = self.phases.partition_point(|(since, _)| *since <= at);
         let latest = next.checked_sub(1).map(|latest| self.phases[latest].1);
         latest.unwrap_or_default()
@@ -116,13 +116,13 @@ fn begins(kind: FaultKind) -> bool {
     )
 }
 
-fn phase(now: &RunState, node: NodeId) -> OverviewPhase {
+fn phase(now: &RunState, node: NodeId) -> OverviewFailoverPhase {
     let node = now.node(node);
     match node.failover {
-        FailoverState::InProgress => OverviewPhase::InProgress,
-        FailoverState::WaitForSync => OverviewPhase::Waiting,
-        FailoverState::NoFailover if node.manual_failover() => OverviewPhase::Waiting,
-        FailoverState::NoFailover => OverviewPhase::Idle,
+        FailoverState::InProgress => OverviewFailoverPhase::InProgress,
+        FailoverState::WaitForSync => OverviewFailoverPhase::Waiting,
+        FailoverState::NoFailover if node.manual_failover() => OverviewFailoverPhase::Waiting,
+        FailoverState::NoFailover => OverviewFailoverPhase::Idle,
     }
 }
 
@@ -190,7 +190,7 @@ impl TimeSpan {
 
 /// Renders the overview of `span`, with marks for `findings` and for the cursor at `here`.
 pub fn line(
-    overview: &RunOverviewBar,
+    overview: &OverviewBarData,
     span: TimeSpan,
     findings: impl Iterator<Item = Time>,
     here: Time,
@@ -218,16 +218,16 @@ pub fn line(
             OverviewMarkShift::Stays,
         );
     }
-    let mut before = OverviewPhase::Idle;
+    let mut before = OverviewFailoverPhase::Idle;
     for (at, phase) in &overview.phases {
-        if before == OverviewPhase::Idle {
+        if before == OverviewFailoverPhase::Idle {
             cells.mark(
                 *at,
                 "[",
                 SemanticTextStyle::Warning,
                 OverviewMarkShift::Left,
             );
-        } else if *phase == OverviewPhase::Idle {
+        } else if *phase == OverviewFailoverPhase::Idle {
             cells.mark(
                 *at,
                 "]",
@@ -270,7 +270,7 @@ pub fn legend() -> StyledText {
 
 /// Returns the character of a column that has no mark.
 fn background(
-    overview: &RunOverviewBar,
+    overview: &OverviewBarData,
     span: TimeSpan,
     column: usize,
     width: usize,
@@ -291,9 +291,9 @@ fn background(
         return ("→", SemanticTextStyle::Plain);
     }
     match overview.phase_at(from) {
-        OverviewPhase::Idle => ("·", SemanticTextStyle::Faint),
-        OverviewPhase::Waiting => ("~", SemanticTextStyle::Warning),
-        OverviewPhase::InProgress => ("=", SemanticTextStyle::Warning),
+        OverviewFailoverPhase::Idle => ("·", SemanticTextStyle::Faint),
+        OverviewFailoverPhase::Waiting => ("~", SemanticTextStyle::Warning),
+        OverviewFailoverPhase::InProgress => ("=", SemanticTextStyle::Warning),
     }
 }
 

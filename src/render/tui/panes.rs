@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::text::Line;
 use rebound_sim::client::ClientId;
 use rebound_sim::valkey::NodeId;
-use rebound_view::{ChangedHost, NodeState, RunState, join_or_count};
+use rebound_view::{ChangedHost, NodeStateReport, RunState, join_or_count};
 use textwrap::core::display_width;
 
 use super::app::TuiApp;
@@ -21,7 +21,7 @@ pub const MAX_LINES: usize = 4;
 
 /// The level of detail of the node pane.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum NodeDetail {
+pub enum NodePaneDetailLevel {
     /// The full state, wrapped.
     Whole,
     /// One line per node.
@@ -33,7 +33,7 @@ pub enum NodeDetail {
 pub fn nodes(
     app: &TuiApp<'_>,
     now: &RunState,
-    (detail, width): (NodeDetail, usize),
+    (detail, width): (NodePaneDetailLevel, usize),
 ) -> Vec<Vec<Line<'static>>> {
     let names = app.recording.names;
     let focus = app.recording.focus();
@@ -57,11 +57,13 @@ pub fn nodes(
             TextAlign::Left.pad(&name, indent),
         );
         match detail {
-            NodeDetail::Whole => full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent),
-            NodeDetail::Brief if width >= ROOMY_WIDTH => {
+            NodePaneDetailLevel::Whole => {
+                full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent)
+            }
+            NodePaneDetailLevel::Brief if width >= ROOMY_WIDTH => {
                 vec![full_line(name, &state, true).truncate(width)]
             }
-            NodeDetail::Brief => vec![brief_line(name, &state).truncate(width)],
+            NodePaneDetailLevel::Brief => vec![brief_line(name, &state).truncate(width)],
         }
     });
     let mut lines: Vec<_> = lines.collect();
@@ -76,7 +78,7 @@ pub fn nodes(
     lines
 }
 
-fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
+fn brief_line(mut text: StyledText, state: &NodeStateReport) -> StyledText {
     let (role, tone) = match (state.up, &state.replica_of) {
         (false, _) => ("down", SemanticTextStyle::Bad),
         (true, Some(_)) => ("replica", SemanticTextStyle::Plain),
@@ -106,7 +108,7 @@ fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
     text
 }
 
-fn full_line(mut text: StyledText, state: &NodeState, roomy: bool) -> StyledText {
+fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> StyledText {
     let mut clauses = Vec::new();
     let mut add = |tone: SemanticTextStyle, words: String| clauses.push((tone, words));
     if !state.up {

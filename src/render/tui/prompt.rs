@@ -39,7 +39,7 @@ pub struct Prompt {
 
 /// The state of a prompt after an edit.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum PromptState {
+pub enum PromptEditOutcome {
     /// The prompt is still open.
     More,
     Done,
@@ -56,12 +56,12 @@ impl Prompt {
     }
 
     /// Applies an edit.
-    pub fn edit(&mut self, edit: PromptEdit) -> PromptState {
+    pub fn edit(&mut self, edit: PromptEdit) -> PromptEditOutcome {
         match edit {
-            PromptEdit::Enter => return PromptState::Done,
-            PromptEdit::Escape => return PromptState::Dropped,
+            PromptEdit::Enter => return PromptEditOutcome::Done,
+            PromptEdit::Escape => return PromptEditOutcome::Dropped,
             // Backspace on empty input closes the prompt.
-            PromptEdit::Erase if self.answer.is_empty() => return PromptState::Dropped,
+            PromptEdit::Erase if self.answer.is_empty() => return PromptEditOutcome::Dropped,
             PromptEdit::Erase => {
                 self.answer.pop();
             }
@@ -72,7 +72,7 @@ impl Prompt {
                 }
             }
         }
-        PromptState::More
+        PromptEditOutcome::More
     }
 }
 
@@ -84,17 +84,20 @@ mod tests {
     fn an_answer_is_typed_erased_and_ended() {
         let mut prompt = Prompt::new(PromptKind::Time);
         for typed in "2ß".chars() {
-            assert_eq!(prompt.edit(PromptEdit::Type(typed)), PromptState::More);
+            assert_eq!(
+                prompt.edit(PromptEdit::Type(typed)),
+                PromptEditOutcome::More
+            );
         }
-        assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::More);
+        assert_eq!(prompt.edit(PromptEdit::Erase), PromptEditOutcome::More);
         assert_eq!(prompt.answer, "2");
-        assert_eq!(prompt.edit(PromptEdit::Type('\t')), PromptState::More);
-        assert_eq!(prompt.edit(PromptEdit::Type('s')), PromptState::More);
+        assert_eq!(prompt.edit(PromptEdit::Type('\t')), PromptEditOutcome::More);
+        assert_eq!(prompt.edit(PromptEdit::Type('s')), PromptEditOutcome::More);
         assert_eq!(prompt.answer, "2s");
-        assert_eq!(prompt.edit(PromptEdit::Enter), PromptState::Done);
-        assert_eq!(prompt.edit(PromptEdit::Clear), PromptState::More);
-        assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::Dropped);
-        assert_eq!(prompt.edit(PromptEdit::Escape), PromptState::Dropped);
+        assert_eq!(prompt.edit(PromptEdit::Enter), PromptEditOutcome::Done);
+        assert_eq!(prompt.edit(PromptEdit::Clear), PromptEditOutcome::More);
+        assert_eq!(prompt.edit(PromptEdit::Erase), PromptEditOutcome::Dropped);
+        assert_eq!(prompt.edit(PromptEdit::Escape), PromptEditOutcome::Dropped);
     }
 
     #[test]

@@ -11,12 +11,12 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Role, ServerEvent};
 use rebound_view::{
-    ClusterFocus, FocusedStory, RunState, Story, StoryFilter, StoryLine, is_routine_bus_event,
+    ClusterFocus, FocusedNarrator, RunState, Story, StoryFilter, StoryLine, is_routine_bus_event,
 };
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::findings::LocatedFinding;
-use super::overview::{RunOverviewBar, TimeSpan};
+use super::overview::{OverviewBarData, TimeSpan};
 use crate::exit::Failure;
 use rebound_batch::verify::RunSpec;
 
@@ -46,7 +46,7 @@ pub struct Recording<'a> {
     pub clients: u32,
     /// The run's report.
     pub report: RunReport,
-    store: RecordStore,
+    store: TraceRecordStore,
     /// The findings, in time order.
     findings: Vec<LocatedFinding>,
     /// The turning points from `rebound cause`, to be merged into the story.
@@ -81,7 +81,7 @@ impl<'a> Recording<'a> {
     ) -> Result<Recording<'a>, Failure> {
         let clients = case.plan.clients() as usize;
         let names = case.names();
-        let mut store = RecordStore {
+        let mut store = TraceRecordStore {
             window,
             interval: CHECKPOINT_INTERVAL * (clients / 100).max(names.nodes() / 16).max(1),
             limit,
@@ -91,7 +91,7 @@ impl<'a> Recording<'a> {
             role_changes: Vec::new(),
             before: 0,
             dropped: 0,
-            overview: RunOverviewBar::default(),
+            overview: OverviewBarData::default(),
             focus: ClusterFocus::new(&case.plan),
         };
         let report = case.run(&mut store)?;
@@ -184,7 +184,7 @@ impl<'a> Recording<'a> {
     }
 
     /// Returns the events for the overview.
-    pub fn overview(&self) -> &RunOverviewBar {
+    pub fn overview(&self) -> &OverviewBarData {
         &self.store.overview
     }
 
@@ -242,7 +242,7 @@ impl<'a> Recording<'a> {
     pub fn story(&self, client: Option<ClientId>) -> Vec<PositionedStoryLine> {
         let mut run = self.store.checkpoints[0].clone();
         let filter = StoryFilter::story(client.into_iter().collect());
-        let mut story = FocusedStory::new(run.plan(), filter, self.focus());
+        let mut story = FocusedNarrator::new(run.plan(), filter, self.focus());
         let mut placed: Vec<PositionedStoryLine> = Vec::new();
         let add =
             |lines: Vec<StoryLine>, placed: &mut Vec<PositionedStoryLine>, now: CursorPosition| {
@@ -414,7 +414,7 @@ impl<'a> Recording<'a> {
 }
 
 /// The sink that stores the records of a window.
-struct RecordStore {
+struct TraceRecordStore {
     window: RecordingWindow,
     interval: usize,
     limit: usize,
@@ -425,11 +425,11 @@ struct RecordStore {
     role_changes: Vec<CursorPosition>,
     before: u64,
     dropped: u64,
-    overview: RunOverviewBar,
+    overview: OverviewBarData,
     focus: Option<ClusterFocus>,
 }
 
-impl Sink for RecordStore {
+impl Sink for TraceRecordStore {
     fn findings(&self) -> u64 {
         MAX_FINDINGS
     }

@@ -3,7 +3,7 @@
 use ratatui::text::Line;
 use rebound_view::StoryLine;
 
-use super::app::{RecordPaneMode, TuiApp};
+use super::app::{TracePaneMode, TuiApp};
 use super::cursor::CursorPosition;
 use super::panes::{MAX_LINES, ROOMY_WIDTH};
 use super::text::{SemanticTextStyle, StyledText, scroll_to};
@@ -13,16 +13,16 @@ use crate::render::text::table::TextAlign;
 /// Returns the pane's title.
 pub fn title(app: &TuiApp<'_>) -> String {
     match (app.list_mode, app.followed) {
-        (RecordPaneMode::Everything, _) => "Records (• in the story)".to_owned(),
-        (RecordPaneMode::Story, None) => "Story".to_owned(),
-        (RecordPaneMode::Story, Some(client)) => {
+        (TracePaneMode::Everything, _) => "Records (• in the story)".to_owned(),
+        (TracePaneMode::Story, None) => "Story".to_owned(),
+        (TracePaneMode::Story, Some(client)) => {
             format!("Story of {}", app.recording.names.client(client))
         }
     }
 }
 
 /// One record or story line in the pane.
-struct RecordRow {
+struct TracePaneRow {
     line: StoryLine,
     /// `true` if the condensed story includes it.
     in_story: bool,
@@ -34,8 +34,8 @@ struct RecordRow {
 /// Renders the pane.
 pub fn story(app: &TuiApp<'_>, width: usize, height: usize) -> Vec<Line<'static>> {
     let (rows, here) = match app.list_mode {
-        RecordPaneMode::Everything => records_around(app, height),
-        RecordPaneMode::Story => story_around(app, height),
+        TracePaneMode::Everything => records_around(app, height),
+        TracePaneMode::Story => story_around(app, height),
     };
     let lines: Vec<Vec<Line<'static>>> =
         rows.iter().map(|row| row_lines(app, row, width)).collect();
@@ -53,7 +53,7 @@ pub fn story(app: &TuiApp<'_>, width: usize, height: usize) -> Vec<Line<'static>
     scroll_to(lines, here, height, |spare| spare * 2 / 3)
 }
 
-fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
+fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<TracePaneRow>, usize) {
     let recording = app.recording;
     let CursorPosition(now) = app.position();
     let from = now.saturating_sub(height + 1);
@@ -74,7 +74,7 @@ fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
         } else {
             " "
         };
-        RecordRow {
+        TracePaneRow {
             line,
             in_story,
             mark,
@@ -84,7 +84,7 @@ fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     (rows.collect(), (now - from).saturating_sub(1))
 }
 
-fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
+fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<TracePaneRow>, usize) {
     let story = &app.story;
     let passed = story.partition_point(|line| line.position <= app.position());
     let from = passed.saturating_sub(height + 1);
@@ -96,7 +96,7 @@ fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
             (true, false) => "▷",
             (false, _) => " ",
         };
-        RecordRow {
+        TracePaneRow {
             line: placed.line.clone(),
             in_story: true,
             mark,
@@ -106,7 +106,7 @@ fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     (rows.collect(), (passed - from).saturating_sub(1))
 }
 
-fn row_lines(app: &TuiApp<'_>, row: &RecordRow, width: usize) -> Vec<Line<'static>> {
+fn row_lines(app: &TuiApp<'_>, row: &TracePaneRow, width: usize) -> Vec<Line<'static>> {
     let subject = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
     } else {

@@ -10,7 +10,7 @@ use super::app::{TuiApp, TuiOverlay};
 use super::keys::KEYS;
 use super::layout::{self, MIN_SIZE, PaneHeights};
 use super::overview::{self, LEGEND};
-use super::panes::{self, NodeDetail};
+use super::panes::{self, NodePaneDetailLevel};
 use super::text::{Palette, SemanticTextStyle, StyledText};
 use super::{findings, footer, records};
 
@@ -103,7 +103,7 @@ fn findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>, area
 fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
     let now = app.recording.run_at(app.position());
     let side = usize::from(layout::side(area));
-    let mut nodes = panes::nodes(app, &now, (NodeDetail::Whole, side));
+    let mut nodes = panes::nodes(app, &now, (NodePaneDetailLevel::Whole, side));
     let clients = panes::clients(app, &now, side);
     let mut findings = findings::rows(app, app.found(), side);
     let found = app.found().map_or(0, |found| findings[found].len());
@@ -123,7 +123,7 @@ fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
     };
     let mut places = arrange(&nodes);
     if nodes.iter().map(Vec::len).sum::<usize>() > usize::from(places.nodes.height) {
-        nodes = panes::nodes(app, &now, (NodeDetail::Brief, side));
+        nodes = panes::nodes(app, &now, (NodePaneDetailLevel::Brief, side));
         places = arrange(&nodes);
     }
     let (width, height) = (

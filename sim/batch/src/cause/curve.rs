@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use rebound_engine::{RecordedChoice, Time};
 
-use super::report::{CurvePoint, differ_significantly};
-use super::variations::{RunVariation, VariationRunner};
+use super::report::{ReproductionRatePoint, differ_significantly};
+use super::variations::{RootCauseExperiment, RootCauseRerunner};
 use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
@@ -40,7 +40,7 @@ pub(super) struct ReproductionRateChange<'d> {
 impl ReproductionCurve {
     /// Samples the curve of a run that has `events` events and its finding at `found_at`.
     pub fn sample(
-        variations: &VariationRunner,
+        variations: &RootCauseRerunner,
         decided: &[RecordedChoice],
         found_at: Time,
         events: u64,
@@ -55,8 +55,8 @@ impl ReproductionCurve {
             times,
             ..ReproductionCurve::default()
         };
-        let others =
-            (1..=curve.futures).map(|n| RunVariation::Seed(variations.case.seed.wrapping_add(n)));
+        let others = (1..=curve.futures)
+            .map(|n| RootCauseExperiment::Seed(variations.case.seed.wrapping_add(n)));
         let others = variations.try_all(others.collect())?;
         curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
         let last = curve.times.len() - 1;
@@ -76,13 +76,17 @@ impl ReproductionCurve {
         Ok(curve)
     }
 
-    fn sample_at(&mut self, variations: &VariationRunner, indices: &[usize]) -> Result<(), Error> {
+    fn sample_at(
+        &mut self,
+        variations: &RootCauseRerunner,
+        indices: &[usize],
+    ) -> Result<(), Error> {
         let mut indices: Vec<usize> = indices.to_vec();
         indices.sort_unstable();
         indices.dedup();
         let futures = indices.iter().flat_map(|index| {
             let at = self.times[*index];
-            (0..self.futures).map(move |number| RunVariation::Continuation(at, number))
+            (0..self.futures).map(move |number| RootCauseExperiment::Continuation(at, number))
         });
         let shown = variations.try_all(futures.collect())?;
         for (index, shown) in indices.iter().zip(shown.chunks(self.futures as usize)) {
@@ -144,15 +148,18 @@ impl ReproductionCurve {
     }
 
     /// Returns the points, starting with the one for other seeds.
-    pub fn points(&self) -> Vec<CurvePoint> {
-        let seeds = (self.futures > 0).then_some(CurvePoint {
+    pub fn points(&self) -> Vec<ReproductionRatePoint> {
+        let seeds = (self.futures > 0).then_some(ReproductionRatePoint {
             from_ns: None,
             alike: self.seeds,
         });
-        let points = self.alike.iter().map(|(index, alike)| CurvePoint {
-            from_ns: Some(self.times[*index].nanos()),
-            alike: *alike,
-        });
+        let points = self
+            .alike
+            .iter()
+            .map(|(index, alike)| ReproductionRatePoint {
+                from_ns: Some(self.times[*index].nanos()),
+                alike: *alike,
+            });
         seeds.into_iter().chain(points).collect()
     }
 }

@@ -10,13 +10,14 @@ mod curve;
 mod report;
 mod variations;
 
-use rebound_engine::{ChoiceName, ChoiceValue, RecordedChoice, Schedule, Time};
+use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport};
 use rebound_sim::trace::NoTrace;
 use rebound_view::{StoryLine, describe_choice};
 
 pub use report::{
-    CauseReport, ChoiceAblation, CurvePoint, DecisiveInterval, StepAblation, differ_significantly,
+    RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, RootCauseReport,
+    TimelineStepAblation, differ_significantly,
 };
 
 use crate::error::Error;
@@ -24,7 +25,7 @@ use crate::shrink::{describe_step, select_finding};
 use crate::summary;
 use crate::verify::RunSpec;
 use curve::{ReproductionCurve, ReproductionRateChange};
-use variations::{RunVariation, VariationRunner};
+use variations::{RootCauseExperiment, RootCauseRerunner};
 
 #[doc(hidden)]
 pub use crate::compat::cause::*;
@@ -37,13 +38,17 @@ const MAX_ABLATIONS: usize = 12;
 ///
 /// # Errors
 /// If the run has no such finding, or the model panics.
-pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<CauseReport, Error> {
+pub fn cause(
+    case: &RunSpec,
+    check: Option<CheckId>,
+    threads: usize,
+) -> Result<RootCauseReport, Error> {
     let given = case.given_choices().cloned();
     let (report, decided) = run_recorded(case, given.as_ref())?;
     let finding = select_finding(&report, check)?;
     let wanted = FindingSignature::of(finding);
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
-    let variations = VariationRunner {
+    let variations = RootCauseRerunner {
         case,
         given,
         wanted: wanted.clone(),
@@ -62,8 +67,8 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
         Some(_) => ablate_choices(&variations, decided.iter().take(2 * MAX_ABLATIONS))?,
         None => Vec::new(),
     };
-    Ok(CauseReport {
-        schema: CauseReport::SCHEMA.to_owned(),
+    Ok(RootCauseReport {
+        schema: RootCauseReport::SCHEMA.to_owned(),
         scenario: report.scenario.clone(),
         behaviour: report.behaviour.clone(),
         seed: report.seed.clone(),
@@ -79,12 +84,12 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
 
 /// Ablates the choices of a jump, and attaches the story lines that lead up to it.
 fn analyse_jump(
-    variations: &VariationRunner,
+    variations: &RootCauseRerunner,
     jump: &ReproductionRateChange<'_>,
     story: &[StoryLine],
-) -> Result<DecisiveInterval, Error> {
+) -> Result<RootCauseInterval, Error> {
     let choices = jump.choices.iter().copied().take(MAX_ABLATIONS);
-    Ok(DecisiveInterval {
+    Ok(RootCauseInterval {
         from_ns: jump.from.nanos(),
         until_ns: jump.until.nanos(),
         before: jump.before,
@@ -96,18 +101,18 @@ fn analyse_jump(
 
 /// Resets each of `choices` to its default, one at a time.
 fn ablate_choices<'d>(
-    variations: &VariationRunner,
+    variations: &RootCauseRerunner,
     choices: impl Iterator<Item = &'d RecordedChoice> + Clone,
-) -> Result<Vec<ChoiceAblation>, Error> {
+) -> Result<Vec<RandomChoiceAblation>, Error> {
     let resets = choices
         .clone()
         .cloned()
-        .map(RunVariation::ResetChoice)
+        .map(RootCauseExperiment::ResetChoice)
         .collect();
     let survives = variations.try_all(resets)?;
     let tried = choices
         .zip(survives)
-        .map(|(choice, survives)| ChoiceAblation {
+        .map(|(choice, survives)| RandomChoiceAblation {
             choice: choice.name.to_string(),
             answer: choice.answer,
             words: describe_choice(&choice.name, choice.answer),
@@ -118,26 +123,26 @@ fn ablate_choices<'d>(
 
 /// Removes each timeline step and each randomly scheduled fault, one at a time.
 fn ablate_steps(
-    variations: &VariationRunner,
+    variations: &RootCauseRerunner,
     decided: &[RecordedChoice],
-) -> Result<Vec<StepAblation>, Error> {
+) -> Result<Vec<TimelineStepAblation>, Error> {
     let written = variations.case.plan.written["timeline"].as_array();
     let written = written.into_iter().flatten().map(describe_step);
     let steps = written
         .enumerate()
-        .map(|(step, words)| (words, RunVariation::WithoutStep(step)));
+        .map(|(step, words)| (words, RootCauseExperiment::WithoutStep(step)));
     let drawn = decided
         .iter()
         .filter(|choice| choice.name.what == "happens");
     let drawn = drawn.map(|choice| {
         let words = describe_choice(&choice.name, choice.answer);
-        (words, RunVariation::ResetChoice(choice.clone()))
+        (words, RootCauseExperiment::ResetChoice(choice.clone()))
     });
-    let (words, left_out): (Vec<String>, Vec<RunVariation>) = steps.chain(drawn).unzip();
+    let (words, left_out): (Vec<String>, Vec<RootCauseExperiment>) = steps.chain(drawn).unzip();
     let survives = variations.try_all(left_out)?;
     let tried = words.into_iter().zip(survives);
     Ok(tried
-        .map(|(words, survives)| StepAblation { words, survives })
+        .map(|(words, survives)| TimelineStepAblation { words, survives })
         .collect())
 }
 
@@ -149,7 +154,7 @@ fn run_recorded(
     let Some(given) = given else {
         return case.decided(&mut NoTrace);
     };
-    let decided = |(name, answer): (&ChoiceName, &ChoiceValue)| RecordedChoice {
+    let decided = |(name, answer): (&RandomChoiceName, &ChoiceValue)| RecordedChoice {
         at: Time::ZERO,
         name: name.clone(),
         answer: *answer,

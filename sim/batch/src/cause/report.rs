@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 /// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CauseReport {
+#[serde(rename = "CauseReport")]
+pub struct RootCauseReport {
     /// Always `rebound.cause/1`.
     pub schema: String,
     /// The scenario's name.
@@ -27,19 +28,19 @@ pub struct CauseReport {
     pub futures: u64,
     /// The number of continuations that reproduce the finding, in order of time. The first point is
     /// for other seeds.
-    pub curve: Vec<CurvePoint>,
+    pub curve: Vec<ReproductionRatePoint>,
     /// The intervals in which the curve jumps, because a decisive choice was made.
-    pub turns: Vec<DecisiveInterval>,
+    pub turns: Vec<RootCauseInterval>,
     /// For a run that follows a schedule: the effect of resetting each choice to its default.
-    pub choices: Vec<ChoiceAblation>,
+    pub choices: Vec<RandomChoiceAblation>,
     /// The effect of removing each timeline step and each randomly scheduled fault.
-    pub steps: Vec<StepAblation>,
+    pub steps: Vec<TimelineStepAblation>,
 }
 
 /// A point of the reproduction curve.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Point", deny_unknown_fields)]
-pub struct CurvePoint {
+pub struct ReproductionRatePoint {
     /// The instant from which choices were drawn afresh, in nanoseconds of virtual time. Null for
     /// other seeds, which also differ in the choices made before the run starts.
     pub from_ns: Option<u64>,
@@ -50,7 +51,7 @@ pub struct CurvePoint {
 /// An interval of the run that contains a decisive choice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Turn", deny_unknown_fields)]
-pub struct DecisiveInterval {
+pub struct RootCauseInterval {
     /// The start, in nanoseconds of virtual time.
     pub from_ns: u64,
     /// The exclusive end, in nanoseconds of virtual time.
@@ -60,7 +61,7 @@ pub struct DecisiveInterval {
     /// The number of continuations from the end that reproduce the finding.
     pub after: u64,
     /// The choices in the interval that were tested.
-    pub choices: Vec<ChoiceAblation>,
+    pub choices: Vec<RandomChoiceAblation>,
     /// The last story lines before the end.
     pub story: Vec<StoryLine>,
 }
@@ -68,7 +69,7 @@ pub struct DecisiveInterval {
 /// The effect of resetting one random choice to its default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "ChoiceTried", deny_unknown_fields)]
-pub struct ChoiceAblation {
+pub struct RandomChoiceAblation {
     /// The choice's name.
     pub choice: String,
     /// The value that was chosen.
@@ -82,7 +83,7 @@ pub struct ChoiceAblation {
 /// The effect of removing one timeline step or fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "StepTried", deny_unknown_fields)]
-pub struct StepAblation {
+pub struct TimelineStepAblation {
     /// A description of the step.
     pub words: String,
     /// True if the finding remains without the step.
@@ -95,13 +96,13 @@ pub fn differ_significantly(one: u64, other: u64, futures: u64) -> bool {
     one.abs_diff(other) * 3 >= futures
 }
 
-impl CauseReport {
-    /// The value of [`CauseReport::schema`].
+impl RootCauseReport {
+    /// The value of [`RootCauseReport::schema`].
     pub const SCHEMA: &str = "rebound.cause/1";
 
     /// Returns a story line for each decisive interval.
     pub fn marks(&self) -> Vec<StoryLine> {
-        let mark = |turn: &DecisiveInterval| {
+        let mark = |turn: &RootCauseInterval| {
             let decisive = turn.choices.iter().filter(|choice| !choice.survives);
             let decisive: Vec<&str> = decisive.map(|choice| choice.words.as_str()).collect();
             let what = if decisive.is_empty() {

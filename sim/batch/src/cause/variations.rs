@@ -14,7 +14,7 @@ use crate::verify::RunSpec;
 
 /// One change to the run.
 #[derive(Clone, Debug)]
-pub(super) enum RunVariation {
+pub(super) enum RootCauseExperiment {
     /// Another seed.
     Seed(u64),
     /// The random continuation with this number, from this instant.
@@ -26,7 +26,7 @@ pub(super) enum RunVariation {
 }
 
 /// The run to vary.
-pub(super) struct VariationRunner<'a> {
+pub(super) struct RootCauseRerunner<'a> {
     /// The original run.
     pub case: &'a RunSpec,
     /// The schedule that replaces the seed, if there is one.
@@ -35,9 +35,9 @@ pub(super) struct VariationRunner<'a> {
     pub threads: usize,
 }
 
-impl VariationRunner<'_> {
+impl RootCauseRerunner<'_> {
     /// Runs each variation and returns whether it reproduces the finding.
-    pub(super) fn try_all(&self, variations: Vec<RunVariation>) -> Result<Vec<bool>, Error> {
+    pub(super) fn try_all(&self, variations: Vec<RootCauseExperiment>) -> Result<Vec<bool>, Error> {
         let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
         let reproduces = |runner: &mut ScenarioRunner, variation| {
             let report = self.run(runner, &variation);
@@ -46,13 +46,13 @@ impl VariationRunner<'_> {
         Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, reproduces)
     }
 
-    fn run(&self, runner: &mut ScenarioRunner, variation: &RunVariation) -> RunReport {
+    fn run(&self, runner: &mut ScenarioRunner, variation: &RootCauseExperiment) -> RunReport {
         match variation {
-            RunVariation::Seed(seed) => runner.run(*seed, &mut NoTrace),
-            RunVariation::Continuation(at, number) => {
+            RootCauseExperiment::Seed(seed) => runner.run(*seed, &mut NoTrace),
+            RootCauseExperiment::Continuation(at, number) => {
                 runner.run_reseeded(self.case.seed, (*at, *number), &mut NoTrace)
             }
-            RunVariation::ResetChoice(choice) => match &self.given {
+            RootCauseExperiment::ResetChoice(choice) => match &self.given {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
                     runner.follow_or(self.case.seed, &calm, ReplayFallback::Seeded, &mut NoTrace)
@@ -63,7 +63,7 @@ impl VariationRunner<'_> {
                     runner.follow(self.case.seed, &others, &mut NoTrace)
                 }
             },
-            RunVariation::WithoutStep(step) => {
+            RootCauseExperiment::WithoutStep(step) => {
                 let mut plan = (*self.case.plan).clone();
                 let next = plan.timeline.get(step + 1).map(|next| next.occasion);
                 if let Some(StepTiming::Then(_)) = next {

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckItem, CheckOutcome, RunReport, Verdict};
+use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
-use super::execute::CheckTaskResult;
+use super::execute::RegressionTaskResult;
 use super::file::{RegressionEntry, RegressionFile};
-use super::tasks::{CheckTask, CheckTaskSubject};
+use super::tasks::{RegressionTask, RegressionTaskKind};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
-use crate::shrink::RandomChoiceSet;
+use crate::shrink::ChoicesToReset;
 
 /// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
 const MAX_TRIALS: usize = 200;
@@ -28,10 +28,10 @@ const MAX_TRIALS: usize = 200;
 pub(super) fn bless(
     file: &Path,
     old: &[RegressionEntry],
-    items: &[CheckTask],
-    judged: &mut [CheckTaskResult],
+    items: &[RegressionTask],
+    judged: &mut [RegressionTaskResult],
     threads: usize,
-) -> Result<Vec<CheckItem>, Error> {
+) -> Result<Vec<ScenarioTestResult>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
     let jobs = old.iter().zip(items).zip(runs);
     let pool = Pool::new(threads, ResultOrder::OfJobs);
@@ -41,7 +41,7 @@ pub(super) fn bless(
     }
     RegressionFile::write(file, new)?;
     let mut blessed = Vec::new();
-    for CheckTaskResult { item, .. } in judged.iter_mut().take(old.len()) {
+    for RegressionTaskResult { item, .. } in judged.iter_mut().take(old.len()) {
         if item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
             item.outcome = CheckOutcome::Passed;
@@ -55,12 +55,12 @@ pub(super) fn bless(
 /// Returns the entry that expects `run`, with a schedule that reproduces its findings.
 fn bless_entry(
     old: &RegressionEntry,
-    item: &CheckTask,
+    item: &RegressionTask,
     run: &RunReport,
 ) -> Result<RegressionEntry, Error> {
     let mut entry = old.blessed(run);
     let stored = entry.schedule.take();
-    let (&CheckTaskSubject::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
+    let (&RegressionTaskKind::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);
     };
     let expected = entry.regression();
@@ -90,7 +90,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
     let names = schedule.choices.keys();
     let kinds: BTreeSet<String> = names.map(|name| name.what.clone()).collect();
     for kind in kinds {
-        let candidate = RandomChoiceSet::Kind(kind).without(&schedule);
+        let candidate = ChoicesToReset::Kind(kind).without(&schedule);
         trials += 1;
         if reproduces(&candidate) {
             schedule = candidate;
@@ -101,7 +101,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
         width = width.div_ceil(2);
         let mut start = 0;
         while start < schedule.choices.len() && trials < MAX_TRIALS {
-            let candidate = RandomChoiceSet::Indices(start..start + width).without(&schedule);
+            let candidate = ChoicesToReset::Indices(start..start + width).without(&schedule);
             trials += 1;
             if reproduces(&candidate) {
                 schedule = candidate;
@@ -115,13 +115,13 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
 
 #[cfg(test)]
 mod tests {
-    use rebound_engine::{ChoiceName, ChoiceValue};
+    use rebound_engine::{ChoiceValue, RandomChoiceName};
 
     use super::*;
 
     #[test]
     fn reduction_keeps_exactly_the_choices_that_matter() {
-        let name = |text: &str| text.parse::<ChoiceName>().expect("a name");
+        let name = |text: &str| text.parse::<RandomChoiceName>().expect("a name");
         let all = (1..=500).flat_map(|n| [format!("a think {n}"), format!("b delay {n}")]);
         let all: Schedule = all
             .map(|text| (name(&text), ChoiceValue::Number(1)))

@@ -6,30 +6,30 @@ use std::sync::Arc;
 use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckItem, CheckKind, CheckOutcome, MODEL, RunReport, describe_outcome,
+    CheckOutcome, MODEL, RunReport, ScenarioTestKind, ScenarioTestResult, describe_outcome,
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::file::RegressionEntry;
-use super::tasks::CheckTask;
+use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
 use crate::verify::{RunSpec, mismatch};
 
 /// The result of a check task.
 #[derive(Clone, Debug)]
-pub struct CheckTaskResult {
+pub struct RegressionTaskResult {
     /// The entry for the report.
-    pub item: CheckItem,
+    pub item: ScenarioTestResult,
     /// The seed to replay if the result is not as expected.
     pub seed: Option<u64>,
     /// The report of the run, for a regression entry.
     pub run: Option<RunReport>,
 }
 
-impl CheckTask {
+impl RegressionTask {
     /// Returns the run of `seed`.
     pub(super) fn run_spec(&self, seed: u64) -> RunSpec {
         RunSpec::new(Arc::clone(&self.plan), self.behaviour, seed)
@@ -61,7 +61,7 @@ impl CheckTask {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
-    ) -> Result<CheckTaskResult, Error> {
+    ) -> Result<RegressionTaskResult, Error> {
         let regression = entry.regression();
         let fails = |run: &RunReport| regression.judge(run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
@@ -86,8 +86,8 @@ impl CheckTask {
             let file = shell_path(&file.to_string_lossy());
             replay = replay.map(|command| format!("{command} --schedule {file}"));
         }
-        let item = CheckItem {
-            kind: CheckKind::Regression,
+        let item = ScenarioTestResult {
+            kind: ScenarioTestKind::Regression,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
             seeds: seed.to_string(),
@@ -97,7 +97,7 @@ impl CheckTask {
             note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
             replay,
         };
-        Ok(CheckTaskResult {
+        Ok(RegressionTaskResult {
             item,
             // The seed without the schedule would replay a different run.
             seed: (!by_schedule).then_some(seed),
@@ -113,7 +113,7 @@ impl CheckTask {
         &self,
         expectation: &Expectation,
         seeds: u64,
-    ) -> Result<CheckTaskResult, Error> {
+    ) -> Result<RegressionTaskResult, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
         for seed in 0..seeds {
@@ -124,8 +124,8 @@ impl CheckTask {
         }
         let outcome = tally.outcome();
         let culprit = tally.culprit().filter(|_| outcome == CheckOutcome::Failed);
-        let item = CheckItem {
-            kind: CheckKind::Expectation,
+        let item = ScenarioTestResult {
+            kind: ScenarioTestKind::Expectation,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
             seeds: format!("0..{seeds}"),
@@ -135,7 +135,7 @@ impl CheckTask {
             note: None,
             replay: self.replay(outcome, culprit.or(Some(0))),
         };
-        Ok(CheckTaskResult {
+        Ok(RegressionTaskResult {
             item,
             seed: culprit,
             run: None,

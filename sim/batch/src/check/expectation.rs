@@ -1,13 +1,13 @@
 //! Evaluation of a scenario's `expect` entry over a series of runs.
 
-use super::CheckOptions;
+use super::RegressionCheckOptions;
 use rebound_sim::results::{CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
 pub(crate) fn relax_for(mut expectation: Expectation, seeds: u64) -> Expectation {
-    if seeds < CheckOptions::SEEDS_PER_SCENARIO {
+    if seeds < RegressionCheckOptions::SEEDS_PER_SCENARIO {
         expectation.min_max_chain = None;
         if let ExpectedVerdict::Share { least, most } = &mut expectation.verdict {
             (*least, *most) = (0, 1_000);
@@ -110,7 +110,7 @@ impl<'a> ExpectationTally<'a> {
     /// A share of flagged runs and `min_max_chain` are statements about the default number of seeds.
     /// With fewer, they fail if no result of the remaining seeds could satisfy them.
     pub(crate) fn outcome(&self) -> CheckOutcome {
-        let full = CheckOptions::SEEDS_PER_SCENARIO;
+        let full = RegressionCheckOptions::SEEDS_PER_SCENARIO;
         let remaining = full.saturating_sub(self.runs);
         let (is_refuted, is_open) = match self.expectation.verdict {
             _ if remaining == 0 => (!self.passed(), false),

@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckId, MODEL, Regression, Regressions, RunReport, Verdict};
+use rebound_sim::results::{
+    CheckId, MODEL, RegressionSeed, RegressionSeedFile, RunReport, Verdict,
+};
 use rebound_sim::scenario::quoted;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -60,12 +62,12 @@ impl RegressionFile {
         }
         files::reject_special(path)?;
         let file: RegressionFile = files::read_json(path, "a file of regression seeds")?;
-        if file.schema != Regressions::SCHEMA {
+        if file.schema != RegressionSeedFile::SCHEMA {
             return Err(Error::Input(format!(
                 "{} has schema {}: expected \"{}\"",
                 path.display(),
                 quoted(&file.schema),
-                Regressions::SCHEMA
+                RegressionSeedFile::SCHEMA
             )));
         }
         Ok(file.regressions)
@@ -74,7 +76,7 @@ impl RegressionFile {
     /// Replaces the file at `path` atomically.
     pub(crate) fn write(path: &Path, regressions: Vec<RegressionEntry>) -> Result<(), Error> {
         let file = RegressionFile {
-            schema: Regressions::SCHEMA.to_owned(),
+            schema: RegressionSeedFile::SCHEMA.to_owned(),
             regressions,
         };
         Ok(files::write_json(path, &file)?)
@@ -83,8 +85,8 @@ impl RegressionFile {
 
 impl RegressionEntry {
     /// Returns the run and its expected result.
-    pub fn regression(&self) -> Regression {
-        Regression {
+    pub fn regression(&self) -> RegressionSeed {
+        RegressionSeed {
             scenario: self.scenario.clone(),
             behaviour: self.behaviour.clone(),
             seed: self.seed.clone(),

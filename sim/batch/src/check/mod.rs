@@ -9,7 +9,9 @@ mod tasks;
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MODEL};
+use rebound_sim::results::{
+    CheckOutcome, MODEL, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
+};
 use rebound_sim::scenario::ScenarioOverride;
 use rebound_sim::valkey::Behaviour;
 
@@ -19,12 +21,13 @@ use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
 
-pub use execute::CheckTaskResult;
+pub use execute::RegressionTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for};
 pub use file::RegressionFile;
 pub use location::FileLocation;
 pub use tasks::{
-    CheckTask, CheckTaskSubject, FileProblem, is_unrelated_file, regression_file, scenario_files,
+    InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
+    scenario_files,
 };
 
 #[doc(hidden)]
@@ -32,7 +35,7 @@ pub use crate::compat::check::*;
 
 /// The options of [`check`].
 #[derive(Clone, Debug)]
-pub struct CheckOptions {
+pub struct RegressionCheckOptions {
     /// The folder with the scenarios and `regressions.json`.
     pub folder: PathBuf,
     /// The number of seeds to run for each expectation.
@@ -43,15 +46,15 @@ pub struct CheckOptions {
     pub bless: bool,
 }
 
-impl CheckOptions {
+impl RegressionCheckOptions {
     /// The default number of seeds for each expectation.
     pub const SEEDS_PER_SCENARIO: u64 = 20;
 
     /// Returns the default options, with all available threads.
-    pub fn new(folder: impl Into<PathBuf>) -> CheckOptions {
-        CheckOptions {
+    pub fn new(folder: impl Into<PathBuf>) -> RegressionCheckOptions {
+        RegressionCheckOptions {
             folder: folder.into(),
-            seeds_per_scenario: CheckOptions::SEEDS_PER_SCENARIO,
+            seeds_per_scenario: RegressionCheckOptions::SEEDS_PER_SCENARIO,
             threads: available_threads(),
             bless: false,
         }
@@ -60,41 +63,41 @@ impl CheckOptions {
 
 /// The progress of [`check`].
 #[derive(Clone, Debug, PartialEq)]
-pub struct CheckProgress {
+pub struct RegressionCheckProgress {
     /// The number of finished tasks.
     pub judged: usize,
     /// The total number of tasks.
     pub of: usize,
     /// The failures since the previous progress report.
-    pub failed: Vec<CheckItem>,
+    pub failed: Vec<ScenarioTestResult>,
 }
 
 /// The result of [`check`].
 #[derive(Debug)]
-pub struct CheckResults {
+pub struct RegressionCheckResults {
     /// The report.
-    pub report: CheckReport,
+    pub report: ScenarioTestReport,
     /// Each task with its result, in the order of the report.
-    pub items: Vec<(CheckTask, CheckTaskResult)>,
+    pub items: Vec<(RegressionTask, RegressionTaskResult)>,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
-    pub blessed: Vec<CheckItem>,
+    pub blessed: Vec<ScenarioTestResult>,
 }
 
 /// An error that prevented a report.
 #[derive(Debug, thiserror::Error)]
 #[error("{error}")]
-pub struct CheckError {
+pub struct RegressionCheckError {
     /// The first error.
     pub error: Error,
     /// Every problem in the files, with its location.
-    pub mistakes: Vec<FileProblem>,
+    pub mistakes: Vec<InputFileError>,
     /// The result of every task, if one of them could not be run.
-    pub items: Vec<(CheckTask, Result<CheckTaskResult, Error>)>,
+    pub items: Vec<(RegressionTask, Result<RegressionTaskResult, Error>)>,
 }
 
-impl<E: Into<Error>> From<E> for CheckError {
-    fn from(error: E) -> CheckError {
-        CheckError {
+impl<E: Into<Error>> From<E> for RegressionCheckError {
+    fn from(error: E) -> RegressionCheckError {
+        RegressionCheckError {
             error: error.into(),
             mistakes: Vec::new(),
             items: Vec::new(),
@@ -108,9 +111,9 @@ impl<E: Into<Error>> From<E> for CheckError {
 /// If a file is invalid, a seed is not deterministic, the model panics, or the observer stops the
 /// check.
 pub fn check(
-    options: &CheckOptions,
-    observer: &mut impl ProgressListener<CheckProgress>,
-) -> Result<CheckResults, CheckError> {
+    options: &RegressionCheckOptions,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<RegressionCheckResults, RegressionCheckError> {
     check_with_overrides(options, None, &[], observer)
 }
 
@@ -123,11 +126,11 @@ pub fn check(
 /// # Errors
 /// As [`check`], and if an override does not fit a scenario.
 pub fn check_with_overrides(
-    options: &CheckOptions,
+    options: &RegressionCheckOptions,
     servers: Option<&'static Behaviour>,
     overrides: &[ScenarioOverride],
-    observer: &mut impl ProgressListener<CheckProgress>,
-) -> Result<CheckResults, CheckError> {
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<RegressionCheckResults, RegressionCheckError> {
     let file = regression_file(&options.folder);
     let has_regressions = servers.is_none() && overrides.is_empty();
     let entries = if has_regressions {
@@ -144,24 +147,24 @@ pub fn check_with_overrides(
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
     let judged = judge_all(&items, &entries, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
-        return Err(CheckError {
+        return Err(RegressionCheckError {
             error: error.clone(),
             mistakes: Vec::new(),
             items: items.into_iter().zip(judged).collect(),
         });
     }
-    let mut judged: Vec<CheckTaskResult> = judged.into_iter().flatten().collect();
+    let mut judged: Vec<RegressionTaskResult> = judged.into_iter().flatten().collect();
     let blessed = if options.bless && has_regressions {
         bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
         Vec::new()
     };
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
-    Ok(CheckResults {
-        report: CheckReport {
-            schema: CheckReport::SCHEMA.to_owned(),
+    Ok(RegressionCheckResults {
+        report: ScenarioTestReport {
+            schema: ScenarioTestReport::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
-            totals: CheckTotals::of(&report),
+            totals: ScenarioTestTotals::of(&report),
             items: report,
         },
         items: items.into_iter().zip(judged).collect(),
@@ -172,27 +175,27 @@ pub fn check_with_overrides(
 /// Judges items in parallel; the results are in the items' order. The first items belong to
 /// `entries`, which were read from `file`.
 fn judge_all(
-    items: &[CheckTask],
+    items: &[RegressionTask],
     entries: &[RegressionEntry],
     file: &Path,
     threads: usize,
-    observer: &mut impl ProgressListener<CheckProgress>,
-) -> Result<Vec<Result<CheckTaskResult, Error>>, Error> {
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<Vec<Result<RegressionTaskResult, Error>>, Error> {
     // Errors count as results, so that one broken task does not stop the others.
-    let judge = |(): &mut (), (index, item): (usize, &CheckTask)| {
+    let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
         Ok::<_, Error>(match &item.what {
-            CheckTaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
-            CheckTaskSubject::Expectation(index, seeds) => {
+            RegressionTaskKind::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+            RegressionTaskKind::Expectation(index, seeds) => {
                 item.judge_expectation(&item.plan.expect[*index], *seeds)
             }
         })
     };
     let mut reported = 0;
-    let tick = |judged: &[Result<CheckTaskResult, Error>]| {
+    let tick = |judged: &[Result<RegressionTaskResult, Error>]| {
         let new = judged[reported..].iter().flatten().map(|one| &one.item);
         let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
         reported = judged.len();
-        observer.progress(&CheckProgress {
+        observer.progress(&RegressionCheckProgress {
             judged: judged.len(),
             of: items.len(),
             failed: failed.cloned().collect(),

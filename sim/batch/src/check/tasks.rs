@@ -3,35 +3,36 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::Regression;
+use rebound_sim::results::RegressionSeed;
 use rebound_sim::scenario::{
     Plan, SCENARIO_EXTENSIONS, behaviour_named, is_unrelated_yaml, load, load_with_all_errors,
     quoted, read_text,
 };
 use rebound_sim::valkey::Behaviour;
 
-use super::CheckError;
+use super::RegressionCheckError;
 use super::location::FileLocation;
 use crate::error::Error;
 use crate::files;
 
 /// One regression entry, or one expectation under one behaviour.
 #[derive(Clone, Debug)]
-pub struct CheckTask {
+pub struct RegressionTask {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The entry or expectation to check.
-    pub what: CheckTaskSubject,
+    pub what: RegressionTaskKind,
     /// The place that declares it.
     pub location: FileLocation,
 }
 
-impl CheckTask {
+impl RegressionTask {
     /// Makes the item run on `servers`, if there are real ones. Returns whether it applies at all.
     pub(super) fn retarget(&mut self, servers: Option<&'static Behaviour>) -> bool {
-        let (Some(servers), CheckTaskSubject::Expectation(index, _)) = (servers, &self.what) else {
+        let (Some(servers), RegressionTaskKind::Expectation(index, _)) = (servers, &self.what)
+        else {
             return self.plan.needs_real_servers().is_none();
         };
         let for_any = self.plan.written["expect"][*index]["behaviours"].is_null();
@@ -43,16 +44,16 @@ impl CheckTask {
 
 /// The subject of a check task.
 #[derive(Clone, Debug)]
-pub enum CheckTaskSubject {
+pub enum RegressionTaskKind {
     /// A seed of the regression file.
-    Seed(u64, Regression),
+    Seed(u64, RegressionSeed),
     /// The index of an expectation in the plan, and the number of seeds to run, counting from 0.
     Expectation(usize, u64),
 }
 
 /// An error in a scenario or in the regression file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FileProblem {
+pub struct InputFileError {
     /// The place of the error.
     pub location: FileLocation,
     /// The error message.
@@ -61,15 +62,15 @@ pub struct FileProblem {
 
 /// The problems found so far.
 #[derive(Default)]
-struct FileProblems {
+struct InputFileErrors {
     first: Option<Error>,
-    mistakes: Vec<FileProblem>,
+    mistakes: Vec<InputFileError>,
 }
 
-impl FileProblems {
+impl InputFileErrors {
     /// Records a problem once, even if its scenario is read twice.
     fn note(&mut self, location: FileLocation, error: Error) {
-        let mistake = FileProblem {
+        let mistake = InputFileError {
             location,
             message: error.to_string(),
         };
@@ -127,9 +128,9 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
 pub fn discover(
     folder: &Path,
     seeds: u64,
-    regressions: &[Regression],
-) -> Result<Vec<CheckTask>, CheckError> {
-    let mut problems = FileProblems::default();
+    regressions: &[RegressionSeed],
+) -> Result<Vec<RegressionTask>, RegressionCheckError> {
+    let mut problems = InputFileErrors::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
         problems.note(FileLocation::of(folder), failure);
         Vec::new()
@@ -140,7 +141,7 @@ pub fn discover(
     }
     match problems.first {
         None => Ok(items),
-        Some(error) => Err(CheckError {
+        Some(error) => Err(RegressionCheckError {
             error,
             mistakes: problems.mistakes,
             items: Vec::new(),
@@ -152,10 +153,10 @@ pub fn discover(
 /// attributed to that scenario.
 fn regression_tasks(
     folder: &Path,
-    regressions: &[Regression],
+    regressions: &[RegressionSeed],
     files: &[PathBuf],
-    problems: &mut FileProblems,
-) -> Vec<CheckTask> {
+    problems: &mut InputFileErrors,
+) -> Vec<RegressionTask> {
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
@@ -190,10 +191,10 @@ fn regression_tasks(
             problems.take(behaviour),
         );
         if let (Some(plan), Some(seed), Some(behaviour)) = (plan, seed, behaviour) {
-            items.push(CheckTask {
+            items.push(RegressionTask {
                 plan,
                 behaviour,
-                what: CheckTaskSubject::Seed(seed, regression.clone()),
+                what: RegressionTaskKind::Seed(seed, regression.clone()),
                 location: FileLocation::inside(&file, json.as_deref(), &entry),
             });
         }
@@ -202,7 +203,11 @@ fn regression_tasks(
 }
 
 /// Returns a task for each expectation and behaviour of the scenario at `path`.
-fn expectation_tasks(path: &Path, seeds: u64, problems: &mut FileProblems) -> Vec<CheckTask> {
+fn expectation_tasks(
+    path: &Path,
+    seeds: u64,
+    problems: &mut InputFileErrors,
+) -> Vec<RegressionTask> {
     let plan = match load_with_all_errors(path) {
         Ok(plan) => Arc::new(plan),
         Err(errors) => {
@@ -216,12 +221,17 @@ fn expectation_tasks(path: &Path, seeds: u64, problems: &mut FileProblems) -> Ve
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {
         let location = FileLocation::inside(path, json.as_deref(), &format!("expect[{number}]"));
-        items.extend(expectation.behaviours.iter().map(|behaviour| CheckTask {
-            plan: Arc::clone(&plan),
-            behaviour,
-            what: CheckTaskSubject::Expectation(number, seeds),
-            location: location.clone(),
-        }));
+        items.extend(
+            expectation
+                .behaviours
+                .iter()
+                .map(|behaviour| RegressionTask {
+                    plan: Arc::clone(&plan),
+                    behaviour,
+                    what: RegressionTaskKind::Expectation(number, seeds),
+                    location: location.clone(),
+                }),
+        );
     }
     items
 }

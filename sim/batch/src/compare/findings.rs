@@ -8,11 +8,12 @@ use serde::{Deserialize, Serialize};
 
 /// Finding counts, by the name of the check.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct FindingsTally(BTreeMap<String, CheckTally>);
+pub(super) struct FindingsTally(BTreeMap<String, CheckFindingTally>);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct CheckTally {
+#[serde(rename = "CheckTally")]
+struct CheckFindingTally {
     runs: u64,
     findings: u64,
     /// The highest number of findings in one run, and the first seed that has it.
@@ -22,7 +23,7 @@ struct CheckTally {
 /// The findings of one check under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "CheckFound", deny_unknown_fields)]
-pub struct CheckFindings {
+pub struct CheckFindingCounts {
     /// The number of runs with at least one finding.
     pub runs: u64,
     /// The total number of findings.
@@ -42,7 +43,7 @@ impl FindingsTally {
                 self.0
                     .entry(check.clone())
                     .or_default()
-                    .append(&CheckTally {
+                    .append(&CheckFindingTally {
                         runs: 1,
                         findings: *findings,
                         most: (*findings, seed),
@@ -58,8 +59,8 @@ impl FindingsTally {
         }
     }
 
-    pub(super) fn report(&self) -> BTreeMap<String, CheckFindings> {
-        let found = |tally: &CheckTally| CheckFindings {
+    pub(super) fn report(&self) -> BTreeMap<String, CheckFindingCounts> {
+        let found = |tally: &CheckFindingTally| CheckFindingCounts {
             runs: tally.runs,
             findings: tally.findings,
             worst_seed: tally.most.1.to_string(),
@@ -72,8 +73,8 @@ impl FindingsTally {
     }
 }
 
-impl CheckTally {
-    fn append(&mut self, later: &CheckTally) {
+impl CheckFindingTally {
+    fn append(&mut self, later: &CheckFindingTally) {
         self.runs += later.runs;
         self.findings += later.findings;
         if later.most.0 > self.most.0 {

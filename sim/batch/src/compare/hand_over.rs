@@ -6,13 +6,13 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 
 /// The hand-overs of a run.
 #[derive(Debug, Default)]
-pub(super) struct HandOverTracker {
+pub(super) struct FailoverHandOverTimer {
     /// The hand-overs in progress, with their start times.
     open: Vec<(NodeId, Time)>,
     longest: Duration,
 }
 
-impl HandOverTracker {
+impl FailoverHandOverTimer {
     /// Records a change of a node's failover state.
     pub(super) fn state(&mut self, node: NodeId, state: FailoverState, now: Time) {
         match state {
@@ -42,7 +42,7 @@ mod tests {
     #[test]
     fn the_longest_hand_over_counts_including_an_unfinished_one() {
         let at = |ms| Time::ZERO + Duration::millis(ms);
-        let mut hand_overs = HandOverTracker::default();
+        let mut hand_overs = FailoverHandOverTimer::default();
         hand_overs.state(NodeId(0), FailoverState::WaitForSync, at(0));
         hand_overs.state(NodeId(0), FailoverState::InProgress, at(10));
         hand_overs.state(NodeId(0), FailoverState::NoFailover, at(13));

@@ -1,9 +1,9 @@
 //! Computes the per-run metrics of `rebound compare`, such as redirects and outages, from a trace.
 
-use super::hand_over::HandOverTracker;
+use super::hand_over::FailoverHandOverTimer;
 use super::load::PeakLoadTally;
 use super::postponed::PostponedCommandTracker;
-use super::series::SeriesTally;
+use super::series::TimeSeriesAccumulator;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::StaleReadDetector;
@@ -170,8 +170,8 @@ impl Metric {
 pub struct MetricsSink {
     plan: Arc<Plan>,
     postponed: PostponedCommandTracker,
-    hand_overs: HandOverTracker,
-    series: SeriesTally,
+    hand_overs: FailoverHandOverTimer,
+    series: TimeSeriesAccumulator,
     load: PeakLoadTally,
     freshness: StaleReadDetector,
     stale_reads: u64,
@@ -184,8 +184,8 @@ impl MetricsSink {
         MetricsSink {
             plan: Arc::clone(plan),
             postponed: PostponedCommandTracker::default(),
-            hand_overs: HandOverTracker::default(),
-            series: SeriesTally::default(),
+            hand_overs: FailoverHandOverTimer::default(),
+            series: TimeSeriesAccumulator::default(),
             load: PeakLoadTally::default(),
             freshness: StaleReadDetector::new(plan),
             stale_reads: 0,
@@ -334,7 +334,7 @@ pub struct RunMetrics {
     values: [u64; Metric::ALL.len()],
     outages: [Vec<u64>; 2],
     groups: Vec<ClientGroupTally>,
-    series: SeriesTally,
+    series: TimeSeriesAccumulator,
     steps: Vec<(usize, Time)>,
 }
 
@@ -350,7 +350,7 @@ impl RunMetrics {
     }
 
     /// Returns the run's time series.
-    pub fn series(&self) -> &SeriesTally {
+    pub fn series(&self) -> &TimeSeriesAccumulator {
         &self.series
     }
 

@@ -22,23 +22,24 @@ mod variants;
 mod work;
 
 use bootstrap::RESAMPLES;
-pub use findings::CheckFindings;
+pub use findings::CheckFindingCounts;
 pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 
 pub use report::{
-    BehaviourColumn, CompareReport, DistributionSummary, IntervalMethod, MeanDifference,
+    BehaviourResults, CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference,
     ScenarioComparison,
 };
 pub use run::{
-    CompareOptions, CompareOutcome, CompareProgress, CompareResult, check_behaviours, compare,
+    CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_behaviours, compare,
 };
-pub use series::{BinnedActivity, SeriesTally};
-pub(crate) use state::SavedComparisons;
+pub use series::{CommandTimeSeries, TimeSeriesAccumulator};
+pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
-pub use table::{Comparison, SavedComparison};
+pub use table::{BehaviourComparison, ComparisonTallies};
 pub use variants::{
-    DiscardedChange, ScenarioVariant, StepReplacement, SuggestedChange, SuggestionSearch,
-    TimedStep, VariantComparison, VariantEffect, VariantFigure, VariantSummary, compare_variants,
+    DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedChange,
+    SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,
+    VariantMetricVerdict, VariantSummary, compare_variants,
 };
 
 #[doc(hidden)]

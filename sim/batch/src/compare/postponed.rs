@@ -1,6 +1,6 @@
 //! Measures how many commands servers postpone in a run, as in a client pause, and for how long.
 
-use super::series::SeriesTally;
+use super::series::TimeSeriesAccumulator;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::NodeId;
@@ -31,19 +31,24 @@ impl PostponedCommandTracker {
 
     /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
     /// A command that is postponed again counts again.
-    pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut SeriesTally) {
+    pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut TimeSeriesAccumulator) {
         self.end(now, series, |held| held.node == node);
     }
 
     /// Ends the postponements on a connection that closed.
-    pub(super) fn peer_gone(&mut self, at: (NodeId, HostId), now: Time, series: &mut SeriesTally) {
+    pub(super) fn peer_gone(
+        &mut self,
+        at: (NodeId, HostId),
+        now: Time,
+        series: &mut TimeSeriesAccumulator,
+    ) {
         self.end(now, series, |held| (held.node, held.peer) == at);
     }
 
     fn end(
         &mut self,
         now: Time,
-        series: &mut SeriesTally,
+        series: &mut TimeSeriesAccumulator,
         ends: impl Fn(&PostponedCommand) -> bool,
     ) {
         for held in self.held.extract_if(.., |held| ends(held)) {
@@ -54,7 +59,11 @@ impl PostponedCommandTracker {
 
     /// Ends the remaining postponements at `end`. Returns their total number and the longest
     /// duration.
-    pub(super) fn finish(mut self, end: Time, series: &mut SeriesTally) -> (u64, Duration) {
+    pub(super) fn finish(
+        mut self,
+        end: Time,
+        series: &mut TimeSeriesAccumulator,
+    ) -> (u64, Duration) {
         self.end(end, series, |_| true);
         (self.count, self.longest)
     }
@@ -72,8 +81,8 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(B, HostId(8), Time(10));
-        postponed.released(A, Time(30), &mut SeriesTally::default());
-        let finished = postponed.finish(Time(25), &mut SeriesTally::default());
+        postponed.released(A, Time(30), &mut TimeSeriesAccumulator::default());
+        let finished = postponed.finish(Time(25), &mut TimeSeriesAccumulator::default());
         assert_eq!(finished, (2, Duration(20)));
     }
 
@@ -82,8 +91,12 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));
-        postponed.peer_gone((A, HostId(7)), Time(15), &mut SeriesTally::default());
-        let finished = postponed.finish(Time(100), &mut SeriesTally::default());
+        postponed.peer_gone(
+            (A, HostId(7)),
+            Time(15),
+            &mut TimeSeriesAccumulator::default(),
+        );
+        let finished = postponed.finish(Time(100), &mut TimeSeriesAccumulator::default());
         assert_eq!(finished, (2, Duration(80)));
     }
 }

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::findings::CheckFindings;
-use super::series::BinnedActivity;
+use super::findings::CheckFindingCounts;
+use super::series::CommandTimeSeries;
 use super::variants::VariantComparison;
-use rebound_sim::results::{ClientGroupReport, SeedList, SeedSpan, StepSummary, VerdictCounts};
+use rebound_sim::results::{
+    ClientGroupReport, StepSweepSummary, SweepSeedCoverage, TruncatedSeedList, VerdictCounts,
+};
 
 /// The report of a comparison: `rebound compare --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -19,9 +21,9 @@ pub struct CompareReport {
     /// The model's version.
     pub model: String,
     /// The seeds, the same for every behaviour.
-    pub seeds: SeedSpan,
+    pub seeds: SweepSeedCoverage,
     /// The method behind the confidence intervals.
-    pub intervals: IntervalMethod,
+    pub intervals: ConfidenceMethod,
     /// The results for each scenario.
     pub scenarios: Vec<ScenarioComparison>,
     /// The comparison of the scenarios with each other, each under one behaviour. Missing if
@@ -38,7 +40,8 @@ impl CompareReport {
 /// The method behind the confidence intervals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct IntervalMethod {
+#[serde(rename = "IntervalMethod")]
+pub struct ConfidenceMethod {
     /// `paired percentile bootstrap`: seeds are resampled, and the mean of their differences is
     /// taken each time.
     pub method: String,
@@ -48,9 +51,9 @@ pub struct IntervalMethod {
     pub resamples: u64,
 }
 
-impl Default for IntervalMethod {
+impl Default for ConfidenceMethod {
     fn default() -> Self {
-        IntervalMethod {
+        ConfidenceMethod {
             method: "paired percentile bootstrap".to_owned(),
             level_percent: 95,
             resamples: super::RESAMPLES as u64,
@@ -73,13 +76,14 @@ pub struct ScenarioComparison {
     /// Hash of the scenario file, 32 hexadecimal digits.
     pub scenario_hash: String,
     /// The behaviours, in the requested order.
-    pub behaviours: Vec<BehaviourColumn>,
+    pub behaviours: Vec<BehaviourResults>,
 }
 
 /// The results under one behaviour.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct BehaviourColumn {
+#[serde(rename = "BehaviourColumn")]
+pub struct BehaviourResults {
     /// The behaviour's name.
     pub behaviour: String,
     /// The rules that were read from Valkey's source but never compared with a real server, such as
@@ -90,11 +94,11 @@ pub struct BehaviourColumn {
     pub verdicts: VerdictCounts,
     /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<StepSummary>,
+    pub steps: Vec<StepSweepSummary>,
     /// The findings of each check that has any, by the check's name. Missing in reports of earlier
     /// releases.
     #[serde(default)]
-    pub findings: BTreeMap<String, CheckFindings>,
+    pub findings: BTreeMap<String, CheckFindingCounts>,
     /// The distribution of each metric over the seeds, by name. Times are in nanoseconds.
     pub figures: BTreeMap<String, DistributionSummary>,
     /// Each client's longest time without a read served, in nanoseconds, over all clients of all
@@ -109,7 +113,7 @@ pub struct BehaviourColumn {
     /// Errors that reached applications in all runs, by code.
     pub errors: BTreeMap<String, u64>,
     /// The flagged seeds.
-    pub flagged_seeds: SeedList,
+    pub flagged_seeds: TruncatedSeedList,
     /// The first flagged seed with the longest redirect chain, as a decimal string.
     pub worst_seed: Option<String>,
     /// The mean paired difference from the first behaviour, for each metric. Null for the first
@@ -118,7 +122,7 @@ pub struct BehaviourColumn {
     /// The time series, summed over all runs. All behaviours of a scenario have the same bin width.
     /// Missing in reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub course: Option<BinnedActivity>,
+    pub course: Option<CommandTimeSeries>,
 }
 
 /// Summary statistics of a distribution.

@@ -10,7 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 use super::report::CompareReport;
-use super::state::{SavedComparisons, count_runs};
+use super::state::{CompareCheckpointState, count_runs};
 use super::work::{ComparisonJobs, RunsOfOneSeed};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
@@ -69,14 +69,14 @@ pub struct CompareProgress {
 #[derive(Debug)]
 pub struct CompareResult {
     /// The report, unless the comparison was stopped.
-    pub outcome: CompareOutcome,
+    pub outcome: CompareCompletion,
     /// An error if the final checkpoint could not be written.
     pub saved: Result<(), Error>,
 }
 
 /// The outcome of a comparison.
 #[derive(Debug)]
-pub enum CompareOutcome {
+pub enum CompareCompletion {
     /// All runs finished.
     Done(Box<CompareReport>),
     /// The observer stopped the comparison.
@@ -119,8 +119,10 @@ pub fn compare(
         &options.seeds,
         options.behaviours.len() * options.plans.len(),
     )?;
-    let checkpointer =
-        Checkpointer::open(options.resume.as_deref(), SavedComparisons::new(options))?;
+    let checkpointer = Checkpointer::open(
+        options.resume.as_deref(),
+        CompareCheckpointState::new(options),
+    )?;
     let mut collector = CompareCollector {
         ran: &AtomicU64::new(0),
         resumed: checkpointer.state.runs(),
@@ -136,11 +138,11 @@ pub fn compare(
     result?;
     let runs = checkpointer.state.runs();
     let outcome = if runs < of {
-        CompareOutcome::Stopped { runs, of }
+        CompareCompletion::Stopped { runs, of }
     } else {
         let plans = options.plans.iter().map(|plan| Some(&**plan));
         let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
-        CompareOutcome::Done(Box::new(report))
+        CompareCompletion::Done(Box::new(report))
     };
     Ok(CompareResult {
         outcome,
@@ -183,7 +185,7 @@ fn run_scenarios<O: ProgressListener<CompareProgress>>(
 
 /// The collector of a running comparison.
 struct CompareCollector<'a, O> {
-    checkpointer: Checkpointer<SavedComparisons>,
+    checkpointer: Checkpointer<CompareCheckpointState>,
     ran: &'a AtomicU64,
     resumed: u64,
     /// The index of the current scenario.

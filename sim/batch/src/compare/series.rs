@@ -11,7 +11,7 @@ const MAX_BINS: usize = 128;
 /// The accumulator for the time series of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "Series", deny_unknown_fields)]
-pub struct SeriesTally {
+pub struct TimeSeriesAccumulator {
     /// The time that runs were in progress, in nanoseconds.
     covered: TimeBins<MAX_BINS>,
     redirects: TimeBins<MAX_BINS>,
@@ -21,7 +21,7 @@ pub struct SeriesTally {
     postponed: TimeBins<MAX_BINS>,
 }
 
-impl SeriesTally {
+impl TimeSeriesAccumulator {
     pub(super) fn redirect(&mut self, now: Time) {
         self.redirects.add(now, 1);
     }
@@ -44,7 +44,7 @@ impl SeriesTally {
         self.covered.spread(Time::ZERO, end);
     }
 
-    pub(super) fn merge(&mut self, other: &SeriesTally) {
+    pub(super) fn merge(&mut self, other: &TimeSeriesAccumulator) {
         self.covered.merge(&other.covered);
         self.redirects.merge(&other.redirects);
         self.served.merge(&other.served);
@@ -52,8 +52,8 @@ impl SeriesTally {
         self.postponed.merge(&other.postponed);
     }
 
-    /// Returns the series with bins no narrower than `exponent` says; see [`SeriesTally::exponent`].
-    pub(super) fn report(&self, exponent: u32) -> BinnedActivity {
+    /// Returns the series with bins no narrower than `exponent` says; see [`TimeSeriesAccumulator::exponent`].
+    pub(super) fn report(&self, exponent: u32) -> CommandTimeSeries {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
         let bins = covered.sums().len();
@@ -64,7 +64,7 @@ impl SeriesTally {
             sums.resize(bins, 0);
             sums
         };
-        BinnedActivity {
+        CommandTimeSeries {
             bin_ns: covered.width_ns(),
             redirects: sums(&self.redirects),
             served: sums(&self.served),
@@ -85,7 +85,7 @@ impl SeriesTally {
 /// of postponed commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Course", deny_unknown_fields)]
-pub struct BinnedActivity {
+pub struct CommandTimeSeries {
     /// The width of a bin, in nanoseconds. It is a power of two.
     pub bin_ns: u64,
     /// The time that runs were in progress in each bin, in nanoseconds.
@@ -109,7 +109,7 @@ mod tests {
     fn sums_are_those_of_both_runs() {
         let run = |ms: u64| {
             let at = |ms| Time::ZERO + Duration::millis(ms);
-            let mut series = SeriesTally::default();
+            let mut series = TimeSeriesAccumulator::default();
             series.redirect(at(ms / 2));
             series.ended(at(ms - 1), true);
             series.ended(at(ms - 1), false);

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::CompareOptions;
-use super::report::{CompareReport, IntervalMethod};
-use super::table::SavedComparison;
+use super::report::{CompareReport, ConfidenceMethod};
+use super::table::ComparisonTallies;
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ScenarioRef};
 use crate::error::Error;
 use crate::seeds::Seeds;
@@ -18,20 +18,21 @@ const MAX_RUNS: u64 = 5_000_000;
 /// The options of a comparison and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct SavedComparisons {
+#[serde(rename = "SavedComparisons")]
+pub(crate) struct CompareCheckpointState {
     pub behaviours: Vec<String>,
     pub seeds: Seeds,
     /// The whole range, if these seeds are one shard of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part_of: Option<Seeds>,
-    pub scenarios: Vec<SavedScenarioResults>,
+    pub scenarios: Vec<ScenarioCheckpointState>,
 }
 
 /// The results of one scenario. They cover a prefix of the seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "SavedScenario")]
-pub(crate) struct SavedScenarioResults {
+pub(crate) struct ScenarioCheckpointState {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
@@ -39,10 +40,10 @@ pub(crate) struct SavedScenarioResults {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,
-    pub figures: SavedComparison,
+    pub figures: ComparisonTallies,
 }
 
-impl SavedScenarioResults {
+impl ScenarioCheckpointState {
     /// Returns the scenario that was compared.
     pub fn reference(&self) -> ScenarioRef<'_> {
         ScenarioRef {
@@ -54,7 +55,7 @@ impl SavedScenarioResults {
     }
 }
 
-impl CheckpointedJobState for SavedComparisons {
+impl CheckpointedJobState for CompareCheckpointState {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
 
@@ -140,18 +141,18 @@ impl CheckpointedJobState for SavedComparisons {
     }
 }
 
-impl SavedComparisons {
+impl CompareCheckpointState {
     /// Returns the state before the first seed.
-    pub fn new(options: &CompareOptions) -> SavedComparisons {
-        let scenarios = options.plans.iter().map(|plan| SavedScenarioResults {
+    pub fn new(options: &CompareOptions) -> CompareCheckpointState {
+        let scenarios = options.plans.iter().map(|plan| ScenarioCheckpointState {
             scenario: plan.name.clone(),
             scenario_path: plan.path.clone(),
             overrides: plan.override_texts(),
             scenario_hash: format!("{:032x}", plan.hash),
-            figures: SavedComparison::new(options.behaviours.len()),
+            figures: ComparisonTallies::new(options.behaviours.len()),
         });
         let names = options.behaviours.iter().map(|one| one.name.to_owned());
-        SavedComparisons {
+        CompareCheckpointState {
             behaviours: names.collect(),
             seeds: options.seeds.clone(),
             part_of: options.part_of.clone(),
@@ -189,7 +190,7 @@ impl SavedComparisons {
             schema: CompareReport::SCHEMA.to_owned(),
             model: model.to_owned(),
             seeds: self.seeds.span(done),
-            intervals: IntervalMethod::default(),
+            intervals: ConfidenceMethod::default(),
             scenarios: scenarios
                 .map(|(one, plan)| one.figures.report(behaviours, one.reference(), plan))
                 .collect(),

@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::bootstrap::intervals;
 use super::findings::FindingsTally;
 use super::metrics::{Metric, RunMetrics};
-use super::report::{BehaviourColumn, DistributionSummary, MeanDifference, ScenarioComparison};
-use super::series::SeriesTally;
+use super::report::{BehaviourResults, DistributionSummary, MeanDifference, ScenarioComparison};
+use super::series::TimeSeriesAccumulator;
 use crate::checkpoint::ScenarioRef;
 use rebound_sim::results::{
-    ClientGroupTally, ReadOrWrite, RunReport, SeedList, StepSummary, Verdict, VerdictCounts,
+    ClientGroupTally, ReadOrWrite, RunReport, StepSweepSummary, TruncatedSeedList, Verdict,
+    VerdictCounts,
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -38,9 +39,9 @@ struct BehaviourTally {
     worst: Option<(u64, u64)>,
     /// The lowest flagged seeds.
     flagged: Vec<u64>,
-    series: SeriesTally,
+    series: TimeSeriesAccumulator,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    steps: Vec<StepSummary>,
+    steps: Vec<StepSweepSummary>,
 }
 
 impl BehaviourTally {
@@ -84,34 +85,35 @@ impl BehaviourTally {
         flagged.extend(later.flagged);
         flagged.truncate(MAX_LISTED_SEEDS);
         series.merge(&later.series);
-        StepSummary::merge_all(steps, later.steps);
+        StepSweepSummary::merge_all(steps, later.steps);
     }
 }
 
 /// The maximum number of flagged seeds in a report.
 const MAX_LISTED_SEEDS: usize = 10;
 
-/// The serializable part of a [`Comparison`].
+/// The serializable part of a [`BehaviourComparison`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct SavedComparison {
+#[serde(rename = "SavedComparison")]
+pub struct ComparisonTallies {
     /// The names of the metrics, in the order of their values.
     figures: Vec<String>,
     columns: Vec<BehaviourTally>,
 }
 
 /// The runs of one scenario under several behaviours.
-pub struct Comparison {
+pub struct BehaviourComparison {
     behaviours: Vec<&'static Behaviour>,
-    saved: SavedComparison,
+    saved: ComparisonTallies,
 }
 
-impl Comparison {
+impl BehaviourComparison {
     /// Creates an empty comparison. The first behaviour is the baseline.
-    pub fn new(behaviours: &[&'static Behaviour]) -> Comparison {
-        Comparison {
+    pub fn new(behaviours: &[&'static Behaviour]) -> BehaviourComparison {
+        BehaviourComparison {
             behaviours: behaviours.to_vec(),
-            saved: SavedComparison::new(behaviours.len()),
+            saved: ComparisonTallies::new(behaviours.len()),
         }
     }
 
@@ -121,21 +123,21 @@ impl Comparison {
     /// If `saved` has other metrics, or lacks a value for some seed and behaviour.
     pub fn resumed(
         behaviours: &[&'static Behaviour],
-        saved: SavedComparison,
-    ) -> Result<Comparison, String> {
+        saved: ComparisonTallies,
+    ) -> Result<BehaviourComparison, String> {
         let names: Vec<&str> = Metric::ALL.into_iter().map(Metric::name).collect();
         if saved.figures != names {
             return Err("it has a different set of metrics".to_owned());
         }
         saved.check(behaviours.len())?;
-        Ok(Comparison {
+        Ok(BehaviourComparison {
             behaviours: behaviours.to_vec(),
             saved,
         })
     }
 
-    /// Returns the state to pass to [`Comparison::resumed`].
-    pub fn saved(&self) -> SavedComparison {
+    /// Returns the state to pass to [`BehaviourComparison::resumed`].
+    pub fn saved(&self) -> ComparisonTallies {
         self.saved.clone()
     }
 
@@ -165,20 +167,20 @@ impl Comparison {
     }
 }
 
-impl SavedComparison {
+impl ComparisonTallies {
     /// Returns empty results for this number of behaviours.
-    pub(super) fn new(behaviours: usize) -> SavedComparison {
+    pub(super) fn new(behaviours: usize) -> ComparisonTallies {
         let column = BehaviourTally {
             values: vec![Vec::new(); Metric::ALL.len()],
             ..BehaviourTally::default()
         };
-        SavedComparison {
+        ComparisonTallies {
             figures: Metric::ALL.map(|metric| metric.name().to_owned()).to_vec(),
             columns: vec![column; behaviours],
         }
     }
 
-    /// See [`Comparison::add`].
+    /// See [`BehaviourComparison::add`].
     pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
@@ -207,7 +209,7 @@ impl SavedComparison {
                 Verdict::Inconclusive => column.verdicts.inconclusive += 1,
             }
             column.found.add(seed, report);
-            StepSummary::add_run(&mut column.steps, seed, &report.steps);
+            StepSweepSummary::add_run(&mut column.steps, seed, &report.steps);
             column.series.merge(measures.series());
             ClientGroupTally::merge_all(&mut column.groups, measures.groups());
         }
@@ -220,7 +222,7 @@ impl SavedComparison {
     }
 
     /// Returns whether both measure the same figures, which depends on the release.
-    pub(super) fn has_figures_of(&self, other: &SavedComparison) -> bool {
+    pub(super) fn has_figures_of(&self, other: &ComparisonTallies) -> bool {
         self.figures == other.figures
     }
 
@@ -242,7 +244,7 @@ impl SavedComparison {
     }
 
     /// Adds the runs of later seeds, under the same behaviours.
-    pub(super) fn append(&mut self, later: SavedComparison) {
+    pub(super) fn append(&mut self, later: ComparisonTallies) {
         for (column, later) in self.columns.iter_mut().zip(later.columns) {
             column.append(later);
         }
@@ -269,7 +271,7 @@ impl SavedComparison {
             let figures = self.figures.iter().zip(&column.values);
             let mut errors = ClientGroupTally::errors_of(&column.groups);
             errors.extend(column.errors.clone());
-            BehaviourColumn {
+            BehaviourResults {
                 behaviour: behaviour.name.to_owned(),
                 not_compared: plan.and_then(|plan| plan.not_compared(behaviour)),
                 verdicts: column.verdicts.clone(),
@@ -282,7 +284,7 @@ impl SavedComparison {
                 client_write_outages: DistributionSummary::of_counts(&column.write_outages),
                 groups: column.groups.iter().map(ClientGroupTally::report).collect(),
                 errors,
-                flagged_seeds: SeedList {
+                flagged_seeds: TruncatedSeedList {
                     count: column.verdicts.flagged,
                     first: column.flagged.iter().map(u64::to_string).collect(),
                 },

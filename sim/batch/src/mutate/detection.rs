@@ -17,7 +17,7 @@ use crate::seeds::Seeds;
 use crate::verify::RunSpec;
 
 /// The runs of a scenario under the unmodified model.
-pub(super) struct BaselineRuns<'a> {
+pub(super) struct UnmutatedRuns<'a> {
     /// The scenario, with the event budget for mutants.
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
@@ -30,7 +30,7 @@ pub(super) struct BaselineRuns<'a> {
     pub(super) report: ScenarioMutants,
 }
 
-impl<'a> BaselineRuns<'a> {
+impl<'a> UnmutatedRuns<'a> {
     /// Runs the unmodified model.
     ///
     /// # Errors
@@ -39,7 +39,7 @@ impl<'a> BaselineRuns<'a> {
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         seeds: &'a Seeds,
-    ) -> Result<BaselineRuns<'a>, Error> {
+    ) -> Result<UnmutatedRuns<'a>, Error> {
         let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
@@ -66,7 +66,7 @@ impl<'a> BaselineRuns<'a> {
         if written.is_none() {
             expectation.never = silent;
         }
-        Ok(BaselineRuns {
+        Ok(UnmutatedRuns {
             plan: Arc::new(with_event_budget(plan, most_events)),
             behaviour,
             seeds,

@@ -17,7 +17,7 @@ use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 
-use detection::BaselineRuns;
+use detection::UnmutatedRuns;
 
 pub use report::{Mutant, MutantOutcome, MutateReport, ScenarioMutants};
 
@@ -75,7 +75,7 @@ pub fn mutate(
     let tick = |done| progress(done, plans * (1 + options.defects.len()));
     let unmodified = run_all(pool, options.plans.iter(), tick, |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
-        BaselineRuns::run(plan, behaviour, &options.seeds)
+        UnmutatedRuns::run(plan, behaviour, &options.seeds)
     })?;
     let mut pairs = Vec::new();
     for (index, unmodified) in unmodified.iter().enumerate() {

@@ -15,7 +15,7 @@ use crate::verify::RunSpec;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FindingHazard {
+pub struct KnownFailureSignature {
     /// The check's name.
     pub check: String,
     /// The cause's name.
@@ -24,9 +24,9 @@ pub struct FindingHazard {
     pub by: BTreeSet<&'static str>,
 }
 
-impl FindingHazard {
+impl KnownFailureSignature {
     /// Returns the hazard that `plan` demonstrates with this finding.
-    pub fn of(plan: &Plan, check: &str, cause: &str) -> FindingHazard {
+    pub fn of(plan: &Plan, check: &str, cause: &str) -> KnownFailureSignature {
         let timeline = plan.timeline.iter().map(|item| &item.action);
         let faults = plan.faults.specs.iter().map(|fault| &fault.action);
         let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(action_kinds).collect();
@@ -40,7 +40,7 @@ impl FindingHazard {
         let lasting = [("\"latency\"", "spike"), ("\"loss_ppm\"", "loss")];
         let lasting = lasting.iter().filter(|(field, _)| network.contains(field));
         by.extend(lasting.map(|(_, fault)| fault));
-        FindingHazard {
+        KnownFailureSignature {
             check: check.to_owned(),
             cause: cause.to_owned(),
             by,
@@ -126,7 +126,7 @@ impl<'t> RerunCache<'t> {
 
     /// Returns whether the run has `hazard`, and still has it without the injections of other
     /// kinds.
-    pub(super) fn shows(&mut self, hazard: &FindingHazard) -> Result<bool, Error> {
+    pub(super) fn shows(&mut self, hazard: &KnownFailureSignature) -> Result<bool, Error> {
         let ExecutedFaultTrial { plan, trial, .. } = self.tried;
         if !hazard.is_in(&self.tried.report) {
             return Ok(false);

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-pub use hazard::FindingHazard;
+pub use hazard::KnownFailureSignature;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::swarm::fuzzer::Fuzzer;
-use crate::swarm::{FaultSearchStrategy, SwarmOptions};
+use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 use distinguish::distinguishes;
 use hazard::RerunCache;
 
@@ -23,22 +23,22 @@ pub use crate::compat::rediscover::*;
 
 /// A target that the search must find without being told about it.
 #[derive(Clone, Debug, PartialEq)]
-pub enum SearchTarget {
+pub enum BenchmarkTargetBug {
     /// A run with this hazard.
-    Hazard(FindingHazard),
+    Hazard(KnownFailureSignature),
     /// A run whose findings differ under this mutant.
     Broken(&'static Behaviour),
 }
 
 /// A scenario to search, with its targets.
 #[derive(Clone, Debug)]
-pub struct SearchBenchmark {
+pub struct FaultSearchBenchmark {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The unmodified behaviour.
     pub behaviour: &'static Behaviour,
     /// The targets.
-    pub known: Vec<SearchTarget>,
+    pub known: Vec<BenchmarkTargetBug>,
     /// The number of seeds after which a search gives up.
     pub most: u64,
 }
@@ -53,7 +53,7 @@ const START_SPACING: u64 = 1_000_000;
 /// # Errors
 /// If an unmodified model panics.
 pub fn rediscover(
-    searches: &[(&SearchBenchmark, FaultSearchStrategy)],
+    searches: &[(&FaultSearchBenchmark, FaultSearchStrategy)],
     starts: usize,
     threads: usize,
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
@@ -77,16 +77,16 @@ pub fn median(seeds: &[u64], starts: usize) -> Option<u64> {
     found.get(starts / 2).copied()
 }
 
-impl SearchBenchmark {
+impl FaultSearchBenchmark {
     /// Searches from the seed `first`, and appends the number of seeds needed to each target's
     /// list.
     fn search(
         &self,
         guide: FaultSearchStrategy,
         first: u64,
-        mut open: Vec<(&SearchTarget, &mut Vec<u64>)>,
+        mut open: Vec<(&BenchmarkTargetBug, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
-        let (budget, seeds) = (SwarmOptions::BUDGET, first..first + self.most);
+        let (budget, seeds) = (FaultSearchOptions::BUDGET, first..first + self.most);
         let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);
         while !open.is_empty()
             && let Some(round) = fuzzer.round()
@@ -97,8 +97,8 @@ impl SearchBenchmark {
                 let mut reruns = RerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
-                        SearchTarget::Hazard(hazard) => reruns.shows(hazard)?,
-                        SearchTarget::Broken(broken) => {
+                        BenchmarkTargetBug::Hazard(hazard) => reruns.shows(hazard)?,
+                        BenchmarkTargetBug::Broken(broken) => {
                             distinguishes(&executed, self.behaviour, broken)
                         }
                     };

@@ -5,9 +5,12 @@ use rebound_sim::valkey::InjectedDefect;
 use super::*;
 use crate::swarm::tests::options;
 
-fn benchmark(known: impl Fn(&'static Behaviour) -> SearchTarget, most: u64) -> SearchBenchmark {
+fn benchmark(
+    known: impl Fn(&'static Behaviour) -> BenchmarkTargetBug,
+    most: u64,
+) -> FaultSearchBenchmark {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    SearchBenchmark {
+    FaultSearchBenchmark {
         plan: options("0..1", FaultSearchStrategy::Coverage).plan,
         behaviour,
         known: vec![known(behaviour)],
@@ -16,18 +19,18 @@ fn benchmark(known: impl Fn(&'static Behaviour) -> SearchTarget, most: u64) -> S
 }
 
 /// The median of three starts.
-fn seeds(benchmark: &SearchBenchmark, guide: FaultSearchStrategy) -> Option<u64> {
+fn seeds(benchmark: &FaultSearchBenchmark, guide: FaultSearchStrategy) -> Option<u64> {
     let found = rediscover(&[(benchmark, guide)], 3, 1).expect("searches");
     median(&found[0][0], 3)
 }
 
-fn two_primaries(by: &'static str) -> SearchBenchmark {
-    let hazard = FindingHazard {
+fn two_primaries(by: &'static str) -> FaultSearchBenchmark {
+    let hazard = KnownFailureSignature {
         check: "two-primaries".to_owned(),
         cause: "none-written".to_owned(),
         by: [by].into(),
     };
-    benchmark(|_| SearchTarget::Hazard(hazard.clone()), 150)
+    benchmark(|_| BenchmarkTargetBug::Hazard(hazard.clone()), 150)
 }
 
 #[test]
@@ -43,7 +46,7 @@ fn only_guided_search_finds_a_lost_reply() {
 fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
     let with = |defect| {
         let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
-        let benchmark = benchmark(|sound| SearchTarget::Broken(broken(sound)), 60);
+        let benchmark = benchmark(|sound| BenchmarkTargetBug::Broken(broken(sound)), 60);
         seeds(&benchmark, FaultSearchStrategy::Coverage)
     };
     assert!(with(InjectedDefect::DemotedForGood).is_some());

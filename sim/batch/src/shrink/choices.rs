@@ -6,18 +6,18 @@ use std::collections::BTreeMap;
 
 use std::sync::Arc;
 
-use rebound_engine::{ChoiceName, ChoiceValue};
+use rebound_engine::{ChoiceValue, RandomChoiceName};
 
 use super::candidate::ShrinkCandidate;
-use super::edits::{RandomChoiceSet, ShrinkEdit, simpler};
+use super::edits::{ChoicesToReset, ShrinkEdit, simpler};
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn kinds(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let names = || best.choices.choices.keys();
     let whats = by_count(names().map(|name| &name.what));
     let subjects = by_count(names().map(|name| &name.subject));
-    let whats = whats.into_iter().map(RandomChoiceSet::Kind);
-    let subjects = subjects.into_iter().map(RandomChoiceSet::Subject);
+    let whats = whats.into_iter().map(ChoicesToReset::Kind);
+    let subjects = subjects.into_iter().map(ChoicesToReset::Subject);
     whats.chain(subjects).map(ShrinkEdit::Reset).collect()
 }
 
@@ -36,7 +36,7 @@ pub(super) fn blocks(best: &ShrinkCandidate, length: usize) -> Vec<ShrinkEdit> {
     let all = best.choices.choices.len();
     let starts = (0..all).step_by(length.max(1));
     starts
-        .map(|start| ShrinkEdit::Reset(RandomChoiceSet::Indices(start..start + length)))
+        .map(|start| ShrinkEdit::Reset(ChoicesToReset::Indices(start..start + length)))
         .collect()
 }
 
@@ -54,7 +54,7 @@ pub(super) fn answers(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
             }
         }
     };
-    let with = |(name, answer): (&ChoiceName, ChoiceValue)| {
+    let with = |(name, answer): (&RandomChoiceName, ChoiceValue)| {
         let mut other = schedule.clone();
         other.choices.insert(name.clone(), answer);
         ShrinkEdit::Choices(Arc::new(other))

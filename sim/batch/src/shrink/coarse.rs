@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rebound_engine::{ChoiceName, Duration, Schedule, Time};
+use rebound_engine::{Duration, RandomChoiceName, Schedule, Time};
 use rebound_sim::client;
 use rebound_sim::results::Finding;
 use rebound_sim::scenario::Plan;
@@ -13,7 +13,7 @@ use rebound_sim::valkey::ServerEvent;
 use rebound_sim::world::{ScenarioRunner, random_faults};
 use serde_json::{Value, json};
 
-use super::edits::{RandomChoiceSet, ShrinkEdit, limited};
+use super::edits::{ChoicesToReset, ShrinkEdit, limited};
 
 use super::candidate::{ShrinkCandidate, list};
 use super::search::Shrinker;
@@ -259,7 +259,7 @@ pub(super) fn one_kind(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     if !best.choices.choices.keys().any(|name| name.what == "kind") {
         return Vec::new();
     }
-    let choices = Arc::new(RandomChoiceSet::Kind("kind".to_owned()).without(&best.choices));
+    let choices = Arc::new(ChoicesToReset::Kind("kind".to_owned()).without(&best.choices));
 
     let mut edits = Vec::new();
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
@@ -321,7 +321,7 @@ impl AffectedClient {
 
     /// Returns a schedule that fixes only the command's key, which in a cluster selects the node.
     fn same_key(&self, choices: &Schedule, commands: u32) -> Arc<Schedule> {
-        let key = |client: &str, number| ChoiceName {
+        let key = |client: &str, number| RandomChoiceName {
             subject: client.to_owned(),
             what: "key".to_owned(),
             part: None,
@@ -364,11 +364,11 @@ fn client_of(subject: &str) -> &str {
 fn rename_client_choices(choices: &Schedule, client: &str) -> Schedule {
     let group = client.rsplit_once('/').map_or(client, |(group, _)| group);
     let (of_group, first) = (format!("{group}/"), format!("{group}/0"));
-    let rename = |name: &ChoiceName| -> Option<ChoiceName> {
+    let rename = |name: &RandomChoiceName| -> Option<RandomChoiceName> {
         let own = client_of(&name.subject);
         if own == client {
             let subject = format!("{first}{}", &name.subject[own.len()..]);
-            return Some(ChoiceName {
+            return Some(RandomChoiceName {
                 subject,
                 ..name.clone()
             });

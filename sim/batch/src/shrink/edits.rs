@@ -4,8 +4,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use rebound_engine::{ChoiceName, Duration, Schedule};
-use rebound_generate::parts::{JsonPath, PathSegment, at, places, with, without};
+use rebound_engine::{Duration, RandomChoiceName, Schedule};
+use rebound_generate::parts::{JsonPath, JsonPathSegment, at, places, with, without};
 use serde_json::{Map, Value, json};
 
 use super::candidate::{ShrinkCandidate, list};
@@ -22,7 +22,7 @@ pub(super) enum ShrinkEdit {
     /// Replaces the schedule.
     Choices(Arc<Schedule>),
     /// Resets some choices to their defaults.
-    Reset(RandomChoiceSet),
+    Reset(ChoicesToReset),
     /// Replaces the whole candidate.
     Run(ShrinkCandidate),
 }
@@ -50,7 +50,7 @@ impl ShrinkEdit {
 
 /// A set of choices to reset to their defaults.
 #[derive(Clone, Debug)]
-pub(crate) enum RandomChoiceSet {
+pub(crate) enum ChoicesToReset {
     /// All choices of this kind.
     Kind(String),
     /// All choices about this subject.
@@ -59,13 +59,13 @@ pub(crate) enum RandomChoiceSet {
     Indices(Range<usize>),
 }
 
-impl RandomChoiceSet {
+impl ChoicesToReset {
     /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
-        let stays = |index: usize, name: &ChoiceName| match self {
-            RandomChoiceSet::Kind(what) => name.what != *what,
-            RandomChoiceSet::Subject(subject) => name.subject != *subject,
-            RandomChoiceSet::Indices(places) => !places.contains(&index),
+        let stays = |index: usize, name: &RandomChoiceName| match self {
+            ChoicesToReset::Kind(what) => name.what != *what,
+            ChoicesToReset::Subject(subject) => name.subject != *subject,
+            ChoicesToReset::Indices(places) => !places.contains(&index),
         };
         let choices = schedule.choices.iter().enumerate();
         let left = choices.filter(|(index, (name, _))| stays(*index, name));
@@ -77,10 +77,10 @@ impl RandomChoiceSet {
 /// The top-level fields that are never edited.
 const FIXED_FIELDS: [&str; 2] = ["name", "behaviour"];
 
-fn member(step: &PathSegment) -> Option<&str> {
+fn member(step: &JsonPathSegment) -> Option<&str> {
     match step {
-        PathSegment::Member(name) => Some(name),
-        PathSegment::Element(_) => None,
+        JsonPathSegment::Member(name) => Some(name),
+        JsonPathSegment::Element(_) => None,
     }
 }
 
@@ -156,8 +156,8 @@ pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
         let workload = group.get("workload").and_then(Value::as_object);
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
-            let clients = PathSegment::Member("clients".to_owned());
-            let path = vec![clients, PathSegment::Element(index)];
+            let clients = JsonPathSegment::Member("clients".to_owned());
+            let path = vec![clients, JsonPathSegment::Element(index)];
             let with_limit = |commands| ShrinkEdit::With(path.clone(), limited(group, commands));
             edits.extend([1, 2, 5, 20, 100].map(with_limit));
         }

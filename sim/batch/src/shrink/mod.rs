@@ -21,7 +21,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub(crate) use edits::RandomChoiceSet;
+pub(crate) use edits::ChoicesToReset;
 pub(crate) use output::describe_step;
 pub use output::text;
 pub use size::RunSize;

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::SwarmOptions;
+use super::FaultSearchOptions;
 use super::fuzzer::{ExecutedFaultTrial, Fuzzer, signatures};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
@@ -22,7 +22,7 @@ use crate::verify::check_trace;
 /// A kind of finding, with the ways to trigger it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Find", deny_unknown_fields)]
-pub struct SwarmFinding {
+pub struct FaultSearchFinding {
     /// The finding's signature.
     pub same: FindingSignature,
     /// The number of runs that had it.
@@ -30,13 +30,13 @@ pub struct SwarmFinding {
     /// The first seed of the search that had it, as a decimal string.
     pub first_seed: String,
     /// Its trigger sets, at least one, smallest first. None is a superset of another.
-    pub ways: Vec<TriggerSet>,
+    pub ways: Vec<MinimalFaultSet>,
 }
 
 /// A minimal set of injected faults and commands that triggers a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Way", deny_unknown_fields)]
-pub struct TriggerSet {
+pub struct MinimalFaultSet {
     /// The kinds of injection, such as `reset`. Removing any one injection makes the finding
     /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
     /// base scenario has the finding.
@@ -47,10 +47,10 @@ pub struct TriggerSet {
     pub scenario: Value,
 }
 
-impl SwarmFinding {
+impl FaultSearchFinding {
     /// Returns the relative path for one of its trigger sets, such as
     /// `two-primaries-one-written/reset.json`.
-    pub fn path(&self, way: &TriggerSet) -> PathBuf {
+    pub fn path(&self, way: &MinimalFaultSet) -> PathBuf {
         self.folder().join(way.name() + ".json")
     }
 
@@ -65,7 +65,7 @@ impl SwarmFinding {
     }
 }
 
-impl TriggerSet {
+impl MinimalFaultSet {
     /// Returns the kinds of injection as one word, such as `clog+force`, or `nothing`.
     pub fn name(&self) -> String {
         if self.needs.is_empty() {
@@ -96,15 +96,15 @@ fn needs(trial: &FaultSearchTrial) -> FaultKindSet {
 
 /// The findings of a search so far.
 #[derive(Default)]
-pub(super) struct FindingLog(BTreeMap<FindingSignature, FindingTriggers>);
+pub(super) struct FaultSearchFindings(BTreeMap<FindingSignature, FindingFaultSets>);
 
-struct FindingTriggers {
+struct FindingFaultSets {
     first_seed: u64,
     runs: u64,
     ways: BTreeMap<FaultKindSet, FaultSearchTrial>,
 }
 
-impl FindingTriggers {
+impl FindingFaultSets {
     /// Returns whether no known trigger set is a subset of `needs`.
     fn lacks(&self, needs: &FaultKindSet) -> bool {
         !self.ways.keys().any(|way| way.is_subset(needs))
@@ -134,7 +134,7 @@ impl FindingTriggers {
 /// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
 pub(super) struct MinimisedFindings(Vec<(FindingSignature, Option<FaultSearchTrial>)>);
 
-impl FindingLog {
+impl FaultSearchFindings {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
     /// first repeated in a fresh world.
     ///
@@ -181,7 +181,7 @@ impl FindingLog {
     /// Adds the run of a seed. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, examined: MinimisedFindings) {
         for (same, least) in examined.0 {
-            let known = self.0.entry(same).or_insert_with(|| FindingTriggers {
+            let known = self.0.entry(same).or_insert_with(|| FindingFaultSets {
                 first_seed: seed,
                 runs: 0,
                 ways: BTreeMap::new(),
@@ -196,18 +196,22 @@ impl FindingLog {
         }
     }
 
-    pub(super) fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer) -> Vec<SwarmFinding> {
+    pub(super) fn report(
+        &self,
+        options: &FaultSearchOptions,
+        fuzzer: &Fuzzer,
+    ) -> Vec<FaultSearchFinding> {
         let mut all: Vec<_> = self.0.iter().collect();
         all.sort_by_key(|(_, known)| known.first_seed);
         let finds = all.into_iter().map(|(same, known)| {
-            let ways = known.ways.iter().map(|(needs, trial)| TriggerSet {
+            let ways = known.ways.iter().map(|(needs, trial)| MinimalFaultSet {
                 needs: needs.iter().map(|name| (*name).to_owned()).collect(),
                 run_seed: trial.seed.to_string(),
                 scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
             });
-            let mut ways: Vec<TriggerSet> = ways.collect();
+            let mut ways: Vec<MinimalFaultSet> = ways.collect();
             ways.sort_by_key(|way| way.needs.len());
-            SwarmFinding {
+            FaultSearchFinding {
                 same: same.clone(),
                 runs: known.runs,
                 first_seed: known.first_seed.to_string(),
@@ -223,7 +227,7 @@ fn annotate(
     mut scenario: Value,
     same: &FindingSignature,
     seed: u64,
-    options: &SwarmOptions,
+    options: &FaultSearchOptions,
 ) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
     scenario["description"] = json!(format!("With --seed {seed} it shows {same}."));

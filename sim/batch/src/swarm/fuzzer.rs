@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{FaultInjector, InjectionTiming};
+use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
@@ -54,7 +54,7 @@ pub(crate) struct Fuzzer {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     guide: FaultSearchStrategy,
-    swarm: FaultInjector,
+    swarm: FaultInjectionGenerator,
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
@@ -76,8 +76,8 @@ impl Fuzzer {
             behaviour,
             guide,
             swarm: match behaviour.binaries() {
-                Some(_) => FaultInjector::for_real_servers(plan, budget),
-                None => FaultInjector::new(plan, budget),
+                Some(_) => FaultInjectionGenerator::for_real_servers(plan, budget),
+                None => FaultInjectionGenerator::new(plan, budget),
             },
             seeds,
             done: 0,
@@ -100,15 +100,15 @@ impl Fuzzer {
     fn trial(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
         let added = match self.guide {
-            FaultSearchStrategy::Nothing => self.swarm.blind(InjectionTiming::Anywhere, draw),
-            FaultSearchStrategy::Moments => self.swarm.blind(InjectionTiming::Moments, draw),
+            FaultSearchStrategy::Nothing => self.swarm.blind(FaultTimingStrategy::Anywhere, draw),
+            FaultSearchStrategy::Moments => self.swarm.blind(FaultTimingStrategy::Moments, draw),
             // Without fresh plain runs, every trial would start like the first seed.
             FaultSearchStrategy::Coverage if self.corpus.is_empty() || draw.once_in(16) => {
                 Vec::new()
             }
             // Unguided runs cover the differences that abstract states ignore.
             FaultSearchStrategy::Coverage if draw.once_in(8) => {
-                self.swarm.blind(InjectionTiming::Anywhere, draw)
+                self.swarm.blind(FaultTimingStrategy::Anywhere, draw)
             }
             FaultSearchStrategy::Coverage => match self.corpus.follow(&self.swarm, draw) {
                 // An injection that waits for a trigger also hits under another seed.

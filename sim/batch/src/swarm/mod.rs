@@ -21,7 +21,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use coverage::{CoverageReport, UncoveredEvents};
-pub use findings::{SwarmFinding, TriggerSet};
+pub use findings::{FaultSearchFinding, MinimalFaultSet};
 pub use fuzzer::FaultSearchStrategy;
 
 use crate::error::Error;
@@ -29,8 +29,8 @@ use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
 use crate::sweep::SweepProgress;
-use coverage::ReachableCoverage;
-use findings::{FindingLog, MinimisedFindings};
+use coverage::CoverageConstraints;
+use findings::{FaultSearchFindings, MinimisedFindings};
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
 
 #[doc(hidden)]
@@ -38,7 +38,7 @@ pub use crate::compat::swarm::*;
 
 /// The options of [`swarm`].
 #[derive(Clone, Debug)]
-pub struct SwarmOptions {
+pub struct FaultSearchOptions {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
@@ -57,7 +57,7 @@ pub struct SwarmOptions {
     pub max_time: Option<Duration>,
 }
 
-impl SwarmOptions {
+impl FaultSearchOptions {
     /// The default number of injections per run. More would slow runs down for little gain.
     /// Unnecessary injections are removed from a finding's scenario anyway.
     pub const BUDGET: u32 = 6;
@@ -66,7 +66,8 @@ impl SwarmOptions {
 /// The result of a fault search: `rebound sweep --swarm --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SwarmReport {
+#[serde(rename = "SwarmReport")]
+pub struct FaultSearchReport {
     /// Always `rebound.swarm/2`.
     pub schema: String,
     /// The maximum number of injections per run.
@@ -76,19 +77,19 @@ pub struct SwarmReport {
     /// The coverage of the runs.
     pub coverage: CoverageReport,
     /// Each kind of finding, in the order of discovery.
-    pub finds: Vec<SwarmFinding>,
+    pub finds: Vec<FaultSearchFinding>,
 }
 
-impl SwarmReport {
-    /// The value of [`SwarmReport::schema`].
+impl FaultSearchReport {
+    /// The value of [`FaultSearchReport::schema`].
     pub const SCHEMA: &str = "rebound.swarm/2";
 }
 
 /// The result of [`swarm`].
 #[derive(Debug)]
-pub struct SwarmResult {
+pub struct FaultSearchResult {
     /// The report.
-    pub report: SwarmReport,
+    pub report: FaultSearchReport,
     /// The final progress.
     pub progress: SweepProgress,
     /// True if the search ran out of seeds or of new coverage, false if it was stopped.
@@ -100,9 +101,9 @@ pub struct SwarmResult {
 /// # Errors
 /// If a run is not deterministic, or the model panics.
 pub fn swarm(
-    options: &SwarmOptions,
+    options: &FaultSearchOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
-) -> Result<SwarmResult, Error> {
+) -> Result<FaultSearchResult, Error> {
     let mut fuzzer = Fuzzer::new(
         &options.plan,
         options.behaviour,
@@ -111,7 +112,7 @@ pub fn swarm(
         options.seeds.0.clone(),
     );
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let mut collector = SwarmCollector {
+    let mut collector = FaultSearchCollector {
         tally: SweepTally::default(),
         without_new: 0,
         round: Vec::new(),
@@ -121,7 +122,7 @@ pub fn swarm(
         observer,
         stopped: false,
     };
-    let mut finds = FindingLog::default();
+    let mut finds = FaultSearchFindings::default();
     while !collector.stopped
         && !collector.is_covered(options)
         && let Some(round) = fuzzer.round()
@@ -142,7 +143,7 @@ pub fn swarm(
             }
         }
     }
-    Ok(SwarmResult {
+    Ok(FaultSearchResult {
         report: collector.report(options, &fuzzer, &finds),
         progress: collector.progress,
         complete: !collector.stopped,
@@ -150,7 +151,7 @@ pub fn swarm(
 }
 
 /// The collector of a running search.
-struct SwarmCollector<'o, O> {
+struct FaultSearchCollector<'o, O> {
     tally: SweepTally,
     /// The number of seeds since the last one that found something new.
     without_new: u64,
@@ -163,8 +164,8 @@ struct SwarmCollector<'o, O> {
     stopped: bool,
 }
 
-impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
-    fn is_covered(&self, options: &SwarmOptions) -> bool {
+impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
+    fn is_covered(&self, options: &FaultSearchOptions) -> bool {
         options
             .until_covered
             .is_some_and(|most| self.without_new >= most)
@@ -181,7 +182,12 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
         self.tally.merge(executed.tally);
     }
 
-    fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer, finds: &FindingLog) -> SwarmReport {
+    fn report(
+        &self,
+        options: &FaultSearchOptions,
+        fuzzer: &Fuzzer,
+        finds: &FaultSearchFindings,
+    ) -> FaultSearchReport {
         let plan = &options.plan;
         let of = SweepIdentity {
             scenario: &plan.name,
@@ -191,9 +197,9 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
             not_compared: plan.not_compared(options.behaviour),
             seeds: options.seeds.0.clone(),
         };
-        let domain = ReachableCoverage::new(plan, options.behaviour);
-        SwarmReport {
-            schema: SwarmReport::SCHEMA.to_owned(),
+        let domain = CoverageConstraints::new(plan, options.behaviour);
+        FaultSearchReport {
+            schema: FaultSearchReport::SCHEMA.to_owned(),
             budget: options.budget,
             sweep: rebound_sim::results::SweepReport {
                 overrides: plan.override_texts(),
@@ -206,7 +212,7 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
 }
 
 impl<O: ProgressListener<SweepProgress>> JobResultCollector<(MinimisedFindings, ExecutedFaultTrial)>
-    for SwarmCollector<'_, O>
+    for FaultSearchCollector<'_, O>
 {
     fn done(&mut self, _: usize, (examined, executed): (MinimisedFindings, ExecutedFaultTrial)) {
         self.progress.seeds += 1;

@@ -9,7 +9,7 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::*;
 
-pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> SwarmOptions {
+pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> FaultSearchOptions {
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -20,7 +20,7 @@ pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> SwarmOptions {
         "budget": {"max_events": 3000}
     }"#;
     let plan = parse(text, "small.json").expect("a scenario");
-    SwarmOptions {
+    FaultSearchOptions {
         behaviour: plan.behaviour,
         plan: Arc::new(plan),
         seeds: seeds.parse().expect("seeds"),
@@ -40,7 +40,7 @@ fn threads_change_nothing() {
         FaultSearchStrategy::Coverage,
     ] {
         let one = options("5..45", guide);
-        let three = SwarmOptions {
+        let three = FaultSearchOptions {
             threads: 3,
             ..one.clone()
         };
@@ -64,7 +64,7 @@ fn each_trigger_set_reproduces_its_finding() {
             let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
             assert!(find.same.find(&report).is_some(), "{}", way.text());
             let within =
-                |other: &&TriggerSet| other.needs.iter().all(|one| way.needs.contains(one));
+                |other: &&MinimalFaultSet| other.needs.iter().all(|one| way.needs.contains(one));
             assert_eq!(find.ways.iter().filter(within).count(), 1, "{find:?}");
         }
     }
@@ -72,7 +72,7 @@ fn each_trigger_set_reproduces_its_finding() {
 
 #[test]
 fn a_search_ends_when_nothing_is_new() {
-    let options = SwarmOptions {
+    let options = FaultSearchOptions {
         until_covered: Some(15),
         ..options("0..100000", FaultSearchStrategy::Coverage)
     };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_sim::client::ClientEvent;
-use rebound_sim::results::{LogHistogram, RunBins, RunReport, SweepDetailTally};
+use rebound_sim::results::{LogScaleHistogram, RunBins, RunReport, SweepDetailTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::world::ScenarioRunner;
@@ -13,8 +13,8 @@ use crate::compare::{Metric, MetricsSink};
 #[derive(Debug)]
 pub(crate) struct SweepDetailSink {
     measures: MetricsSink,
-    chains: LogHistogram,
-    bounces: LogHistogram,
+    chains: LogScaleHistogram,
+    bounces: LogScaleHistogram,
     redirects: RunBins,
 }
 
@@ -22,8 +22,8 @@ impl SweepDetailSink {
     pub fn new(plan: &Arc<Plan>) -> SweepDetailSink {
         SweepDetailSink {
             measures: MetricsSink::new(plan),
-            chains: LogHistogram::default(),
-            bounces: LogHistogram::default(),
+            chains: LogScaleHistogram::default(),
+            bounces: LogScaleHistogram::default(),
             redirects: RunBins::default(),
         }
     }

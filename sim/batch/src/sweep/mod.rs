@@ -24,7 +24,7 @@ use crate::pool::{JobResultCollector, Pool, ResultOrder, available_threads, brea
 use crate::seeds::Seeds;
 use chunks::SeedChunks;
 
-pub(crate) use state::SavedSweep;
+pub(crate) use state::SweepCheckpointState;
 use work::{SeedChunkResult, SweepJobs, SweepProgressCounters};
 
 /// The options of [`sweep`].
@@ -103,7 +103,10 @@ pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SweepResult, Error> {
-    let checkpointer = Checkpointer::open(options.resume.as_deref(), SavedSweep::new(options))?;
+    let checkpointer = Checkpointer::open(
+        options.resume.as_deref(),
+        SweepCheckpointState::new(options),
+    )?;
     let threads = options.threads.min(memory_limit::max_worlds(&options.plan));
     let chunks = SeedChunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
     let work = SweepJobs(options);
@@ -139,7 +142,7 @@ pub fn sweep(
 
 /// The collector of a running sweep.
 struct SweepCollector<'a, O> {
-    checkpointer: Checkpointer<SavedSweep>,
+    checkpointer: Checkpointer<SweepCheckpointState>,
     counters: &'a SweepProgressCounters,
     began: Instant,
     max_time: Option<Duration>,

@@ -1,7 +1,7 @@
 //! The options and partial results that a seed sweep saves in a checkpoint.
 
 use rebound_sim::real::RealServersReport;
-use rebound_sim::results::{LogHistogram, SweepIdentity, SweepReport, SweepTally};
+use rebound_sim::results::{LogScaleHistogram, SweepIdentity, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,8 @@ use crate::seeds::Seeds;
 /// The options of a sweep and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct SavedSweep {
+#[serde(rename = "SavedSweep")]
+pub(crate) struct SweepCheckpointState {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
@@ -41,10 +42,10 @@ pub(crate) struct SavedSweep {
     /// Read and write outages of `--detail` in format version 1, whose tally has no client groups
     /// to derive them from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub outages: Option<[LogHistogram; 2]>,
+    pub outages: Option<[LogScaleHistogram; 2]>,
 }
 
-impl CheckpointedJobState for SavedSweep {
+impl CheckpointedJobState for SweepCheckpointState {
     const KIND: &str = "rebound.sweep-state";
     const JOB: &str = "sweep";
 
@@ -135,10 +136,10 @@ impl CheckpointedJobState for SavedSweep {
     }
 }
 
-impl SavedSweep {
+impl SweepCheckpointState {
     /// Returns the state before the first seed.
-    pub fn new(options: &SweepOptions) -> SavedSweep {
-        SavedSweep {
+    pub fn new(options: &SweepOptions) -> SweepCheckpointState {
+        SweepCheckpointState {
             scenario: options.plan.name.clone(),
             scenario_path: options.plan.path.clone(),
             overrides: options.plan.override_texts(),

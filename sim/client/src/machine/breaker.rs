@@ -15,7 +15,7 @@ const REJECTION_TIME: Duration = Duration::micros(100);
 /// The breaker of one connection pool. Only a successful probe resets it, so failures add up over
 /// several outages.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct BreakerState {
+pub(super) struct CircuitBreakerState {
     pool: Addr,
     failed_rounds: u32,
     /// The time of the next probe, if the breaker is open.
@@ -38,7 +38,7 @@ impl Client {
         let pool = pool_of(spec, addr);
         let known = self.breakers.iter().position(|it| it.pool == pool);
         let index = known.unwrap_or_else(|| {
-            self.breakers.push(BreakerState {
+            self.breakers.push(CircuitBreakerState {
                 pool,
                 failed_rounds: 0,
                 probe_at: None,

@@ -1,11 +1,11 @@
 //! The life cycle of a command: issuing, sending, resending and completing it.
 
 use super::Client;
-use super::generate::{CommandRequests, GeneratedCommand, generate, inner_command};
-use super::in_flight::{CommandResult, InFlightCommand};
+use super::generate::{CommandRequestShape, GeneratedCommand, generate, inner_command};
+use super::in_flight::{InFlightCommand, LastReplyKind};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
-use crate::policy::{PipelineRetry, RedirectAction, RefreshTrigger, TimeoutAction};
+use crate::policy::{PipelineResendScope, RedirectAction, RefreshTrigger, TimeoutAction};
 use crate::spec::ClientSpec;
 use crate::tables::batches::{AfterBackoffAction, BatchState};
 use crate::tables::pool::ConnectionPurpose;
@@ -67,7 +67,7 @@ impl Client {
         let entry = self.batches.at(batch);
         entry.pipelined = count > 1;
         entry.each = count == 1
-            || spec.policy.batch == PipelineRetry::Each
+            || spec.policy.batch == PipelineResendScope::Each
             || spec.policy.redirect == RedirectAction::Surface
             || !spec.policy.follow_pipelines;
         self.dispatch(spec, ctx, batch);
@@ -107,7 +107,7 @@ impl Client {
         let place = self.store(member);
         let entry = self.batches.at(batch);
         entry.members.push(place);
-        entry.transaction = matches!(member.body, CommandRequests::Transaction { .. });
+        entry.transaction = matches!(member.body, CommandRequestShape::Transaction { .. });
     }
 
     #[inline]
@@ -144,7 +144,7 @@ impl Client {
     pub(super) fn clear_results(&mut self, batch: u16) {
         let entry = &self.batches.table[usize::from(batch)];
         for place in &entry.members[entry.first..] {
-            self.in_flight[*place as usize].answer = CommandResult::None;
+            self.in_flight[*place as usize].answer = LastReplyKind::None;
         }
     }
 
@@ -177,7 +177,7 @@ impl Client {
                     .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
             };
             match member.body {
-                CommandRequests::Single(command) => {
+                CommandRequestShape::Single(command) => {
                     if let Command::BlPop { timeout_ms, .. } = command {
                         limit = match timeout_ms {
                             0 => Duration(u64::MAX),
@@ -186,7 +186,7 @@ impl Client {
                     }
                     say(command);
                 }
-                CommandRequests::Transaction { keys, at, first } => {
+                CommandRequestShape::Transaction { keys, at, first } => {
                     say(Command::Multi);
                     for index in 0..spec.workload.transaction_size {
                         say(inner_command(&spec.workload, keys, at, first, index));
@@ -278,9 +278,9 @@ impl Client {
         for place in first..self.batches.at(batch).members.len() {
             let member = self.batches.at(batch).members[place];
             let outcome = match self.in_flight[member as usize].answer {
-                CommandResult::Served => CommandOutcome::Served,
-                CommandResult::Failed(kind) => CommandOutcome::Error(kind),
-                CommandResult::None | CommandResult::Redirected(..) => otherwise,
+                LastReplyKind::Served => CommandOutcome::Served,
+                LastReplyKind::Failed(kind) => CommandOutcome::Error(kind),
+                LastReplyKind::None | LastReplyKind::Redirected(..) => otherwise,
             };
             self.end(ctx, member, outcome);
         }

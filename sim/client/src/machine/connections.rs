@@ -3,7 +3,7 @@
 use super::{Client, InternalRequest};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
-use crate::policy::{QueryConnection, RedirectConnection, RefreshTrigger};
+use crate::policy::{InternalQueryConnMode, RedirectConnectionMode, RefreshTrigger};
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchState;
 use crate::tables::pool::{ConnState, ConnectionPurpose};
@@ -62,9 +62,9 @@ impl Client {
         addr: Addr,
     ) -> u32 {
         let shared = match spec.policy.ask_over {
-            QueryConnection::Shared => true,
-            QueryConnection::Own | QueryConnection::New => spec.is_sentinel(addr),
-            QueryConnection::NewAtStart => {
+            InternalQueryConnMode::Shared => true,
+            InternalQueryConnMode::Own | InternalQueryConnMode::New => spec.is_sentinel(addr),
+            InternalQueryConnMode::NewAtStart => {
                 (self.topology.as_ref()).is_none_or(|map| map.slots.is_filled())
             }
         };
@@ -78,7 +78,7 @@ impl Client {
 
     /// Closes the connection of an answered query, if it was opened for that query alone.
     pub(super) fn finish_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        if spec.policy.ask_over != QueryConnection::Own
+        if spec.policy.ask_over != InternalQueryConnMode::Own
             && self.conns.at(slot).class == ConnectionPurpose::Queries
         {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
@@ -340,7 +340,7 @@ impl Client {
     ) {
         let mut displaced = std::mem::take(&mut self.conns.scratch);
         displaced.clear();
-        let keeps_subscriptions = spec.policy.reach == RedirectConnection::NewPool;
+        let keeps_subscriptions = spec.policy.reach == RedirectConnectionMode::NewPool;
         let mut passed = 0;
         while let Some(slot) = self.conns.next_pooled(&mut passed) {
             let conn = self.conns.at(slot);

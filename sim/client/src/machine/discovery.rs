@@ -15,7 +15,7 @@ use rebound_server::valkey::{Addr, Reply, Role};
 
 /// The reason for a probe.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum PrimaryProbeReason {
+pub(super) enum PrimaryLookupReason {
     #[default]
     None,
     /// Checks that the primary still is the primary.
@@ -26,8 +26,8 @@ pub(super) enum PrimaryProbeReason {
 
 /// The state of the current probe.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct PrimaryProbe {
-    pub goal: PrimaryProbeReason,
+pub(super) struct PrimaryLookupState {
+    pub goal: PrimaryLookupReason,
     /// The node or Sentinel to query.
     pub addr: Addr,
     /// The connection of the query, once it has been sent.
@@ -41,10 +41,10 @@ pub(super) struct PrimaryProbe {
     pub refresh_at: Time,
 }
 
-impl Default for PrimaryProbe {
+impl Default for PrimaryLookupState {
     fn default() -> Self {
-        PrimaryProbe {
-            goal: PrimaryProbeReason::None,
+        PrimaryLookupState {
+            goal: PrimaryLookupReason::None,
             addr: Addr(0),
             slot: None,
             tries: 0,
@@ -59,8 +59,10 @@ impl Client {
     /// Returns the probe's next deadline.
     pub(super) fn probe_due(&self) -> Time {
         match self.probe.goal {
-            PrimaryProbeReason::None => self.probe.refresh_at,
-            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. } => self.probe.deadline,
+            PrimaryLookupReason::None => self.probe.refresh_at,
+            PrimaryLookupReason::Refresh | PrimaryLookupReason::Search { .. } => {
+                self.probe.deadline
+            }
         }
     }
 
@@ -69,8 +71,8 @@ impl Client {
             return;
         }
         match self.probe.goal {
-            PrimaryProbeReason::None => {
-                self.probe.goal = PrimaryProbeReason::Refresh;
+            PrimaryLookupReason::None => {
+                self.probe.goal = PrimaryLookupReason::Refresh;
                 self.probe.tries = 0;
                 self.probe.addr = match spec.policy.sentinel {
                     Some(_) => self.first_probe_target(spec),
@@ -78,12 +80,12 @@ impl Client {
                 };
                 self.start_probe_query(spec, ctx);
             }
-            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. }
+            PrimaryLookupReason::Refresh | PrimaryLookupReason::Search { .. }
                 if self.probe.backing_off =>
             {
                 self.start_probe_query(spec, ctx);
             }
-            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. } => {
+            PrimaryLookupReason::Refresh | PrimaryLookupReason::Search { .. } => {
                 // The reply timed out. Closing the connection fails the probe.
                 if let Some(slot) = self.probe.slot {
                     self.close_after_timeout(spec, ctx, slot, None);
@@ -102,10 +104,10 @@ impl Client {
         attempts: u32,
         backoff: Backoff,
     ) {
-        if matches!(self.probe.goal, PrimaryProbeReason::Search { .. }) {
+        if matches!(self.probe.goal, PrimaryLookupReason::Search { .. }) {
             return;
         }
-        self.probe.goal = PrimaryProbeReason::Search { attempts, backoff };
+        self.probe.goal = PrimaryLookupReason::Search { attempts, backoff };
         self.probe.tries = 0;
         self.probe.addr = self.first_probe_target(spec);
         self.start_probe_query(spec, ctx);
@@ -149,7 +151,7 @@ impl Client {
 
     /// Sends the probe's query on a ready connection.
     pub(super) fn send_probe_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        if self.probe.goal == PrimaryProbeReason::None
+        if self.probe.goal == PrimaryLookupReason::None
             || self.conns.at(slot).addr != self.probe.addr
         {
             return;
@@ -196,24 +198,24 @@ impl Client {
         }
         let by_sentinel = spec.policy.sentinel.is_some();
         match (self.probe.goal, reported) {
-            (PrimaryProbeReason::None, _) => {}
-            (PrimaryProbeReason::Refresh, Some((Role::Primary, _))) if by_sentinel => {
+            (PrimaryLookupReason::None, _) => {}
+            (PrimaryLookupReason::Refresh, Some((Role::Primary, _))) if by_sentinel => {
                 self.adopt_primary(spec, ctx);
             }
-            (PrimaryProbeReason::Refresh, Some(_)) if by_sentinel => {
+            (PrimaryLookupReason::Refresh, Some(_)) if by_sentinel => {
                 self.on_probe_failed(spec, ctx)
             }
-            (PrimaryProbeReason::Refresh, Some((Role::Replica, Some(primary)))) => {
+            (PrimaryLookupReason::Refresh, Some((Role::Replica, Some(primary)))) => {
                 self.primary = primary;
                 self.probe.addr = primary;
                 let wait = spec.policy.refresh_delay;
                 self.schedule_probe(ctx, wait);
             }
-            (PrimaryProbeReason::Refresh, Some(_)) => self.finish_probe(spec, ctx.now),
-            (PrimaryProbeReason::Search { .. }, Some((Role::Primary, _))) => {
+            (PrimaryLookupReason::Refresh, Some(_)) => self.finish_probe(spec, ctx.now),
+            (PrimaryLookupReason::Search { .. }, Some((Role::Primary, _))) => {
                 self.adopt_primary(spec, ctx)
             }
-            (PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. }, _) => {
+            (PrimaryLookupReason::Refresh | PrimaryLookupReason::Search { .. }, _) => {
                 self.on_probe_failed(spec, ctx)
             }
         }
@@ -223,8 +225,8 @@ impl Client {
     pub(super) fn on_probe_failed(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         self.probe.slot = None;
         match self.probe.goal {
-            PrimaryProbeReason::None => {}
-            PrimaryProbeReason::Refresh => {
+            PrimaryLookupReason::None => {}
+            PrimaryLookupReason::Refresh => {
                 self.probe.addr = match spec.policy.sentinel {
                     Some(_) => {
                         let last = self.probe.addr;
@@ -236,7 +238,7 @@ impl Client {
                 let wait = spec.policy.dial_backoff;
                 self.schedule_probe(ctx, wait);
             }
-            PrimaryProbeReason::Search { attempts, backoff } => {
+            PrimaryLookupReason::Search { attempts, backoff } => {
                 if let Some(next) = self.next_probe_target(spec, self.probe.addr) {
                     self.probe.addr = next;
                     self.schedule_probe(ctx, Backoff::NONE);
@@ -262,7 +264,7 @@ impl Client {
     /// node that refuses connections cannot cause unbounded recursion.
     pub(super) fn schedule_probe(&mut self, ctx: &mut Context<'_>, backoff: Backoff) {
         let wait = backoff.wait(self.probe.tries, "probe-wait", ctx);
-        if self.probe.goal == PrimaryProbeReason::Refresh {
+        if self.probe.goal == PrimaryLookupReason::Refresh {
             self.probe.tries = self.probe.tries.saturating_add(1);
         }
         self.probe.backing_off = true;
@@ -270,7 +272,7 @@ impl Client {
     }
 
     pub(super) fn finish_probe(&mut self, spec: &ClientSpec, now: Time) {
-        self.probe.goal = PrimaryProbeReason::None;
+        self.probe.goal = PrimaryLookupReason::None;
         self.probe.tries = 0;
         self.probe.refresh_at = match spec.policy.refresh {
             Some(period) if !self.draining => now + period,
@@ -296,8 +298,8 @@ impl Client {
     /// Stops periodic refreshes. A running search continues.
     pub(super) fn stop_probe_refresh(&mut self) {
         self.probe.refresh_at = Time::NEVER;
-        if self.probe.goal == PrimaryProbeReason::Refresh {
-            self.probe.goal = PrimaryProbeReason::None;
+        if self.probe.goal == PrimaryLookupReason::Refresh {
+            self.probe.goal = PrimaryLookupReason::None;
             self.probe.slot = None;
         }
     }

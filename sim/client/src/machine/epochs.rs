@@ -6,11 +6,11 @@
 //! client waits and resends to that node.
 
 use super::Client;
-use super::in_flight::CommandResult;
+use super::in_flight::LastReplyKind;
 
 use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
-use crate::policy::{Backoff, EpochPolicy};
+use crate::policy::{Backoff, RedirectEpochPolicy};
 use crate::spec::ClientSpec;
 use rebound_engine::Duration;
 use rebound_server::valkey::{Addr, Epoch, NodeId, Redirect};
@@ -29,8 +29,8 @@ impl Client {
         redirect: Redirect,
     ) -> Option<(Epoch, Epoch)> {
         match spec.policy.epochs {
-            EpochPolicy::Compare => {}
-            EpochPolicy::Ignore => return None,
+            RedirectEpochPolicy::Compare => {}
+            RedirectEpochPolicy::Ignore => return None,
         }
         let (said, (known, primary)) = (redirect.epoch?, self.known_epoch?);
         let older = said < known || (said == known && redirect.to != primary);
@@ -58,7 +58,7 @@ impl Client {
         let entry = &mut self.batches.table[usize::from(batch)];
         for index in &entry.members[entry.first..] {
             let member = &self.in_flight[*index as usize];
-            let CommandResult::Redirected(redirect) = member.answer else {
+            let LastReplyKind::Redirected(redirect) = member.answer else {
                 continue;
             };
             ctx.effects.push(Effect::Note(ClientEvent::Ignored {

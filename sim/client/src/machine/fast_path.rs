@@ -6,11 +6,11 @@
 //! any other input first updates the tables and then takes the general path. Both paths have the
 //! same effects, which `tests/random.rs` checks for every preset.
 
-use super::generate::{CommandRequests, GeneratedCommand, generate};
-use super::in_flight::{CommandResult, InFlightCommand};
+use super::generate::{CommandRequestShape, GeneratedCommand, generate};
+use super::in_flight::{InFlightCommand, LastReplyKind};
 use super::replies::{classify_reply, read_result};
-use super::routing::RoutingKey;
-use super::{Client, PendingCommand, WaitReason, WorkloadWorker};
+use super::routing::RoutingInfo;
+use super::{Client, PendingCommandInfo, WaitReason, WorkloadWorker};
 use crate::event::{ClientEvent, CommandOutcome};
 use crate::interface::{ConnSlot, Context, Effect, Input};
 use crate::spec::ClientSpec;
@@ -23,7 +23,7 @@ const WORKER: u16 = 0;
 
 /// The state that a client on the fast path keeps outside its tables.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct ClientFastPath {
+pub(super) struct ClientFastPathState {
     /// The earliest of the client's other timers.
     other_timers: Time,
     /// The earliest reply deadline set so far, even if that command has completed.
@@ -51,7 +51,7 @@ pub struct FastPathEffects {
     pub wake_at: Option<Time>,
 }
 
-impl ClientFastPath {
+impl ClientFastPathState {
     /// Returns the earliest timer other than the worker's.
     #[inline]
     fn until(&self) -> Time {
@@ -97,7 +97,7 @@ impl Client {
             && let Some((issue_at, _)) = self.worker_timers.pop_due(Time::NEVER)
         {
             let earliest_deadline = std::mem::replace(&mut self.batches.earliest, Time::NEVER);
-            self.fast_path = Some(ClientFastPath {
+            self.fast_path = Some(ClientFastPathState {
                 other_timers: self.next_due(),
                 earliest_deadline,
                 issue_at,
@@ -195,7 +195,7 @@ impl Client {
         ctx: &Context<'_>,
         generated: &GeneratedCommand,
     ) -> Option<FastPathEffects> {
-        let (CommandRequests::Single(command), ConnectionPurpose::Shared) =
+        let (CommandRequestShape::Single(command), ConnectionPurpose::Shared) =
             (generated.body, ConnectionPurpose::of(generated.kind))
         else {
             return None;
@@ -204,7 +204,7 @@ impl Client {
         let addr = self.first_destination(
             spec,
             ctx,
-            RoutingKey {
+            RoutingInfo {
                 number,
                 kind: generated.kind,
                 slot: generated.slot,
@@ -258,7 +258,7 @@ impl Client {
         let (generated, conn) = (fast_path.open.as_ref()?, fast_path.conn?);
         let is_awaited = slot == conn.slot && tag.part_of() == Some(number);
         if !is_awaited
-            || !matches!(classify_reply(*reply), CommandResult::Served)
+            || !matches!(classify_reply(*reply), LastReplyKind::Served)
             || generated.think == Duration::ZERO
         {
             return None;
@@ -293,10 +293,10 @@ impl Client {
     }
 
     /// Returns the open command of the fast path.
-    pub(crate) fn pending_on_fast_path(&self) -> Option<PendingCommand> {
+    pub(crate) fn pending_on_fast_path(&self) -> Option<PendingCommandInfo> {
         let fast_path = self.fast_path.as_ref()?;
         let (generated, conn) = fast_path.open.zip(fast_path.conn)?;
-        Some(PendingCommand {
+        Some(PendingCommandInfo {
             command: self.latest_number(),
             kind: generated.kind,
             issued_at: fast_path.issue_at,

@@ -1,6 +1,6 @@
 //! The state of a command between its issue and its completion, and the trace events for both.
 
-use super::generate::{CommandRequests, GeneratedCommand};
+use super::generate::{CommandRequestShape, GeneratedCommand};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use crate::spec::ClientSpec;
 use rebound_engine::{Duration, Time};
@@ -8,7 +8,7 @@ use rebound_server::valkey::{Addr, Command, CommandKind, ErrorKind, HashSlot, Re
 
 /// The latest reply to a command, classified.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum CommandResult {
+pub(super) enum LastReplyKind {
     None,
     Served,
     Failed(ErrorKind),
@@ -20,7 +20,7 @@ pub(super) enum CommandResult {
 pub(super) struct InFlightCommand {
     pub number: u32,
     pub kind: CommandKind,
-    pub body: CommandRequests,
+    pub body: CommandRequestShape,
     /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
@@ -30,7 +30,7 @@ pub(super) struct InFlightCommand {
     pub queued: Duration,
     pub worker: u16,
     pub writes: WriteRange,
-    pub answer: CommandResult,
+    pub answer: LastReplyKind,
     /// The sender of the latest reply.
     pub from: Addr,
     pub saw: ReadResult,
@@ -63,7 +63,7 @@ impl InFlightCommand {
             queued: Duration::ZERO,
             worker,
             writes: generated.writes,
-            answer: CommandResult::None,
+            answer: LastReplyKind::None,
             from,
             saw: ReadResult::Nothing,
             hops: 0,
@@ -81,8 +81,8 @@ impl InFlightCommand {
             kind: self.kind,
             writes: self.writes,
             keys: match self.body {
-                CommandRequests::Single(_) => WrittenKeys::one(self.key),
-                CommandRequests::Transaction { keys: base, at, .. } => WrittenKeys {
+                CommandRequestShape::Single(_) => WrittenKeys::one(self.key),
+                CommandRequestShape::Transaction { keys: base, at, .. } => WrittenKeys {
                     base,
                     at,
                     of: spec.workload.keys,
@@ -105,8 +105,10 @@ impl InFlightCommand {
             writes: self.writes,
             from: self.from,
             key: match self.body {
-                CommandRequests::Single(Command::Subscribe(channel)) => channel,
-                CommandRequests::Single(_) | CommandRequests::Transaction { .. } => self.key,
+                CommandRequestShape::Single(Command::Subscribe(channel)) => channel,
+                CommandRequestShape::Single(_) | CommandRequestShape::Transaction { .. } => {
+                    self.key
+                }
             },
             saw: self.saw,
         }

@@ -24,13 +24,13 @@ use std::collections::VecDeque;
 
 pub use self::prefetch::PrefetchDepth;
 
-use self::breaker::BreakerState;
+use self::breaker::CircuitBreakerState;
 use self::commands::NO_WORKER;
-use self::discovery::PrimaryProbe;
-use self::fast_path::ClientFastPath;
+use self::discovery::PrimaryLookupState;
+use self::fast_path::ClientFastPathState;
 use self::in_flight::InFlightCommand;
 use self::replies::PendingPrimarySwitch;
-use self::retries::NodeOutage;
+use self::retries::NodeReconnectState;
 use self::sentinels::SentinelDiscovery;
 use self::subscriptions::Subscription;
 use self::topology::TopologyState;
@@ -40,9 +40,9 @@ use crate::spec::ClientSpec;
 use crate::tables::batches::{
     AfterBackoffAction, BatchState, BatchTable, BatchWaitReason, CommandBatch,
 };
-use crate::tables::command_index::CommandIndex;
+use crate::tables::command_index::CommandToBatchIndex;
 use crate::tables::pool::{ConnPool, ConnState, ConnectionPurpose};
-use crate::tables::redirectors::RedirectorOverflow;
+use crate::tables::redirectors::RedirectSourceOverflow;
 use crate::tables::timers::{PendingWakeUps, WorkerTimers};
 use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
@@ -85,7 +85,7 @@ pub struct Client {
     id: ClientId,
     open: u32,
     primary: Addr,
-    fast_path: Option<ClientFastPath>,
+    fast_path: Option<ClientFastPathState>,
     /// The slot map and its refresh, in a cluster.
     topology: Option<Box<TopologyState>>,
     /// The number of commands issued so far.
@@ -100,12 +100,12 @@ pub struct Client {
     in_flight: Vec<InFlightCommand>,
     free_commands: Vec<u32>,
     batches: BatchTable,
-    command_index: CommandIndex,
+    command_index: CommandToBatchIndex,
     conns: ConnPool,
-    outages: Vec<NodeOutage>,
-    breakers: Vec<BreakerState>,
+    outages: Vec<NodeReconnectState>,
+    breakers: Vec<CircuitBreakerState>,
     moving: Option<PendingPrimarySwitch>,
-    probe: PrimaryProbe,
+    probe: PrimaryLookupState,
     sentinels: SentinelDiscovery,
     workers: Vec<WorkloadWorker>,
     worker_timers: WorkerTimers,
@@ -113,12 +113,12 @@ pub struct Client {
     arrival: Time,
     /// The times of the arrivals that wait because `max_open` commands are open.
     backlog: VecDeque<Time>,
-    redirectors: RedirectorOverflow,
+    redirectors: RedirectSourceOverflow,
 }
 
 /// A snapshot of an unfinished command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct PendingCommand {
+pub struct PendingCommandInfo {
     /// The command's sequence number within its client.
     pub command: u32,
     /// The kind of command.
@@ -171,7 +171,7 @@ pub enum WaitReason {
     Topology,
 }
 
-impl PendingCommand {
+impl PendingCommandInfo {
     /// Describes what the command waits for, as a predicate such as "blocks on a".
     pub fn reason(&self, now: Time, addresses: &AddressBook) -> String {
         let host = |addr| &addresses.entry(addr).host;
@@ -218,19 +218,19 @@ impl Client {
             in_flight: Vec::with_capacity(1),
             free_commands: Vec::with_capacity(4),
             batches: BatchTable::default(),
-            command_index: CommandIndex::default(),
+            command_index: CommandToBatchIndex::default(),
             conns: ConnPool::default(),
             outages: Vec::new(),
             breakers: Vec::new(),
             moving: None,
-            probe: PrimaryProbe::default(),
+            probe: PrimaryLookupState::default(),
             sentinels: SentinelDiscovery::default(),
             topology: None,
             workers: Vec::with_capacity(1),
             worker_timers: WorkerTimers::default(),
             arrival: Time::NEVER,
             backlog: VecDeque::new(),
-            redirectors: RedirectorOverflow::default(),
+            redirectors: RedirectSourceOverflow::default(),
             wake_ups: PendingWakeUps::default(),
         }
     }
@@ -282,7 +282,7 @@ impl Client {
         outages.clear();
         breakers.clear();
         *moving = None;
-        *probe = PrimaryProbe::default();
+        *probe = PrimaryLookupState::default();
         *sentinels = SentinelDiscovery::default();
         if let Some(topology) = topology {
             topology.clear(*primary);
@@ -491,12 +491,12 @@ impl Client {
     }
 
     /// Returns the oldest unfinished command.
-    pub fn oldest_open(&self) -> Option<PendingCommand> {
+    pub fn oldest_open(&self) -> Option<PendingCommandInfo> {
         self.unfinished().min_by_key(|pending| pending.command)
     }
 
     /// Returns the unfinished commands in no particular order.
-    pub fn unfinished(&self) -> impl Iterator<Item = PendingCommand> {
+    pub fn unfinished(&self) -> impl Iterator<Item = PendingCommandInfo> {
         let batches = self.batches.table.iter();
         let batches = batches.filter(|batch| batch.state != BatchState::Free);
         let entered = batches.flat_map(move |batch| {
@@ -510,7 +510,7 @@ impl Client {
             let open = batch.members.iter().skip(batch.first + answered);
             open.map(move |place| {
                 let member = &self.in_flight[*place as usize];
-                PendingCommand {
+                PendingCommandInfo {
                     command: member.number,
                     kind: member.kind,
                     issued_at: member.issued_at,

@@ -2,14 +2,14 @@
 
 use super::Client;
 use super::epochs::node_of;
-use super::generate::CommandRequests;
-use super::in_flight::CommandResult;
+use super::generate::CommandRequestShape;
+use super::in_flight::LastReplyKind;
 use super::retries::next_retry;
 use super::subscriptions::{Subscription, lose_unnoticed};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
 use crate::policy::{
-    ErrorAction, PipelineRetry, RedirectAction, RedirectConnection, RedirectScope,
+    ErrorAction, PipelineResendScope, RedirectAction, RedirectConnectionMode, RedirectScope,
     SurfacedRedirectHandling,
 };
 use crate::spec::ClientSpec;
@@ -22,7 +22,7 @@ use rebound_server::valkey::{
 
 /// The connection on which a reply arrived.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct ReplyConnection {
+pub(super) struct ReplySource {
     pub slot: u32,
     /// Distinguishes the connection from later ones in the same slot.
     pub generation: u32,
@@ -43,10 +43,10 @@ pub(super) struct PendingPrimarySwitch {
 }
 
 #[inline(always)]
-pub(super) fn classify_reply(reply: Reply) -> CommandResult {
+pub(super) fn classify_reply(reply: Reply) -> LastReplyKind {
     match reply {
-        Reply::Error(kind) => CommandResult::Failed(kind),
-        Reply::Redirect(redirect) => CommandResult::Redirected(redirect),
+        Reply::Error(kind) => LastReplyKind::Failed(kind),
+        Reply::Redirect(redirect) => LastReplyKind::Redirected(redirect),
         Reply::Ok
         | Reply::Pong
         | Reply::Queued
@@ -68,7 +68,7 @@ pub(super) fn classify_reply(reply: Reply) -> CommandResult {
         | Reply::Encoding(_)
         | Reply::Sentinel(_)
         | Reply::Module(_)
-        | Reply::DualChannelSync => CommandResult::Served,
+        | Reply::DualChannelSync => LastReplyKind::Served,
     }
 }
 
@@ -159,7 +159,7 @@ impl Client {
         entry.received += 1;
         let complete = entry.received == entry.expected;
         let conn = self.conns.at(slot);
-        let source = ReplyConnection {
+        let source = ReplySource {
             slot,
             generation: conn.generation,
             addr: conn.addr,
@@ -200,15 +200,15 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         member: u32,
-        source: ReplyConnection,
+        source: ReplySource,
         alone: bool,
     ) {
         let is_ignored = self.ignores_refusal(spec, member);
         if is_ignored {
-            self.in_flight[member as usize].answer = CommandResult::Served;
+            self.in_flight[member as usize].answer = LastReplyKind::Served;
         }
         let answer = self.in_flight[member as usize].answer;
-        if let CommandResult::Failed(kind) = answer {
+        if let LastReplyKind::Failed(kind) = answer {
             self.refresh_after_error(spec, ctx, kind);
         }
         let isolate = |client: &mut Client| {
@@ -219,17 +219,17 @@ impl Client {
             }
         };
         let outcome = match answer {
-            CommandResult::None => return,
-            CommandResult::Served => CommandOutcome::Served,
-            CommandResult::Failed(kind) if action_on(spec, kind) == ErrorAction::Surface => {
+            LastReplyKind::None => return,
+            LastReplyKind::Served => CommandOutcome::Served,
+            LastReplyKind::Failed(kind) if action_on(spec, kind) == ErrorAction::Surface => {
                 CommandOutcome::Error(kind)
             }
-            CommandResult::Failed(kind) => {
+            LastReplyKind::Failed(kind) => {
                 let own = isolate(self);
                 self.retry_after_error(spec, ctx, own, kind, source);
                 return;
             }
-            CommandResult::Redirected(redirect) => {
+            LastReplyKind::Redirected(redirect) => {
                 let own = isolate(self);
                 self.handle_redirect(spec, ctx, own, redirect, source);
                 return;
@@ -237,7 +237,7 @@ impl Client {
         };
         let body = self.in_flight[member as usize].body;
         self.end(ctx, member, outcome);
-        if let CommandRequests::Single(Command::Subscribe(channel)) = body
+        if let CommandRequestShape::Single(Command::Subscribe(channel)) = body
             && outcome == CommandOutcome::Served
         {
             self.subscriptions.push(Subscription {
@@ -260,7 +260,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplyConnection,
+        source: ReplySource,
     ) {
         let entry = &self.batches.table[usize::from(batch)];
         let redirect =
@@ -269,18 +269,18 @@ impl Client {
                 .enumerate()
                 .find_map(
                     |(place, member)| match self.in_flight[*member as usize].answer {
-                        CommandResult::Redirected(redirect) => {
+                        LastReplyKind::Redirected(redirect) => {
                             Some((entry.first + place, redirect))
                         }
-                        CommandResult::None | CommandResult::Served | CommandResult::Failed(_) => {
+                        LastReplyKind::None | LastReplyKind::Served | LastReplyKind::Failed(_) => {
                             None
                         }
                     },
                 );
         let (begin, end) = match (redirect, spec.policy.batch) {
             (None, _) => (entry.first, entry.members.len()),
-            (Some((place, _)), PipelineRetry::FromFirst) => (entry.first, place),
-            (Some(_), PipelineRetry::Whole | PipelineRetry::Each) => (0, 0),
+            (Some((place, _)), PipelineResendScope::FromFirst) => (entry.first, place),
+            (Some(_), PipelineResendScope::Whole | PipelineResendScope::Each) => (0, 0),
         };
         for place in begin..end {
             let member = self.batches.at(batch).members[place];
@@ -301,7 +301,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplyConnection,
+        source: ReplySource,
         complete: bool,
         reply: Reply,
     ) {
@@ -309,23 +309,24 @@ impl Client {
         let entry = self.batches.at(batch);
         let (slot, member) = (entry.slot, entry.members[0]);
         if !complete {
-            if let CommandResult::Redirected(redirect) = answer {
+            if let LastReplyKind::Redirected(redirect) = answer {
                 entry.inner_redirect.get_or_insert(redirect);
             }
             return;
         }
         let inner = entry.inner_redirect;
-        if matches!(answer, CommandResult::Redirected(..)) {
+        if matches!(answer, LastReplyKind::Redirected(..)) {
             self.conns.at(slot).dirty = true;
         }
         self.release_connection(spec, ctx, batch);
         // 8.0.0-rc1 drops a redirected command from the transaction and executes the rest. A
         // library that checks only the reply to EXEC sees a success.
-        let unnoticed = spec.policy.batch == PipelineRetry::Each && answer == CommandResult::Served;
+        let unnoticed =
+            spec.policy.batch == PipelineResendScope::Each && answer == LastReplyKind::Served;
         self.in_flight[member as usize].from = source.node;
         self.in_flight[member as usize].answer = match inner {
-            Some(redirect) if !unnoticed && !matches!(answer, CommandResult::Redirected(..)) => {
-                CommandResult::Redirected(redirect)
+            Some(redirect) if !unnoticed && !matches!(answer, LastReplyKind::Redirected(..)) => {
+                LastReplyKind::Redirected(redirect)
             }
             Some(_) | None => answer,
         };
@@ -339,7 +340,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         kind: ErrorKind,
-        source: ReplyConnection,
+        source: ReplySource,
     ) {
         let late = self.is_past_deadline(spec, ctx.now, batch);
         let is_retried = self.is_retried(spec, batch);
@@ -392,7 +393,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         redirect: Redirect,
-        source: ReplyConnection,
+        source: ReplySource,
     ) {
         let to = redirect.to;
         let policy = &spec.policy;
@@ -442,7 +443,7 @@ impl Client {
         if late || is_spent || most.is_some_and(|most| follow >= most) {
             self.fail(ctx, batch, CommandOutcome::Redirect);
             // The pool is renewed before the attempts are counted.
-            if policy.reach == RedirectConnection::NewPool && !stale {
+            if policy.reach == RedirectConnectionMode::NewPool && !stale {
                 self.renew_pool(spec, ctx, to);
             }
             return;
@@ -469,7 +470,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplyConnection,
+        source: ReplySource,
     ) -> Option<u32> {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
@@ -477,7 +478,7 @@ impl Client {
         let mut most = None;
         for place in &entry.members[entry.first..] {
             let member = &mut self.in_flight[*place as usize];
-            let CommandResult::Redirected(Redirect {
+            let LastReplyKind::Redirected(Redirect {
                 to,
                 kind: via,
                 belief,
@@ -546,15 +547,15 @@ impl Client {
                 entry.redirected = true;
                 self.dispatch(spec, ctx, batch);
             }
-            (RedirectScope::Client, RedirectConnection::Warm) => {
+            (RedirectScope::Client, RedirectConnectionMode::Warm) => {
                 self.primary = to;
                 self.dispatch(spec, ctx, batch);
             }
-            (RedirectScope::Client, RedirectConnection::NewPool) => {
+            (RedirectScope::Client, RedirectConnectionMode::NewPool) => {
                 self.renew_pool(spec, ctx, to);
                 self.dispatch(spec, ctx, batch);
             }
-            (RedirectScope::Client, RedirectConnection::Dial) => {
+            (RedirectScope::Client, RedirectConnectionMode::Dial) => {
                 self.batches.park(batch, BatchWaitReason::Move);
                 self.clear_results(batch);
                 if self.moving.is_none() {

@@ -4,7 +4,7 @@ use super::Client;
 use crate::event::CommandOutcome;
 use crate::interface::Context;
 use crate::policy::{
-    Backoff, DialSchedule, DisconnectAction, Policy, RetriedCommands, RetryTarget,
+    Backoff, ConnectBackoffScope, DisconnectAction, Policy, RetryTarget, RetryableCommands,
 };
 use crate::spec::ClientSpec;
 use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason, CommandBatch};
@@ -14,9 +14,9 @@ use rebound_server::valkey::{Addr, ErrorKind, Flags};
 
 /// A client's record of a node whose connections have failed. A new connection deletes it.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct NodeOutage {
+pub(super) struct NodeReconnectState {
     addr: Addr,
-    /// The number of waits so far, under [`DialSchedule::PerNode`].
+    /// The number of waits so far, under [`ConnectBackoffScope::PerNode`].
     waits: u32,
     /// The earliest time of the next connection attempt.
     dial_at: Time,
@@ -52,8 +52,8 @@ impl Client {
             kind.flags().any(Flags::READ)
         };
         match spec.policy.retry_commands {
-            RetriedCommands::All => true,
-            RetriedCommands::Reads => {
+            RetryableCommands::All => true,
+            RetryableCommands::Reads => {
                 entry.class == ConnectionPurpose::Subscriber
                     || entry.members[entry.first..].iter().all(is_read)
             }
@@ -115,11 +115,11 @@ impl Client {
             }
         };
         let wait = match policy.dial_schedule {
-            DialSchedule::PerCommand => {
+            ConnectBackoffScope::PerCommand => {
                 backoff.wait(retry / policy.dials_per_round(), "dial-wait", ctx)
             }
             // The batch waits in `wait_out_outage`.
-            DialSchedule::PerNode => Duration::ZERO,
+            ConnectBackoffScope::PerNode => Duration::ZERO,
         };
         self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Dial);
     }
@@ -281,7 +281,9 @@ impl Client {
         if !policy.notices_close && conn.is_idle() {
             self.outage(addr).unnoticed += 1;
         }
-        if policy.dial_schedule == DialSchedule::PerNode && policy.resend_delay != Backoff::NONE {
+        if policy.dial_schedule == ConnectBackoffScope::PerNode
+            && policy.resend_delay != Backoff::NONE
+        {
             let wait = policy.resend_delay.wait(0, "resend-wait", ctx);
             let outage = self.outage(addr);
             outage.waits = 1;
@@ -296,7 +298,7 @@ impl Client {
         ctx: &mut Context<'_>,
         addr: Addr,
     ) {
-        if spec.policy.dial_schedule == DialSchedule::PerCommand || spec.is_sentinel(addr) {
+        if spec.policy.dial_schedule == ConnectBackoffScope::PerCommand || spec.is_sentinel(addr) {
             return;
         }
         let outage = self.outage(addr);
@@ -316,10 +318,10 @@ impl Client {
     }
 
     /// Returns the record of a node's outage, creating it if necessary.
-    fn outage(&mut self, addr: Addr) -> &mut NodeOutage {
+    fn outage(&mut self, addr: Addr) -> &mut NodeReconnectState {
         let known = self.outages.iter().position(|outage| outage.addr == addr);
         let index = known.unwrap_or_else(|| {
-            self.outages.push(NodeOutage {
+            self.outages.push(NodeReconnectState {
                 addr,
                 waits: 0,
                 dial_at: Time::ZERO,

@@ -2,7 +2,7 @@
 
 use super::Client;
 use super::in_flight::InFlightCommand;
-use super::replies::{ReplyConnection, is_readonly};
+use super::replies::{ReplySource, is_readonly};
 use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{
     InitialTargetNode, ReadFrom, RedirectScope, RefreshTrigger, SelfRedirectAction,
@@ -35,7 +35,7 @@ pub(super) fn draw_retry_target(ctx: &mut Context<'_>, count: u32) -> u32 {
 
 /// The properties of a command that determine its route.
 #[derive(Copy, Clone)]
-pub(super) struct RoutingKey {
+pub(super) struct RoutingInfo {
     pub number: u32,
     pub kind: CommandKind,
     pub slot: Option<HashSlot>,
@@ -49,7 +49,7 @@ impl Client {
         &self,
         spec: &ClientSpec,
         ctx: &Context<'_>,
-        command: RoutingKey,
+        command: RoutingInfo,
     ) -> Option<Addr> {
         match self.topology.as_ref().filter(|_| !has_no_map(spec)) {
             Some(topology) if !topology.slots.is_filled() => None,
@@ -128,11 +128,11 @@ impl Client {
         let InFlightCommand {
             number, kind, slot, ..
         } = self.in_flight[member as usize];
-        self.route_by_slot(spec, ctx, RoutingKey { number, kind, slot })
+        self.route_by_slot(spec, ctx, RoutingInfo { number, kind, slot })
     }
 
-    fn route_by_slot(&self, spec: &ClientSpec, ctx: &Context<'_>, key: RoutingKey) -> Addr {
-        let RoutingKey { number, kind, slot } = key;
+    fn route_by_slot(&self, spec: &ClientSpec, ctx: &Context<'_>, key: RoutingInfo) -> Addr {
+        let RoutingInfo { number, kind, slot } = key;
         let Some(topology) = &self.topology else {
             return self.primary;
         };
@@ -228,7 +228,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         redirect: Redirect,
-        source: ReplyConnection,
+        source: ReplySource,
     ) {
         let Some(policy) = &spec.policy.cluster else {
             return;
@@ -283,7 +283,7 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        source: ReplyConnection,
+        source: ReplySource,
     ) {
         let slot = source.slot;
         let conn = self.conns.at(slot);

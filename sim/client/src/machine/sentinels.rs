@@ -1,10 +1,12 @@
 //! The client's use of Sentinel: queries for the primary and the subscription to `+switch-master`.
 
-use super::discovery::PrimaryProbeReason;
+use super::discovery::PrimaryLookupReason;
 use super::{Client, InternalRequest};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
-use crate::policy::{Backoff, DisconnectAction, DiscoveryMethod, SentinelOrder, SentinelPolicy};
+use crate::policy::{
+    Backoff, DisconnectAction, PrimaryAddressQuery, SentinelClientPolicy, SentinelQueryOrder,
+};
 use crate::spec::ClientSpec;
 use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason};
 use crate::tables::pool::ConnectionPurpose;
@@ -50,7 +52,7 @@ impl Client {
     pub(super) fn start_sentinel_discovery(
         &mut self,
         spec: &ClientSpec,
-        policy: &SentinelPolicy,
+        policy: &SentinelClientPolicy,
         now: Time,
     ) {
         if spec.is_sentinel(self.primary) {
@@ -172,7 +174,7 @@ impl Client {
         let Some(policy) = &spec.policy.sentinel else {
             return (last.0 + 1 < spec.nodes).then_some(Addr(last.0 + 1));
         };
-        if !spec.is_sentinel(last) && policy.order != SentinelOrder::UntilConfirmed {
+        if !spec.is_sentinel(last) && policy.order != SentinelQueryOrder::UntilConfirmed {
             return None;
         }
         self.sentinels.advance(spec);
@@ -185,8 +187,10 @@ impl Client {
     pub(super) fn probe_query(spec: &ClientSpec, addr: Addr) -> Command {
         match &spec.policy.sentinel {
             Some(policy) if spec.is_sentinel(addr) => Command::Sentinel(match policy.ask {
-                DiscoveryMethod::Address => SentinelQuery::PrimaryAddress,
-                DiscoveryMethod::Masters | DiscoveryMethod::Settled => SentinelQuery::Primaries,
+                PrimaryAddressQuery::Address => SentinelQuery::PrimaryAddress,
+                PrimaryAddressQuery::Masters | PrimaryAddressQuery::Settled => {
+                    SentinelQuery::Primaries
+                }
             }),
             Some(_) | None => Command::Role,
         }
@@ -210,15 +214,15 @@ impl Client {
         else {
             return self.on_probe_failed(spec, ctx);
         };
-        let refused = down || (failing_over && policy.ask == DiscoveryMethod::Settled);
+        let refused = down || (failing_over && policy.ask == PrimaryAddressQuery::Settled);
         // Pointing the probe at the node makes a failure end the round; see `next_probe_target`.
-        if !refused || policy.order == SentinelOrder::Same {
+        if !refused || policy.order == SentinelQueryOrder::Same {
             self.probe.addr = AddressBook::of(node);
         }
         if refused {
             return self.on_probe_failed(spec, ctx);
         }
-        if policy.order == SentinelOrder::InTurn {
+        if policy.order == SentinelQueryOrder::InTurn {
             self.sentinels.advance(spec);
         }
         if policy.checks_nodes {
@@ -261,7 +265,7 @@ impl Client {
     /// Ends the probe and adopts its address as the primary.
     pub(super) fn adopt_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         let old = std::mem::replace(&mut self.primary, self.probe.addr);
-        let searched = matches!(self.probe.goal, PrimaryProbeReason::Search { .. });
+        let searched = matches!(self.probe.goal, PrimaryLookupReason::Search { .. });
         self.sentinels.confidence = PrimaryConfidence::Trusted;
         self.finish_probe(spec, ctx.now);
         self.probe_named_primary(spec, ctx);

@@ -2,8 +2,8 @@
 
 use super::Client;
 use super::commands::NO_WORKER;
-use super::generate::{CommandRequests, GeneratedCommand};
-use super::in_flight::CommandResult;
+use super::generate::{CommandRequestShape, GeneratedCommand};
+use super::in_flight::LastReplyKind;
 use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
 use crate::policy::SubscriptionHandling;
@@ -40,12 +40,13 @@ impl Client {
     #[inline]
     pub(super) fn ignores_refusal(&self, spec: &ClientSpec, member: u32) -> bool {
         let member = &self.in_flight[member as usize];
-        matches!(member.body, CommandRequests::Single(Command::Subscribe(_)))
-            && matches!(
-                member.answer,
-                CommandResult::Failed(_) | CommandResult::Redirected(_)
-            )
-            && handling(spec) != SubscriptionHandling::Checked
+        matches!(
+            member.body,
+            CommandRequestShape::Single(Command::Subscribe(_))
+        ) && matches!(
+            member.answer,
+            LastReplyKind::Failed(_) | LastReplyKind::Redirected(_)
+        ) && handling(spec) != SubscriptionHandling::Checked
     }
 
     /// Returns true if a batch is a subscription that the library renews at a random node.

@@ -3,7 +3,9 @@
 use super::routing::{draw_retry_target, has_no_map};
 use super::{Client, InternalRequest};
 use crate::interface::Context;
-use crate::policy::{QueryConnection, RefreshPolicy, RefreshTarget, RefreshTrigger, RetryTarget};
+use crate::policy::{
+    InternalQueryConnMode, RefreshPolicy, RefreshTrigger, RetryTarget, SlotMapRefreshTarget,
+};
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchWaitReason;
 use crate::tables::pool::{ConnState, ConnectionPurpose};
@@ -186,10 +188,15 @@ impl Client {
         };
         if topology.should_refresh(refresh, ctx) && topology.query == TopologyRefreshState::None {
             let target = match policy.ask {
-                RefreshTarget::Any | RefreshTarget::First | RefreshTarget::Seed => None,
-                RefreshTarget::Redirector | RefreshTarget::RedirectorOrSeed => redirector,
+                SlotMapRefreshTarget::Any
+                | SlotMapRefreshTarget::First
+                | SlotMapRefreshTarget::Seed => None,
+                SlotMapRefreshTarget::Redirector | SlotMapRefreshTarget::RedirectorOrSeed => {
+                    redirector
+                }
             };
-            topology.is_inline = target.is_some() && policy.ask == RefreshTarget::RedirectorOrSeed;
+            topology.is_inline =
+                target.is_some() && policy.ask == SlotMapRefreshTarget::RedirectorOrSeed;
             self.start_refresh(spec, ctx, target);
         }
     }
@@ -218,9 +225,11 @@ impl Client {
             return;
         };
         let target = target.or(match policy.ask {
-            RefreshTarget::Any | RefreshTarget::Redirector => None,
-            RefreshTarget::First => Some(topology.slots.nth(0)),
-            RefreshTarget::Seed | RefreshTarget::RedirectorOrSeed => Some(topology.seed),
+            SlotMapRefreshTarget::Any | SlotMapRefreshTarget::Redirector => None,
+            SlotMapRefreshTarget::First => Some(topology.slots.nth(0)),
+            SlotMapRefreshTarget::Seed | SlotMapRefreshTarget::RedirectorOrSeed => {
+                Some(topology.seed)
+            }
         });
         topology.addr = target.unwrap_or_else(|| {
             let known = topology.slots.count();
@@ -372,7 +381,7 @@ impl Client {
             };
             let addr = topology.slots.nth(place);
             self.connection_to(spec, ctx, ConnectionPurpose::Shared, addr);
-            if spec.policy.ask_over == QueryConnection::Own {
+            if spec.policy.ask_over == InternalQueryConnMode::Own {
                 self.query_connection(spec, ctx, addr);
             }
         }

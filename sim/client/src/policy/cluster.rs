@@ -12,7 +12,8 @@ use rebound_engine::Duration;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = all_fields_optional)]
-pub struct ClusterPolicy {
+#[serde(rename = "ClusterPolicy")]
+pub struct ClusterClientPolicy {
     /// The node that a command is sent to first.
     #[serde(default)]
     pub send_to: InitialTargetNode,
@@ -33,7 +34,7 @@ pub struct ClusterPolicy {
     /// The interval of periodic refreshes; `null` for none.
     pub every: Option<Duration>,
     /// The node that a refresh queries.
-    pub ask: RefreshTarget,
+    pub ask: SlotMapRefreshTarget,
     /// The timeout of `CLUSTER SLOTS`; `null` for the same as other commands.
     #[serde(default)]
     pub ask_timeout: Option<Duration>,
@@ -167,7 +168,7 @@ pub enum RefreshPolicy {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "AskWhom")]
-pub enum RefreshTarget {
+pub enum SlotMapRefreshTarget {
     /// A random known node, then the others in turn until one answers.
     Any,
     /// The node that sent the redirect, if any; otherwise like `any`.

@@ -12,12 +12,15 @@ use serde::{Deserialize, Serialize};
 pub use self::backoff::Backoff;
 pub(crate) use self::cluster::default_triggers;
 pub use self::cluster::{
-    ClusterPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger,
-    RetryTarget, SelfRedirectAction, SubscriptionHandling,
+    ClusterClientPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTrigger, RetryTarget,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscriptionHandling,
 };
 pub use self::keepalive::KeepalivePolicy;
-pub use self::retry::{DialBreaker, DialRound, DialSchedule, RetriedCommands, RetryBudget};
-pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
+pub use self::retry::{
+    ConnectAttemptPolicy, ConnectBackoffScope, ConnectCircuitBreaker, RetryBudget,
+    RetryableCommands,
+};
+pub use self::sentinel::{PrimaryAddressQuery, SentinelClientPolicy, SentinelQueryOrder};
 use rebound_engine::{Duration, Time};
 
 /// The behaviour of a client library.
@@ -52,11 +55,11 @@ pub struct Policy {
     /// The handling of the epoch in a redirect, which servers add under the remedy
     /// `epoch-redirect`.
     #[serde(default)]
-    pub epochs: EpochPolicy,
+    pub epochs: RedirectEpochPolicy,
     /// The scope of a redirect: one command or the whole client.
     pub scope: RedirectScope,
     /// The connection that is used to reach a redirect's target.
-    pub reach: RedirectConnection,
+    pub reach: RedirectConnectionMode,
     /// The time for which an abandoned connection stays open.
     pub linger: Duration,
     /// If true, a redirect that arrives on an abandoned connection is ignored, and the command is
@@ -83,7 +86,7 @@ pub struct Policy {
     pub warm_up: bool,
     /// The connection that is used for `ROLE` and `CLUSTER SLOTS`.
     #[serde(default)]
-    pub ask_over: QueryConnection,
+    pub ask_over: InternalQueryConnMode,
     /// The wait between failed connection attempts.
     pub dial_backoff: Backoff,
     /// Failed connection attempts for one command before the error reaches the application;
@@ -91,20 +94,20 @@ pub struct Policy {
     pub dial_attempts: Option<u32>,
     /// The owner of `dial_backoff`: each command, or each node.
     #[serde(default)]
-    pub dial_schedule: DialSchedule,
+    pub dial_schedule: ConnectBackoffScope,
     /// Connection attempts that are made in a series; `null` if `dial_backoff` follows each one.
     #[serde(default)]
-    pub dial_round: Option<DialRound>,
+    pub dial_round: Option<ConnectAttemptPolicy>,
     /// A circuit breaker for connection attempts; `null` for none.
     #[serde(default)]
-    pub dial_breaker: Option<DialBreaker>,
+    pub dial_breaker: Option<ConnectCircuitBreaker>,
     /// If false, the library does not watch idle connections, so the next command on a closed one
     /// is interrupted.
     #[serde(default = "yes")]
     pub notices_close: bool,
     /// The commands that are retried after a connection failure or an error reply.
     #[serde(default)]
-    pub retry_commands: RetriedCommands,
+    pub retry_commands: RetryableCommands,
     /// One limit for all kinds of retries of a command; `null` for none.
     #[serde(default)]
     pub retry_budget: Option<RetryBudget>,
@@ -147,15 +150,15 @@ pub struct Policy {
     #[serde(default)]
     pub refresh_delay: Backoff,
     /// The part of a pipeline that is resent when one of its commands is redirected.
-    pub batch: PipelineRetry,
+    pub batch: PipelineResendScope,
     /// The application's response to a redirect that surfaces as an error.
     pub application: SurfacedRedirectHandling,
     /// Discovery of the primary through Sentinel; `null` for a library that does not use Sentinel.
     #[serde(default)]
-    pub sentinel: Option<SentinelPolicy>,
+    pub sentinel: Option<SentinelClientPolicy>,
     /// The behaviour in a cluster; `null` for a library without cluster support.
     #[serde(default)]
-    pub cluster: Option<ClusterPolicy>,
+    pub cluster: Option<ClusterClientPolicy>,
 }
 
 impl Policy {
@@ -200,7 +203,7 @@ pub enum RedirectAction {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "Epochs")]
-pub enum EpochPolicy {
+pub enum RedirectEpochPolicy {
     /// Ignores a redirect that is older than the last one it followed: waits between 1 and 500 ms,
     /// then resends to the same node. After ignoring 32 in a row, it follows the next one.
     #[default]
@@ -224,7 +227,7 @@ pub enum RedirectScope {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "Reach")]
-pub enum RedirectConnection {
+pub enum RedirectConnectionMode {
     /// A connection that is kept open to each node.
     Warm,
     /// A new connection each time. Concurrent redirects share one attempt.
@@ -237,7 +240,7 @@ pub enum RedirectConnection {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "AskOver")]
-pub enum QueryConnection {
+pub enum InternalQueryConnMode {
     /// The connection that carries the application's commands.
     #[default]
     Shared,
@@ -253,7 +256,7 @@ pub enum QueryConnection {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "Batch")]
-pub enum PipelineRetry {
+pub enum PipelineResendScope {
     /// The redirected commands.
     Each,
     /// The whole pipeline, including the commands that succeeded.

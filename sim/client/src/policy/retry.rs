@@ -10,7 +10,8 @@ use rebound_engine::Duration;
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
-pub enum RetriedCommands {
+#[serde(rename = "RetriedCommands")]
+pub enum RetryableCommands {
     /// Every command.
     #[default]
     All,
@@ -39,7 +40,8 @@ pub struct RetryBudget {
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::all_fields_optional)]
 #[non_exhaustive]
-pub struct DialRound {
+#[serde(rename = "DialRound")]
+pub struct ConnectAttemptPolicy {
     /// The number of attempts. Under a `retry_budget`, a lost connection counts as one.
     pub dials: u32,
     /// The wait between two attempts of a round.
@@ -53,7 +55,8 @@ pub struct DialRound {
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::all_fields_optional)]
 #[non_exhaustive]
-pub struct DialBreaker {
+#[serde(rename = "DialBreaker")]
+pub struct ConnectCircuitBreaker {
     /// The number of failed rounds, since the last successful probe, that opens the breaker.
     pub after: u32,
     /// The interval between probes.
@@ -64,7 +67,8 @@ pub struct DialBreaker {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
-pub enum DialSchedule {
+#[serde(rename = "DialSchedule")]
+pub enum ConnectBackoffScope {
     /// Each command dials at once, and starts its own backoff.
     #[default]
     PerCommand,

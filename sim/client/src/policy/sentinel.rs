@@ -9,12 +9,13 @@ use rebound_engine::Duration;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::all_fields_optional)]
-pub struct SentinelPolicy {
+#[serde(rename = "SentinelPolicy")]
+pub struct SentinelClientPolicy {
     /// The query that it sends.
-    pub ask: DiscoveryMethod,
+    pub ask: PrimaryAddressQuery,
     /// The order in which it queries Sentinels.
     #[serde(default)]
-    pub order: SentinelOrder,
+    pub order: SentinelQueryOrder,
     /// If true, it queries before every reconnect. Otherwise it queries only at the start and when
     /// a new primary is announced.
     pub each_connection: bool,
@@ -43,7 +44,7 @@ pub struct SentinelPolicy {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "SentinelQuestion")]
-pub enum DiscoveryMethod {
+pub enum PrimaryAddressQuery {
     /// `SENTINEL GET-MASTER-ADDR-BY-NAME`
     Address,
     /// `SENTINEL MASTERS`. The address is rejected if the Sentinel considers the node down.
@@ -55,7 +56,8 @@ pub enum DiscoveryMethod {
 /// The Sentinels that one attempt queries. A Sentinel that does not answer is always skipped.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum SentinelOrder {
+#[serde(rename = "SentinelOrder")]
+pub enum SentinelQueryOrder {
     /// The one that answered last, then the others until one gives an acceptable address.
     #[default]
     UntilNamed,

@@ -6,10 +6,10 @@ use super::redirecting::{self, JEDIS_BACKOFF, JEDIS_ROUND, SLOW_BACKOFF, VALKEY_
 use super::standalone::{self, FRED_WAIT};
 use crate::policy::default_triggers;
 use crate::policy::{
-    Backoff, ClusterPolicy, DialSchedule, ErrorAction, InitialTargetNode, KeepalivePolicy,
-    PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection,
-    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, RetryTarget, SelfRedirectAction,
-    SubscriptionHandling, TimeoutAction,
+    Backoff, ClusterClientPolicy, ConnectBackoffScope, ErrorAction, InitialTargetNode,
+    InternalQueryConnMode, KeepalivePolicy, PipelineResendScope, Policy, ReadFrom, RedirectAction,
+    RedirectConnectionMode, RedirectScope, RefreshPolicy, RefreshTrigger, RetryTarget,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscriptionHandling, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -23,7 +23,7 @@ pub(super) fn neutral() -> Policy {
         capa: false,
         scope: RedirectScope::Command,
         warm_up: false,
-        cluster: Some(ClusterPolicy {
+        cluster: Some(ClusterClientPolicy {
             send_to: InitialTargetNode::Owner,
             moved_corrects: true,
             moved_promotes: false,
@@ -32,7 +32,7 @@ pub(super) fn neutral() -> Policy {
             on_trouble: RefreshPolicy::AtOnce,
             trouble: default_triggers(),
             every: None,
-            ask: RefreshTarget::Any,
+            ask: SlotMapRefreshTarget::Any,
             ask_timeout: None,
             own_address: SelfRedirectAction::Resend,
             read_from: ReadFrom::Primary,
@@ -50,25 +50,25 @@ pub(super) fn neutral() -> Policy {
 
 /// Returns a library's standalone policy, which supplies its timeouts and its handling of
 /// connections, as a cluster client that differs from [`neutral`] by `change`.
-pub(super) fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
+pub(super) fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
     Policy {
         capa: false,
         redirect: RedirectAction::Follow,
         scope: RedirectScope::Command,
-        reach: RedirectConnection::Warm,
-        batch: PipelineRetry::Each,
+        reach: RedirectConnectionMode::Warm,
+        batch: PipelineResendScope::Each,
         cluster: neutral_with(change).cluster,
         ..alone
     }
 }
 
 /// Returns [`neutral`] with its cluster policy changed.
-fn neutral_with(change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
+fn neutral_with(change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
     with_cluster(neutral(), change)
 }
 
 /// Returns `policy` with its cluster policy changed.
-fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
+fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
     if let Some(cluster) = &mut policy.cluster {
         change(cluster);
     }
@@ -103,7 +103,7 @@ pub(super) fn jedis() -> Policy {
         follow_pipelines: false,
         max_redirects: Some(4),
         redirect_deadline: Some(deadline),
-        ask_over: QueryConnection::New,
+        ask_over: InternalQueryConnMode::New,
         dial_backoff: JEDIS_BACKOFF,
         dial_round: Some(JEDIS_ROUND),
         dial_attempts: Some(5),
@@ -113,7 +113,7 @@ pub(super) fn jedis() -> Policy {
             cluster.moved_corrects = false;
             cluster.on_trouble = RefreshPolicy::Never;
             cluster.retry_at = RetryTarget::RefreshedOwner;
-            cluster.ask = RefreshTarget::RedirectorOrSeed;
+            cluster.ask = SlotMapRefreshTarget::RedirectorOrSeed;
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Surface;
         })
@@ -143,7 +143,7 @@ pub(super) fn lettuce_6() -> Policy {
         keepalive: None,
         follow_transactions: false,
         max_redirects: Some(5),
-        ask_over: QueryConnection::New,
+        ask_over: InternalQueryConnMode::New,
         ..in_cluster(standalone::lettuce(), |cluster| {
             cluster.retry_at = RetryTarget::SameNode;
             cluster.ask_others = ALL_NODES;
@@ -172,7 +172,7 @@ pub(super) fn redis_py() -> Policy {
     };
     Policy {
         max_redirects: Some(15),
-        ask_over: QueryConnection::NewAtStart,
+        ask_over: InternalQueryConnMode::NewAtStart,
         retry_budget: retries(10),
         on_readonly: retry(10, backoff),
         on_transient: ErrorAction::Reconnect {
@@ -199,7 +199,7 @@ pub(super) fn valkey_py() -> Policy {
         follow_transactions: false,
         dial_timeout: NO_DIAL_TIMEOUT,
         max_redirects: Some(15),
-        ask_over: QueryConnection::NewAtStart,
+        ask_over: InternalQueryConnMode::NewAtStart,
         dial_backoff: Backoff::NONE,
         dial_attempts: Some(4),
         command_timeout: None,
@@ -211,7 +211,7 @@ pub(super) fn valkey_py() -> Policy {
                 ..neutral()
             },
             |cluster| {
-                cluster.ask = RefreshTarget::First;
+                cluster.ask = SlotMapRefreshTarget::First;
                 cluster.refresh_cost = Duration::millis(7);
                 cluster.on_clusterdown = retry(3, Backoff::constant(Duration::millis(250)));
             },
@@ -225,10 +225,10 @@ pub(super) fn ioredis(alone: Policy) -> Policy {
     let pause = Backoff::constant(Duration::millis(100));
     Policy {
         max_redirects: Some(16),
-        ask_over: QueryConnection::New,
+        ask_over: InternalQueryConnMode::New,
         dial_backoff: pause,
         dial_attempts: Some(17),
-        dial_schedule: DialSchedule::PerCommand,
+        dial_schedule: ConnectBackoffScope::PerCommand,
         timeout_resends: Some(16),
         resend_delay: pause,
         retry_budget: retries_and_redirects(16),
@@ -254,8 +254,8 @@ pub(super) fn glide() -> Policy {
         max_redirects: Some(3),
         redirect_deadline: Some(Duration::millis(250)),
         warm_up: true,
-        ask_over: QueryConnection::Own,
-        dial_schedule: DialSchedule::PerCommand,
+        ask_over: InternalQueryConnMode::Own,
+        dial_schedule: ConnectBackoffScope::PerCommand,
         on_readonly: again,
         on_loading: Some(again),
         on_masterdown: Some(again),
@@ -330,11 +330,11 @@ pub(super) fn node_redis_cluster() -> Policy {
     Policy {
         follow_pipelines: false,
         max_redirects: Some(16),
-        ask_over: QueryConnection::New,
+        ask_over: InternalQueryConnMode::New,
         ..in_cluster(standalone::node_redis(), |cluster| {
             cluster.on_trouble = RefreshPolicy::After(Duration::secs(5));
             cluster.trouble = vec![RefreshTrigger::Unreachable];
-            cluster.ask = RefreshTarget::Redirector;
+            cluster.ask = SlotMapRefreshTarget::Redirector;
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Surface;
         })
@@ -371,7 +371,7 @@ pub(super) fn stackexchange() -> Policy {
         warm_up: true,
         dial_timeout: Duration::secs(5),
         dial_backoff: Backoff::constant(Duration::millis(2_500)),
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: limit,
@@ -379,7 +379,7 @@ pub(super) fn stackexchange() -> Policy {
         on_transient: ErrorAction::Surface,
         ..neutral_with(|cluster| {
             cluster.on_moved = RefreshPolicy::AtMostEvery(Duration::secs(5));
-            cluster.ask = RefreshTarget::First;
+            cluster.ask = SlotMapRefreshTarget::First;
             cluster.trouble = vec![RefreshTrigger::LostConnection, RefreshTrigger::Unreachable];
             cluster.every = Some(Duration::secs(60));
             cluster.own_address = SelfRedirectAction::Reconnect;
@@ -394,11 +394,11 @@ pub(super) fn stackexchange() -> Policy {
 pub(super) fn fred() -> Policy {
     Policy {
         max_redirects: Some(5),
-        ask_over: QueryConnection::New,
-        dial_schedule: DialSchedule::PerCommand,
+        ask_over: InternalQueryConnMode::New,
+        dial_schedule: ConnectBackoffScope::PerCommand,
         ..in_cluster(standalone::fred(), |cluster| {
             cluster.moved_corrects = false;
-            cluster.ask = RefreshTarget::Seed;
+            cluster.ask = SlotMapRefreshTarget::Seed;
             cluster.on_trouble = RefreshPolicy::Never;
             cluster.retry_at = RetryTarget::RefreshedOwner;
             cluster.ask_timeout = Some(Duration::secs(10));
@@ -428,7 +428,7 @@ pub(super) fn libvalkey() -> Policy {
                 RefreshTrigger::Unreachable,
                 RefreshTrigger::Timeout,
             ];
-            cluster.ask = RefreshTarget::Redirector;
+            cluster.ask = SlotMapRefreshTarget::Redirector;
             cluster.on_tryagain = again;
             cluster.on_clusterdown = again;
         })

@@ -5,8 +5,8 @@ use super::cluster_policies::in_cluster;
 use super::neutral::{no_capa, retry};
 use super::sentinels::QUERY_BEFORE_CONNECT;
 use crate::policy::{
-    Backoff, DialBreaker, DialRound, ErrorAction, KeepalivePolicy, Policy, RefreshPolicy,
-    RefreshTrigger, SelfRedirectAction, SentinelPolicy, SubscriptionHandling,
+    Backoff, ConnectAttemptPolicy, ConnectCircuitBreaker, ErrorAction, KeepalivePolicy, Policy,
+    RefreshPolicy, RefreshTrigger, SelfRedirectAction, SentinelClientPolicy, SubscriptionHandling,
 };
 use rebound_engine::Duration;
 
@@ -181,8 +181,8 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
 /// cluster, and its breaker opens after as many failed rounds.
 const PROCESSORS: u32 = 2;
 
-const fn breaker(after: u32) -> DialBreaker {
-    DialBreaker {
+const fn breaker(after: u32) -> ConnectCircuitBreaker {
+    ConnectCircuitBreaker {
         after,
         probe_every: Duration::secs(1),
     }
@@ -200,7 +200,7 @@ fn standalone(low: Duration, cap: Duration, pause: Duration) -> Policy {
     Policy {
         dial_backoff: backoff,
         dial_attempts: Some(20),
-        dial_round: Some(DialRound { dials: 5, pause }),
+        dial_round: Some(ConnectAttemptPolicy { dials: 5, pause }),
         dial_breaker: Some(breaker(10 * PROCESSORS)),
         resend_delay: backoff,
         on_readonly: ErrorAction::Reconnect {
@@ -239,7 +239,7 @@ fn release_9_17() -> Policy {
 
 fn with_sentinel(alone: Policy) -> Policy {
     Policy {
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT
         }),

@@ -3,9 +3,9 @@
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    Backoff, DialSchedule, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy,
-    QueryConnection, RedirectAction, RedirectConnection, RedirectScope, RetriedCommands,
-    RetryBudget, SurfacedRedirectHandling, TimeoutAction,
+    Backoff, ConnectBackoffScope, DisconnectAction, ErrorAction, InternalQueryConnMode,
+    PipelineResendScope, Policy, RedirectAction, RedirectConnectionMode, RedirectEpochPolicy,
+    RedirectScope, RetryBudget, RetryableCommands, SurfacedRedirectHandling, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -150,9 +150,9 @@ pub(super) fn warm() -> Policy {
         redirect_deadline: None,
         redirect_delay: Backoff::NONE,
         bounce_guard: None,
-        epochs: EpochPolicy::Compare,
+        epochs: RedirectEpochPolicy::Compare,
         scope: RedirectScope::Client,
-        reach: RedirectConnection::Warm,
+        reach: RedirectConnectionMode::Warm,
         linger: Duration::ZERO,
         stale_filter: false,
         same_node_only: false,
@@ -161,14 +161,14 @@ pub(super) fn warm() -> Policy {
         resubscribe: false,
         subscriber_redial: None,
         warm_up: true,
-        ask_over: QueryConnection::Shared,
+        ask_over: InternalQueryConnMode::Shared,
         dial_backoff: Backoff::constant(Duration::millis(100)),
         dial_attempts: None,
-        dial_schedule: DialSchedule::PerCommand,
+        dial_schedule: ConnectBackoffScope::PerCommand,
         dial_round: None,
         dial_breaker: None,
         notices_close: true,
-        retry_commands: RetriedCommands::All,
+        retry_commands: RetryableCommands::All,
         retry_budget: None,
         command_timeout: Some(Duration::secs(5)),
         on_timeout: TimeoutAction::Close,
@@ -183,7 +183,7 @@ pub(super) fn warm() -> Policy {
         on_disconnect: DisconnectAction::Redial,
         refresh: None,
         refresh_delay: Backoff::NONE,
-        batch: PipelineRetry::Each,
+        batch: PipelineResendScope::Each,
         application: SurfacedRedirectHandling::GiveUp,
         sentinel: None,
         cluster: None,

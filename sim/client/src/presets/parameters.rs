@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    Backoff, DialSchedule, InitialTargetNode, Policy, QueryConnection, RedirectAction,
-    RedirectConnection, RefreshPolicy, RetriedCommands, RetryTarget, SentinelOrder,
+    Backoff, ConnectBackoffScope, InitialTargetNode, InternalQueryConnMode, Policy, RedirectAction,
+    RedirectConnectionMode, RefreshPolicy, RetryTarget, RetryableCommands, SentinelQueryOrder,
     SubscriptionHandling, SurfacedRedirectHandling,
 };
 
@@ -103,7 +103,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
     match name {
         "sentinel.close_replica" => sentinel.is_some_and(|sentinel| !sentinel.close_replica),
         "sentinel.order" => {
-            sentinel.is_some_and(|sentinel| sentinel.order == SentinelOrder::UntilNamed)
+            sentinel.is_some_and(|sentinel| sentinel.order == SentinelQueryOrder::UntilNamed)
         }
         "sentinel.redial" => sentinel.is_some_and(|sentinel| !sentinel.redial),
         "cluster.moved_promotes" => cluster.is_some_and(|cluster| !cluster.moved_promotes),
@@ -120,7 +120,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "dial_breaker" => policy.dial_breaker.is_none(),
         "dial_round" => policy.dial_round.is_none(),
         "subscriber_redial" => policy.subscriber_redial.is_none(),
-        "ask_over" => policy.ask_over == QueryConnection::Shared,
+        "ask_over" => policy.ask_over == InternalQueryConnMode::Shared,
         "bounce_guard" => policy.bounce_guard.is_none(),
         "epochs" => true,
         "keepalive" => policy.keepalive.is_none(),
@@ -130,8 +130,8 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "refresh" => policy.refresh.is_none(),
         "resend_delay" => policy.resend_delay == Backoff::NONE,
         "retry_budget" => policy.retry_budget.is_none(),
-        "retry_commands" => policy.retry_commands == RetriedCommands::All,
-        "dial_schedule" => policy.dial_schedule == DialSchedule::PerCommand,
+        "retry_commands" => policy.retry_commands == RetryableCommands::All,
+        "dial_schedule" => policy.dial_schedule == ConnectBackoffScope::PerCommand,
         "cluster.retry_at" => cluster.is_some_and(|cluster| cluster.retry_at == RetryTarget::Owner),
         "same_node_only" => !policy.same_node_only,
         "stale_filter" => !policy.stale_filter,
@@ -200,7 +200,7 @@ fn is_idle(policy: &Policy, name: &str) -> bool {
                 || (name == "on_timeout" && policy.command_timeout.is_none())
                 || (name == "refresh_delay" && policy.refresh.is_none())
                 || (name == "linger"
-                    && policy.reach == RedirectConnection::Warm
+                    && policy.reach == RedirectConnectionMode::Warm
                     && policy.cluster.is_none())
                 || (name == "dial_backoff" && policy.dial_attempts == Some(1))
         }

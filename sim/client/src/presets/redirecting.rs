@@ -3,8 +3,9 @@
 use super::ClientLibraryPreset;
 use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};
 use crate::policy::{
-    Backoff, DialRound, DialSchedule, ErrorAction, KeepalivePolicy, PipelineRetry, Policy,
-    RedirectAction, RedirectConnection, RedirectScope, RetriedCommands, SurfacedRedirectHandling,
+    Backoff, ConnectAttemptPolicy, ConnectBackoffScope, ErrorAction, KeepalivePolicy,
+    PipelineResendScope, Policy, RedirectAction, RedirectConnectionMode, RedirectScope,
+    RetryableCommands, SurfacedRedirectHandling,
 };
 use rebound_engine::Duration;
 
@@ -288,25 +289,25 @@ pub(super) fn valkey_go() -> Policy {
     Policy {
         // The interval and the count are Go's defaults (`net/dial.go`).
         keepalive: Some(KeepalivePolicy::from_secs(1, 15, 9)),
-        reach: RedirectConnection::Dial,
+        reach: RedirectConnectionMode::Dial,
         linger: Duration::secs(5),
         warm_up: false,
         resubscribe: true,
         dial_backoff: VALKEY_GO_BACKOFF,
         notices_close: false,
-        retry_commands: RetriedCommands::Reads,
+        retry_commands: RetryableCommands::Reads,
         command_timeout: Some(Duration::secs(10)),
         timeout_resends: None,
         resend_delay: VALKEY_GO_BACKOFF,
         on_transient: ErrorAction::Surface,
         on_loading: Some(VALKEY_GO_RETRY),
-        batch: PipelineRetry::Whole,
+        batch: PipelineResendScope::Whole,
         ..warm()
     }
 }
 
 /// Jedis and valkey-java back off after every second failed connection.
-pub(super) const JEDIS_ROUND: DialRound = DialRound {
+pub(super) const JEDIS_ROUND: ConnectAttemptPolicy = ConnectAttemptPolicy {
     dials: 2,
     pause: Duration::ZERO,
 };
@@ -325,7 +326,7 @@ fn valkey_java(attempts: u32, deadline: Duration, dial_backoff: Backoff) -> Poli
         follow_pipelines: false,
         max_redirects: Some(attempts - 1),
         redirect_deadline: Some(deadline),
-        reach: RedirectConnection::NewPool,
+        reach: RedirectConnectionMode::NewPool,
         stale_filter: true,
         dial_timeout: Duration::secs(2),
         warm_up: false,
@@ -359,14 +360,14 @@ pub(super) fn valkey_swift() -> Policy {
         redirect_delay: backoff,
         dial_timeout: Duration::secs(10),
         dial_backoff: Backoff::linear(Duration::millis(100), Duration::secs(60)),
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         unsent_timeout: Some(Duration::secs(60)),
         warm_up: false,
         command_timeout: Some(Duration::secs(30)),
         timeout_resends: Some(0),
         on_transient: ErrorAction::Surface,
         on_loading: Some(retry(16, backoff)),
-        batch: PipelineRetry::Whole,
+        batch: PipelineResendScope::Whole,
         ..warm()
     }
 }

@@ -5,8 +5,9 @@ use super::neutral::no_capa;
 use super::redirecting::valkey_go;
 use super::standalone::{FRED_WAIT, bare_connection, fred, ioredis, iovalkey, node_redis};
 use crate::policy::{
-    Backoff, DialSchedule, DisconnectAction, DiscoveryMethod, ErrorAction, PipelineRetry, Policy,
-    QueryConnection, RedirectAction, SentinelOrder, SentinelPolicy, TimeoutAction,
+    Backoff, ConnectBackoffScope, DisconnectAction, ErrorAction, InternalQueryConnMode,
+    PipelineResendScope, Policy, PrimaryAddressQuery, RedirectAction, SentinelClientPolicy,
+    SentinelQueryOrder, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -23,7 +24,7 @@ pub(super) const SENTINEL_AWARE: ClientLibraryPreset = ClientLibraryPreset {
         Policy {
             on_readonly: ErrorAction::Rediscover { attempts, backoff },
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
-            sentinel: Some(SentinelPolicy {
+            sentinel: Some(SentinelClientPolicy {
                 check_role: true,
                 ..QUERY_BEFORE_CONNECT
             }),
@@ -162,12 +163,12 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
             on_readonly: ErrorAction::Rediscover { attempts, backoff },
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             // Commands wait for discovery before they reach a connection's queue.
-            dial_schedule: DialSchedule::PerCommand,
+            dial_schedule: ConnectBackoffScope::PerCommand,
             unsent_timeout: None,
             timeout_resends: Some(16),
-            sentinel: Some(SentinelPolicy {
-                ask: DiscoveryMethod::Settled,
-                order: SentinelOrder::Same,
+            sentinel: Some(SentinelClientPolicy {
+                ask: PrimaryAddressQuery::Settled,
+                order: SentinelQueryOrder::Same,
                 redial: true,
                 on_switch: Some(Duration::secs(1)),
                 ..QUERY_BEFORE_CONNECT
@@ -200,7 +201,7 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "Connection.java:477-488: on_timeout",
     ],
     build: || Policy {
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             each_connection: false,
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT
@@ -237,7 +238,7 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "MasterReplicaTopologyRefresh.java:56-75: sentinel.checks_nodes",
     ],
     build: || Policy {
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             each_connection: false,
             on_switch: Some(Duration::secs(5)),
             fails_waiting: true,
@@ -279,7 +280,7 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     build: || Policy {
         capa: false,
         refresh: Some(Duration::secs(1)),
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             each_connection: false,
             ..QUERY_BEFORE_CONNECT
         }),
@@ -313,7 +314,7 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
         "ServerEndPoint.cs:658: resubscribe",
     ],
     build: || {
-        stackexchange(SentinelPolicy {
+        stackexchange(SentinelClientPolicy {
             each_connection: false,
             ..QUERY_BEFORE_CONNECT
         })
@@ -344,7 +345,7 @@ pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
         "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
     ],
     build: || {
-        stackexchange(SentinelPolicy {
+        stackexchange(SentinelClientPolicy {
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT
         })
@@ -381,8 +382,8 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         capa: false,
         redirect: RedirectAction::Surface,
         linger: Duration::ZERO,
-        batch: PipelineRetry::Each,
-        sentinel: Some(SentinelPolicy {
+        batch: PipelineResendScope::Each,
+        sentinel: Some(SentinelClientPolicy {
             each_connection: false,
             check_role: true,
             on_switch: Some(Duration::ZERO),
@@ -412,11 +413,11 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
         "connection.rs:2111, after which the application reconnects: on_noreplicas",
     ],
     build: || Policy {
-        ask_over: QueryConnection::New,
+        ask_over: InternalQueryConnMode::New,
         on_readonly: ErrorAction::Leave,
-        sentinel: Some(SentinelPolicy {
-            ask: DiscoveryMethod::Masters,
-            order: SentinelOrder::UntilConfirmed,
+        sentinel: Some(SentinelClientPolicy {
+            ask: PrimaryAddressQuery::Masters,
+            order: SentinelQueryOrder::UntilConfirmed,
             check_role: true,
             ..QUERY_BEFORE_CONNECT
         }),
@@ -448,12 +449,12 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/sentinel.rs:318-347: warm_up",
     ],
     build: || Policy {
-        dial_schedule: DialSchedule::PerCommand,
+        dial_schedule: ConnectBackoffScope::PerCommand,
         on_disconnect: DisconnectAction::Rediscover {
             attempts: u32::MAX,
             backoff: FRED_WAIT,
         },
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             check_role: true,
             close_replica: true,
             ..QUERY_BEFORE_CONNECT
@@ -463,9 +464,9 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 /// Queries a Sentinel before each connection, and trusts the answer.
-pub(super) const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
-    ask: DiscoveryMethod::Address,
-    order: SentinelOrder::UntilNamed,
+pub(super) const QUERY_BEFORE_CONNECT: SentinelClientPolicy = SentinelClientPolicy {
+    ask: PrimaryAddressQuery::Address,
+    order: SentinelQueryOrder::UntilNamed,
     each_connection: true,
     check_role: false,
     close_replica: false,
@@ -484,8 +485,8 @@ fn waiting(alone: Policy) -> Policy {
             attempts: 20,
             backoff,
         },
-        sentinel: Some(SentinelPolicy {
-            order: SentinelOrder::InTurn,
+        sentinel: Some(SentinelClientPolicy {
+            order: SentinelQueryOrder::InTurn,
             check_role: true,
             close_replica: true,
             ..QUERY_BEFORE_CONNECT
@@ -501,8 +502,8 @@ fn valkey_py() -> Policy {
         on_readonly: ErrorAction::Leave,
         dial_attempts: Some(1),
         timeout_resends: Some(0),
-        sentinel: Some(SentinelPolicy {
-            ask: DiscoveryMethod::Masters,
+        sentinel: Some(SentinelClientPolicy {
+            ask: PrimaryAddressQuery::Masters,
             ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
@@ -510,7 +511,7 @@ fn valkey_py() -> Policy {
 }
 
 /// The library never resends a command, and asks the Sentinels each second while it cannot connect.
-fn stackexchange(sentinel: SentinelPolicy) -> Policy {
+fn stackexchange(sentinel: SentinelClientPolicy) -> Policy {
     let limit = Some(Duration::secs(5));
     Policy {
         on_disconnect: DisconnectAction::Rediscover {
@@ -524,7 +525,7 @@ fn stackexchange(sentinel: SentinelPolicy) -> Policy {
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: limit,
         timeout_resends: Some(0),
-        sentinel: Some(SentinelPolicy {
+        sentinel: Some(SentinelClientPolicy {
             check_role: true,
             ..sentinel
         }),

@@ -4,7 +4,8 @@ use super::ClientLibraryPreset;
 use super::neutral::{NO_DIAL_TIMEOUT, no_capa};
 use super::redirecting::{VALKEY_GO_BACKOFF, valkey_go};
 use crate::policy::{
-    Backoff, DialSchedule, ErrorAction, KeepalivePolicy, Policy, RedirectAction, TimeoutAction,
+    Backoff, ConnectBackoffScope, ErrorAction, KeepalivePolicy, Policy, RedirectAction,
+    TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -275,7 +276,7 @@ fn queueing(backoff: Backoff) -> Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: backoff,
         dial_attempts: Some(20),
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: None,
         timeout_resends: None,
         resend_delay: backoff,
@@ -328,7 +329,7 @@ pub(super) fn lettuce() -> Policy {
         },
         // The first reconnect waits for the next tick.
         resend_delay: Backoff::exponential(tick, tick),
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: Some(Duration::secs(60)),
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: Some(Duration::secs(60)),
@@ -348,7 +349,7 @@ pub(super) fn node_redis() -> Policy {
             Duration::secs(2),
             Duration::millis(200),
         ),
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: None,
         unsent_timeout: Some(Duration::secs(5)),
         timeout_resends: Some(0),
@@ -397,7 +398,7 @@ pub(super) fn fred() -> Policy {
     Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: FRED_WAIT,
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: None,
         timeout_resends: Some(2),
         resend_delay: FRED_WAIT,
@@ -417,7 +418,7 @@ pub(super) fn glide() -> Policy {
                 Duration::ZERO,
             )
         },
-        dial_schedule: DialSchedule::PerNode,
+        dial_schedule: ConnectBackoffScope::PerNode,
         resubscribe: true,
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,

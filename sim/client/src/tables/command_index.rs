@@ -7,21 +7,21 @@ const ENDED: u16 = u16::MAX;
 
 /// The batch of each command, from the oldest unfinished command to the newest.
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct CommandIndex {
+pub(crate) struct CommandToBatchIndex {
     oldest: u32,
     batches: VecDeque<u16>,
 }
 
-impl Default for CommandIndex {
+impl Default for CommandToBatchIndex {
     fn default() -> Self {
-        CommandIndex {
+        CommandToBatchIndex {
             oldest: 0,
             batches: VecDeque::with_capacity(4),
         }
     }
 }
 
-impl CommandIndex {
+impl CommandToBatchIndex {
     pub(crate) fn clear(&mut self) {
         self.oldest = 0;
         self.batches.clear();
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn a_command_is_found_until_it_ends() {
-        let mut command_index = CommandIndex::default();
+        let mut command_index = CommandToBatchIndex::default();
         for (number, batch) in (0..).zip([4, 4, 7]) {
             command_index.issue(batch, number);
         }

@@ -3,12 +3,14 @@
 //! It consists of the latest reply to `CLUSTER SLOTS`, which is interned and shared between
 //! clients, and the few slots that `MOVED` has corrected since.
 
-use rebound_server::valkey::{Addr, ClusterSlotsReplies, HashSlot, TopologyId, TopologyRange};
+use rebound_server::valkey::{
+    Addr, ClusterSlotsEntry, ClusterSlotsReplies, ClusterSlotsReplyId, HashSlot,
+};
 
 /// A client's slot map and its set of known nodes.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct SlotCache {
-    table: Option<TopologyId>,
+    table: Option<ClusterSlotsReplyId>,
     /// Slots that `MOVED` has corrected since the last refresh, sorted.
     corrected: Vec<(HashSlot, Addr)>,
     /// Shards that have failed over since the last refresh: the old primary and the new one.
@@ -33,7 +35,7 @@ impl SlotCache {
     }
 
     /// Replaces the map with a reply to `CLUSTER SLOTS`.
-    pub(crate) fn fill(&mut self, table: TopologyId, topologies: &ClusterSlotsReplies) {
+    pub(crate) fn fill(&mut self, table: ClusterSlotsReplyId, topologies: &ClusterSlotsReplies) {
         if self.table != Some(table) {
             for range in topologies.get(table) {
                 self.learn(range.primary);
@@ -71,7 +73,8 @@ impl SlotCache {
         to: Addr,
         topologies: &ClusterSlotsReplies,
     ) -> bool {
-        let has_node = |range: &&TopologyRange| range.primary == to || range.replicas.contains(&to);
+        let has_node =
+            |range: &&ClusterSlotsEntry| range.primary == to || range.replicas.contains(&to);
         let Some(range) = self.range(slot, topologies).filter(has_node) else {
             return false;
         };
@@ -114,7 +117,10 @@ impl SlotCache {
     }
 
     /// Returns the ranges of the latest reply to `CLUSTER SLOTS`.
-    pub(crate) fn ranges<'t>(&self, topologies: &'t ClusterSlotsReplies) -> &'t [TopologyRange] {
+    pub(crate) fn ranges<'t>(
+        &self,
+        topologies: &'t ClusterSlotsReplies,
+    ) -> &'t [ClusterSlotsEntry] {
         self.table.map_or(&[], |table| topologies.get(table))
     }
 
@@ -122,7 +128,7 @@ impl SlotCache {
         &self,
         slot: HashSlot,
         topologies: &'t ClusterSlotsReplies,
-    ) -> Option<&'t TopologyRange> {
+    ) -> Option<&'t ClusterSlotsEntry> {
         let ranges = topologies.get(self.table?);
         let index = ranges.partition_point(|range| range.last < slot);
         ranges.get(index).filter(|range| range.first <= slot)
@@ -149,8 +155,8 @@ impl SlotCache {
 mod tests {
     use super::*;
 
-    fn range(first: u16, last: u16, primary: u16, replicas: &[u16]) -> TopologyRange {
-        TopologyRange {
+    fn range(first: u16, last: u16, primary: u16, replicas: &[u16]) -> ClusterSlotsEntry {
+        ClusterSlotsEntry {
             first: HashSlot(first),
             last: HashSlot(last),
             primary: Addr(primary),

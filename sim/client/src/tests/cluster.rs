@@ -43,7 +43,7 @@ fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> 
 }
 
 /// A cluster policy with changes.
-pub(super) fn policy_with(change: impl FnOnce(&mut Policy, &mut ClusterPolicy)) -> Policy {
+pub(super) fn policy_with(change: impl FnOnce(&mut Policy, &mut ClusterClientPolicy)) -> Policy {
     let mut policy = policy("warm-cluster").expect("known");
     let mut cluster = policy.cluster.clone().expect("a cluster's");
     change(&mut policy, &mut cluster);
@@ -382,7 +382,7 @@ fn clusterdown_triggers_a_refresh() {
 #[test]
 fn a_dead_node_s_commands_go_where_the_new_map_says() {
     let mut rig = writer(policy_with(|_, _| {}), 100);
-    let all_old = rig.topologies.intern(vec![TopologyRange {
+    let all_old = rig.topologies.intern(vec![ClusterSlotsEntry {
         first: HashSlot(0),
         last: HashSlot(16_383),
         primary: OLD,

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::machine::epochs::MAX_IGNORED_REDIRECTS;
-use crate::{EpochPolicy, Policy};
+use crate::{Policy, RedirectEpochPolicy};
 use rebound_server::valkey::Epoch;
 
 fn says(epoch: u32, to: Addr) -> ServerResponse {
@@ -69,7 +69,7 @@ fn the_wait_grows_to_half_a_second_and_has_jitter() {
 #[test]
 fn a_library_that_does_not_know_epochs_goes_back_and_forth() {
     let mut rig = ClientRig::preset("warm", sets(), 1);
-    rig.spec.policy.epochs = EpochPolicy::Ignore;
+    rig.spec.policy.epochs = RedirectEpochPolicy::Ignore;
     rig.run(ms(100), hand_over(ms(20)));
     let (outcome, hops, bounces) = rig.ended()[0];
     assert_eq!(outcome, CommandOutcome::Served);

@@ -24,9 +24,9 @@ use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_server::sentinel::SentinelReply;
 use rebound_server::valkey::{
-    Addr, AddressBook, ClusterSlotsReplies, Command, CommandKind, ErrorKind, HashSlot,
-    InfoFieldsId, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply, Role, TopologyId,
-    TopologyRange, WriteId,
+    Addr, AddressBook, ClusterSlotsEntry, ClusterSlotsReplies, ClusterSlotsReplyId, Command,
+    CommandKind, ErrorKind, HashSlot, InfoFieldsId, NodeId, Redirect, RedirectKind,
+    ReplicationStatus, Reply, Role, WriteId,
 };
 
 pub(super) const OLD: Addr = Addr(0);
@@ -40,8 +40,8 @@ const MAX_INPUTS: u64 = 1_000_000;
 pub(super) const KEYS_PER_TAG: u32 = 10;
 
 /// A cluster of two nodes: the lower half of the slots is one's, the upper half the other's.
-pub(super) fn halves(lower: Addr, upper: Addr) -> Vec<TopologyRange> {
-    let range = |first, last, primary| TopologyRange {
+pub(super) fn halves(lower: Addr, upper: Addr) -> Vec<ClusterSlotsEntry> {
+    let range = |first, last, primary| ClusterSlotsEntry {
         first: HashSlot(first),
         last: HashSlot(last),
         primary,
@@ -85,7 +85,7 @@ pub(super) fn served(command: Command) -> ServerResponse {
         CommandKind::Subscribe => Reply::Subscribed,
         CommandKind::Ping => Reply::Pong,
         CommandKind::Role => role(Role::Primary, None),
-        CommandKind::ClusterSlots => Reply::Topology(TopologyId(0)),
+        CommandKind::ClusterSlots => Reply::Topology(ClusterSlotsReplyId(0)),
         CommandKind::Sentinel => named(OLD, false),
         _ => Reply::Ok,
     })

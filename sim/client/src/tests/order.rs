@@ -13,7 +13,7 @@ fn ended_writes(rig: &ClientRig) -> Vec<WriteRange> {
 }
 
 /// A pipeline of four SETs; the second and third are redirected the first time.
-fn pipeline(batch: PipelineRetry) -> ClientRig {
+fn pipeline(batch: PipelineResendScope) -> ClientRig {
     let mut policy = policy("warm").expect("known");
     policy.batch = batch;
     let mut workload = busy(1, sets(), 4);
@@ -37,9 +37,9 @@ fn pipeline(batch: PipelineRetry) -> ClientRig {
 #[test]
 fn pipelines_are_sent_again_in_part_or_as_a_whole() {
     for (batch, resent) in [
-        (PipelineRetry::Each, 2),
-        (PipelineRetry::FromFirst, 3),
-        (PipelineRetry::Whole, 4),
+        (PipelineResendScope::Each, 2),
+        (PipelineResendScope::FromFirst, 3),
+        (PipelineResendScope::Whole, 4),
     ] {
         let rig = pipeline(batch);
         assert_eq!(rig.count(CommandKind::Set), 4 + resent, "{batch:?}");
@@ -93,7 +93,7 @@ fn an_empty_exec_succeeds_only_if_queued_replies_are_ignored() {
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
     assert_eq!(rig.count(CommandKind::Exec), 2);
     let mut rig = ClientRig::preset("valkey-java", transactions(), 1);
-    rig.spec.policy.batch = PipelineRetry::Whole;
+    rig.spec.policy.batch = PipelineResendScope::Whole;
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
 }

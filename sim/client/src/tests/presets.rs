@@ -29,7 +29,7 @@ fn warm_follows_at_once_without_limit() {
     let warm = get("warm");
     assert_eq!(
         (warm.reach, warm.scope),
-        (RedirectConnection::Warm, RedirectScope::Client)
+        (RedirectConnectionMode::Warm, RedirectScope::Client)
     );
     assert_eq!(warm.max_redirects, None);
     assert_eq!(warm.redirect_delay, Backoff::NONE);
@@ -42,7 +42,7 @@ fn p1_dials_for_every_redirect_and_lingers() {
     assert_eq!(go, get("rueidis"));
     assert_eq!(
         (go.reach, go.scope),
-        (RedirectConnection::Dial, RedirectScope::Client)
+        (RedirectConnectionMode::Dial, RedirectScope::Client)
     );
     assert_eq!(go.max_redirects, None);
     assert_eq!(go.linger, Duration::secs(5));
@@ -53,15 +53,15 @@ fn p1_dials_for_every_redirect_and_lingers() {
         (Duration(2_010), Duration(3_990))
     );
     assert_eq!(go.dial_backoff.bounds(40).1, Duration::secs(1));
-    assert_eq!(go.batch, PipelineRetry::Whole);
+    assert_eq!(go.batch, PipelineResendScope::Whole);
     assert!(!go.stale_filter && go.resubscribe && !go.notices_close);
-    assert_eq!(go.retry_commands, RetriedCommands::Reads);
+    assert_eq!(go.retry_commands, RetryableCommands::Reads);
 }
 
 #[test]
 fn p2_renews_its_pool_in_few_attempts() {
     let java = get("valkey-java");
-    assert_eq!(java.reach, RedirectConnection::NewPool);
+    assert_eq!(java.reach, RedirectConnectionMode::NewPool);
     assert_eq!(java.max_redirects, Some(4), "five attempts");
     assert_eq!(java.redirect_deadline, Some(Duration::secs(10)));
     assert_eq!(java.command_timeout, Some(Duration::secs(2)));
@@ -83,7 +83,7 @@ fn p3_sleeps_at_least_1_28_s_before_each_of_16_follows() {
     assert_eq!(swift.command_timeout, Some(Duration::secs(30)));
     assert_eq!(
         (swift.reach, swift.scope),
-        (RedirectConnection::Warm, RedirectScope::Client)
+        (RedirectConnectionMode::Warm, RedirectScope::Client)
     );
 }
 
@@ -259,7 +259,7 @@ fn clusters_have_presets_of_their_own() {
     assert_eq!(get("valkey-go-cluster").max_redirects, None);
     assert_eq!(
         cluster("jedis-cluster").ask,
-        RefreshTarget::RedirectorOrSeed
+        SlotMapRefreshTarget::RedirectorOrSeed
     );
     assert!(go.trouble.contains(&RefreshTrigger::Tryagain));
     assert_eq!(cluster("lettuce-6-cluster").on_moved, RefreshPolicy::Never);
@@ -338,7 +338,10 @@ fn more_libraries_know_clusters() {
     );
     let fred = cluster("fred-cluster").on_clusterdown;
     assert!(matches!(fred, ErrorAction::Reconnect { attempts: 2, .. }));
-    assert_eq!(cluster("libvalkey-cluster").ask, RefreshTarget::Redirector);
+    assert_eq!(
+        cluster("libvalkey-cluster").ask,
+        SlotMapRefreshTarget::Redirector
+    );
     assert_eq!(
         cluster("valkey-swift-cluster").every,
         Some(Duration::secs(30))

@@ -10,7 +10,7 @@ fn each_refresh_trigger_is_independent() {
             attempts: 1,
             backoff: Backoff::constant(Duration::millis(5)),
         };
-        let change = |policy: &mut Policy, cluster: &mut ClusterPolicy| {
+        let change = |policy: &mut Policy, cluster: &mut ClusterClientPolicy| {
             policy.on_readonly = retry;
             policy.on_loading = Some(retry);
             cluster.trouble = sign.into_iter().collect();
@@ -52,7 +52,7 @@ fn each_refresh_trigger_is_independent() {
 #[test]
 fn a_refresh_has_its_own_timeout() {
     let asked = |ask_timeout| {
-        let change = |policy: &mut Policy, cluster: &mut ClusterPolicy| {
+        let change = |policy: &mut Policy, cluster: &mut ClusterClientPolicy| {
             policy.command_timeout = None;
             cluster.ask_timeout = ask_timeout;
         };
@@ -83,10 +83,10 @@ fn a_refresh_can_use_its_own_connection() {
         served_all(&rig, 10);
         (rig.dials().len(), rig.open())
     };
-    assert_eq!(made_and_open(QueryConnection::Shared), (2, 2));
-    assert_eq!(made_and_open(QueryConnection::Own), (4, 4));
-    assert_eq!(made_and_open(QueryConnection::New), (4, 2));
-    assert_eq!(made_and_open(QueryConnection::NewAtStart), (3, 2));
+    assert_eq!(made_and_open(InternalQueryConnMode::Shared), (2, 2));
+    assert_eq!(made_and_open(InternalQueryConnMode::Own), (4, 4));
+    assert_eq!(made_and_open(InternalQueryConnMode::New), (4, 2));
+    assert_eq!(made_and_open(InternalQueryConnMode::NewAtStart), (3, 2));
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
-    BusDirection, BusInput, BusMessage, ClusterEvent, ClusterSpec, Command, Config, HASH_SLOTS,
-    HashSlot, Input, NodeId, Server, ServerEvent, WriteId,
+    BusDirection, BusLinkEvent, BusMessage, ClusterEvent, Command, Config, HASH_SLOTS, HashSlot,
+    InitialClusterLayout, Input, NodeId, Server, ServerEvent, WriteId,
 };
 
 use super::Harness;
@@ -22,7 +22,7 @@ struct BusConnection {
 }
 
 #[derive(Default)]
-pub(super) struct HarnessBus {
+pub(super) struct HarnessClusterBus {
     links: Vec<BusConnection>,
     delay: Duration,
     /// Pairs of nodes that cannot reach each other.
@@ -56,7 +56,7 @@ impl Harness {
             next += 1;
             vec![(HashSlot(at(next - 1)), HashSlot(at(next) - 1))]
         };
-        let spec = ClusterSpec {
+        let spec = InitialClusterLayout {
             slots: replica_of.iter().map(&mut deal).collect(),
             replica_of: replica_of.to_vec(),
             alone: vec![false; replica_of.len()],
@@ -68,7 +68,11 @@ impl Harness {
     }
 
     /// Starts the cluster that `spec` describes.
-    pub fn cluster_of(version: &str, spec: ClusterSpec, tune: impl Fn(&mut Config)) -> Harness {
+    pub fn cluster_of(
+        version: &str,
+        spec: InitialClusterLayout,
+        tune: impl Fn(&mut Config),
+    ) -> Harness {
         let spec = Arc::new(spec);
         let replica_of = &spec.replica_of;
         let mut harness = Harness::unstarted(version, replica_of.len() as u16, tune);
@@ -109,7 +113,7 @@ impl Harness {
     pub(super) fn dial_bus(&mut self, from: NodeId, to: NodeId) {
         if !self.nodes[usize::from(to.0)].running {
             self.server_mut(from)
-                .deliver(Input::Bus(to, BusInput::Failed));
+                .deliver(Input::Bus(to, BusLinkEvent::Failed));
             return;
         }
         self.bus.links.push(BusConnection {
@@ -128,7 +132,7 @@ impl Harness {
         if !link.connected && !self.are_partitioned(from, to) {
             self.bus.links[index].connected = true;
             self.server_mut(from)
-                .deliver(Input::Bus(to, BusInput::Connected));
+                .deliver(Input::Bus(to, BusLinkEvent::Connected));
         }
     }
 
@@ -168,7 +172,7 @@ impl Harness {
         links.retain(|link| link.from != from || link.to != to);
         if links.len() < before {
             self.server_mut(peer)
-                .deliver(Input::Bus(node, BusInput::Closed(peer_way)));
+                .deliver(Input::Bus(node, BusLinkEvent::Closed(peer_way)));
         }
     }
 
@@ -182,13 +186,13 @@ impl Harness {
         for link in gone {
             if link.to == node {
                 let input = if link.connected {
-                    BusInput::Closed(BusDirection::Out)
+                    BusLinkEvent::Closed(BusDirection::Out)
                 } else {
-                    BusInput::Failed
+                    BusLinkEvent::Failed
                 };
                 self.server_mut(link.from).deliver(Input::Bus(node, input));
             } else {
-                let closed = BusInput::Closed(BusDirection::In);
+                let closed = BusLinkEvent::Closed(BusDirection::In);
                 self.server_mut(link.to).deliver(Input::Bus(node, closed));
             }
         }
@@ -213,7 +217,7 @@ impl Harness {
             }
         }
         for (node, peer, way, message) in &arrivals {
-            let input = BusInput::Message(*way, *message);
+            let input = BusLinkEvent::Message(*way, *message);
             self.server_mut(*node).deliver(Input::Bus(*peer, input));
         }
         !arrivals.is_empty()

@@ -5,7 +5,7 @@ use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, HostId};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, Command, Config, HostClock, Input, NodeId, Reply, Request,
-    RequestTag, StartMode,
+    RequestTag, ServerStartMode,
 };
 
 use super::{ClientHandle, Harness, HarnessConnection};
@@ -25,7 +25,7 @@ impl Harness {
     /// process, but a recording shows only its later ticks.
     pub(crate) fn launch(&mut self, node: NodeId, phase: Duration, clock: HostClock) {
         self.nodes[usize::from(node.0)].running = true;
-        let start = StartMode::Earlier {
+        let start = ServerStartMode::Earlier {
             phase,
             clock,
             in_turn: false,

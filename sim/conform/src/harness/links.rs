@@ -48,7 +48,7 @@ impl ServerLink {
 
 /// A timestamped event on a connection between servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct WireRecord {
+pub struct TimedServerLinkEvent {
     /// The time of sending.
     pub at: Time,
     /// The node that opened the connection.
@@ -77,7 +77,7 @@ pub enum WireEvent {
 impl Harness {
     fn record_wire(&mut self, index: usize, what: WireEvent) {
         let link = &self.links[index];
-        self.wire.push(WireRecord {
+        self.wire.push(TimedServerLinkEvent {
             at: self.now,
             from: link.from,
             to: link.to,
@@ -138,7 +138,7 @@ impl Harness {
             return self.server_mut(node).deliver(refused);
         };
         let reachable = self.nodes[usize::from(to.0)].running && !self.refused.contains(&to);
-        self.wire.push(WireRecord {
+        self.wire.push(TimedServerLinkEvent {
             at: self.now,
             from: node,
             to,

@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, VecDeque};
 use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, ClusterSlotsReplies, Command, Config, ConnSlot, Effect,
-    EventLoopTurn, FailoverState, HostClock, Input, Message, MessagePayloads, NodeId, RandomSource,
-    Reply, Request, RequestTag, Server, ServerEvent, StartMode,
+    EventLoopTurn, FailoverState, HostClock, Input, Message, MessagePayloadStore, NodeId,
+    RandomSource, Reply, Request, RequestTag, Server, ServerEvent, ServerStartMode,
 };
 
 use links::ServerLink;
 
-pub use links::{WireEvent, WireRecord};
+pub use links::{TimedServerLinkEvent, WireEvent};
 
 #[doc(hidden)]
 pub use crate::compat::harness::*;
@@ -63,11 +63,11 @@ pub struct Harness {
     /// [`Harness::take_readable`].
     readable: Vec<ClientHandle>,
     addresses: AddressBook,
-    payloads: MessagePayloads,
+    payloads: MessagePayloadStore,
     /// The nodes' replies to `CLUSTER SLOTS`.
     pub topologies: ClusterSlotsReplies,
-    chance: FixedRandom,
-    bus: bus::HarnessBus,
+    chance: FixedSeedRng,
+    bus: bus::HarnessClusterBus,
     /// Held directions, as (opener, accepter, forward).
     held: Vec<(NodeId, NodeId, bool)>,
     /// Latency of each direction that has one, keyed like `held`.
@@ -82,15 +82,15 @@ pub struct Harness {
     /// The commands that nodes have sent to other nodes, except `REPLCONF ACK`.
     pub handshake: Vec<(NodeId, String)>,
     /// The events on connections between nodes, except the replication stream and snapshots.
-    pub wire: Vec<WireRecord>,
+    pub wire: Vec<TimedServerLinkEvent>,
     /// The servers' trace events.
     pub events: Vec<(NodeId, ServerEvent)>,
 }
 
 /// A linear congruential generator, so that every test sees the same random choices.
-struct FixedRandom(u64);
+struct FixedSeedRng(u64);
 
-impl RandomSource for FixedRandom {
+impl RandomSource for FixedSeedRng {
     fn below(&mut self, _: &'static str, n: u64, _: DefaultChoice) -> u64 {
         self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         (self.0 >> 33) % n
@@ -165,10 +165,10 @@ impl Harness {
             by_slot: BTreeMap::new(),
             readable: Vec::new(),
             addresses,
-            payloads: MessagePayloads::default(),
+            payloads: MessagePayloadStore::default(),
             topologies: ClusterSlotsReplies::default(),
-            chance: FixedRandom(1),
-            bus: bus::HarnessBus::default(),
+            chance: FixedSeedRng(1),
+            bus: bus::HarnessClusterBus::default(),
             held: Vec::new(),
             delays: BTreeMap::new(),
             refused: Vec::new(),
@@ -196,7 +196,7 @@ impl Harness {
         self.server(node).primary().is_none()
     }
 
-    fn boot(&mut self, node: NodeId, start: StartMode) {
+    fn boot(&mut self, node: NodeId, start: ServerStartMode) {
         self.with_turn(node, |server, turn, primary| {
             server.boot(primary, start, turn)
         });
@@ -241,7 +241,7 @@ impl Harness {
     /// Restarts a dead process.
     pub fn start(&mut self, node: NodeId) {
         self.nodes[usize::from(node.0)].running = true;
-        self.boot(node, StartMode::Now);
+        self.boot(node, ServerStartMode::Now);
         self.settle();
     }
 

@@ -25,9 +25,9 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
-use super::command_log::CommandLog;
+use super::command_log::InFlightCommandTable;
 use super::context::LiveRunState;
-use super::lost_writes::{FinalNodeData, WriteLog};
+use super::lost_writes::{FinalNodeData, LostWriteDetector};
 use super::net::relay::{collect, deliver, write_all};
 use crate::answer::{Resp, answer, topology};
 
@@ -50,14 +50,14 @@ struct LiveClient {
 }
 
 /// The mutable state of all clients.
-struct LiveClientState {
+struct LiveClientsState {
     ports: Vec<LiveClient>,
     chooser: RandomChooser,
     next_write: WriteId,
     topologies: ClusterSlotsReplies,
     connections: u32,
-    ops: CommandLog,
-    written: WriteLog,
+    ops: InFlightCommandTable,
+    written: LostWriteDetector,
     open: u64,
 }
 
@@ -65,7 +65,7 @@ struct LiveClientState {
 pub struct LiveClients {
     context: Rc<LiveRunState>,
     specs: Vec<ClientSpec>,
-    shared: RefCell<LiveClientState>,
+    shared: RefCell<LiveClientsState>,
 }
 
 impl LiveClients {
@@ -95,14 +95,14 @@ impl LiveClients {
         }
         Rc::new(LiveClients {
             specs,
-            shared: RefCell::new(LiveClientState {
+            shared: RefCell::new(LiveClientsState {
                 ports,
                 chooser,
                 next_write: WriteId(0),
                 topologies: ClusterSlotsReplies::default(),
                 connections: 0,
-                ops: CommandLog::new(&context.plan),
-                written: WriteLog::default(),
+                ops: InFlightCommandTable::new(&context.plan),
+                written: LostWriteDetector::default(),
                 open: 0,
             }),
             context,

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, ServerEvent};
+use rebound_sim::valkey::{
+    ClusterEvent, ClusterHealth, ManualFailoverOutcome, NodeId, ServerEvent,
+};
 use serde_json::{Map, Value};
 
 use super::context::{LiveRunState, node_letter};
-use super::net::admin_connection::DirectConnection;
+use super::net::admin_connection::LiveAdminConnection;
 use crate::recording::{ClusterNodesEntry, RecordedEvent};
 
 const PERIOD: Duration = Duration::from_millis(20);
@@ -81,9 +83,9 @@ pub(super) fn parse_pause_line(text: &str) -> Option<ClusterEvent> {
         return Some(ClusterEvent::ManualFailoverStarted { replica });
     }
     let how = if text.starts_with("Manual failover timed out") {
-        ManualFailoverEnd::TimedOut
+        ManualFailoverOutcome::TimedOut
     } else if text.starts_with("Before turning into a replica") {
-        ManualFailoverEnd::Over
+        ManualFailoverOutcome::Over
     } else {
         return None;
     };
@@ -111,7 +113,7 @@ struct LastClusterPoll {
 
 /// Polls a node until the run ends.
 pub(super) async fn poll(context: Rc<LiveRunState>, node: NodeId) {
-    let mut conn: Option<DirectConnection> = None;
+    let mut conn: Option<LiveAdminConnection> = None;
     let mut last = LastClusterPoll::default();
     loop {
         tokio::time::sleep(PERIOD).await;
@@ -138,7 +140,7 @@ pub(super) async fn poll(context: Rc<LiveRunState>, node: NodeId) {
     }
 }
 
-async fn ask(conn: &mut DirectConnection) -> std::io::Result<[String; 2]> {
+async fn ask(conn: &mut LiveAdminConnection) -> std::io::Result<[String; 2]> {
     let nodes = conn.request_text("CLUSTER NODES").await?;
     let info = conn.request_text("CLUSTER INFO").await?;
     Ok([nodes, info].map(Option::unwrap_or_default))
@@ -216,7 +218,7 @@ mod tests {
         let replica = NodeId(1);
         let started = ClusterEvent::ManualFailoverStarted { replica };
         assert_eq!(assumed_age(&started, ago), ago);
-        let how = ManualFailoverEnd::Over;
+        let how = ManualFailoverOutcome::Over;
         let ended = ClusterEvent::ManualFailoverEnded { how };
         assert_eq!(assumed_age(&ended, ago), Duration::from_micros(3_700));
     }

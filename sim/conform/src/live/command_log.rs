@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::context::{LiveRunState, node_letter};
 use crate::answer::Resp;
-use crate::recording::{FailedAttempt, RecordedEvent, RecordedRedirect};
+use crate::recording::{FailedCommandAttempt, RecordedEvent, RecordedRedirect};
 
 /// A command as it was first sent.
 struct SentCommand {
@@ -24,14 +24,14 @@ struct SentCommand {
 }
 
 /// The client commands that have not ended yet.
-pub(crate) struct CommandLog {
+pub(crate) struct InFlightCommandTable {
     run: RunState,
     sent: BTreeMap<(ClientId, u32), SentCommand>,
 }
 
-impl CommandLog {
-    pub fn new(plan: &Arc<Plan>) -> CommandLog {
-        CommandLog {
+impl InFlightCommandTable {
+    pub fn new(plan: &Arc<Plan>) -> InFlightCommandTable {
+        InFlightCommandTable {
             run: RunState::new(plan, plan.behaviour),
             sent: BTreeMap::new(),
         }
@@ -91,7 +91,7 @@ impl CommandLog {
                 let failure = outcome.code().filter(|_| !answered);
                 let node = context.plan.addresses.node(from).unwrap_or(NodeId(0));
                 let errs = failure.map(|code| {
-                    FailedAttempt(node_letter(node), context.millis_at(now), code.to_owned())
+                    FailedCommandAttempt(node_letter(node), context.millis_at(now), code.to_owned())
                 });
                 let via = sent.iter().flat_map(|sent| &sent.via);
                 let hops: Vec<RecordedRedirect> = (open.path.iter().zip(via))

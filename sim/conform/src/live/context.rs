@@ -17,7 +17,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, oneshot};
 
 use super::error::LiveError;
-use super::net::admin_connection::DirectConnection;
+use super::net::admin_connection::LiveAdminConnection;
 use super::net::faults::LiveNetworkFaults;
 use super::net::relay::EmulatedNetworkPath;
 use super::process::ports::ServerPorts;
@@ -42,7 +42,7 @@ pub struct LiveNode {
     /// True from sending `SHUTDOWN` until the process exits.
     pub shutting_down: Cell<bool>,
     /// The queue of its operator's commands.
-    pub operator: UnboundedSender<OperatorBatch>,
+    pub operator: UnboundedSender<OperatorPipeline>,
 }
 
 /// A node's latest known role and failover state. Each has a timestamp, because a poll's reply may
@@ -181,8 +181,8 @@ impl LiveRunState {
     }
 
     /// Connects to a node's own port, bypassing its proxy.
-    pub(crate) async fn connect(&self, node: NodeId) -> std::io::Result<DirectConnection> {
-        DirectConnection::open(self.node(node).ports.own).await
+    pub(crate) async fn connect(&self, node: NodeId) -> std::io::Result<LiveAdminConnection> {
+        LiveAdminConnection::open(self.node(node).ports.own).await
     }
 
     /// Returns the last lines of every node's log, for error messages.
@@ -418,7 +418,7 @@ impl LiveRunState {
 }
 
 /// Commands that an operator sends as one pipeline.
-pub struct OperatorBatch {
+pub struct OperatorPipeline {
     pub commands: Vec<Command>,
     /// Dropped when the last command has its reply, or can no longer get one.
     pub answered: oneshot::Sender<()>,

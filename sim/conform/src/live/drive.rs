@@ -17,22 +17,22 @@ use tokio::task::{LocalSet, spawn_local};
 
 use super::clients::LiveClients;
 use super::context::{
-    LatestNodeRole, LiveNode, LiveRunState, LiveSentinel, OperatorBatch, node_letter,
+    LatestNodeRole, LiveNode, LiveRunState, LiveSentinel, OperatorPipeline, node_letter,
 };
 use super::error::{LiveAttemptError, LiveError};
-use super::lag::LagMonitor;
+use super::lag::EventLoopLagMonitor;
 use super::net::listener::ProxyListener;
 use super::process::binary::ServerBinary;
-use super::process::cleanup::ServerDirectory;
+use super::process::cleanup::ServerTempDir;
 use super::process::cluster_config::nodes_conf;
 use super::process::ports::{BusPorts, ServerPorts, free_port, free_ports_apart};
-use super::process::server::{InitialTopology, LiveProcess};
+use super::process::server::{InitialServerRole, LiveProcess};
 use super::proxy::{bus, replication};
 use super::stagger::StartupDelays;
-use super::timeline::LiveTimeline;
+use super::timeline::LiveTimelineExecutor;
 use super::unblock::unblock_pops;
 use super::{cluster_poll, operator, poll, sentinels, startup};
-use crate::observe::distributions::RunMeasurements;
+use crate::observe::distributions::PhaseTimesAndCounts;
 use crate::observe::findings::{LiveFindings, run_checks};
 use crate::observe::live_plan::STEP_JITTER;
 use crate::observe::observed::ObservedRun;
@@ -40,7 +40,7 @@ use crate::observe::sentinels::SentinelHistory;
 use crate::recording::{DRIVEN, RecordedEvent, RecordingFileLine};
 
 /// The results of a run on real servers.
-pub struct LiveRun {
+pub struct LiveRunResult {
     /// The recording.
     pub lines: Vec<RecordingFileLine>,
     /// The observable behaviour, for comparison with the model's.
@@ -57,7 +57,7 @@ pub struct LiveRun {
     late: rebound_engine::Duration,
 }
 
-impl LiveRun {
+impl LiveRunResult {
     /// Returns whether the driver's lag stayed within the jitter that the model's runs allow for.
     pub fn is_punctual(&self) -> bool {
         self.late <= STEP_JITTER
@@ -74,8 +74,8 @@ impl LiveRun {
     }
 
     /// Returns the measurements for comparing the distributions of several runs.
-    pub fn measured(&self, plan: &Plan) -> RunMeasurements {
-        RunMeasurements::of(plan, &self.seen, self.late)
+    pub fn measured(&self, plan: &Plan) -> PhaseTimesAndCounts {
+        PhaseTimesAndCounts::of(plan, &self.seen, self.late)
     }
 }
 
@@ -94,7 +94,7 @@ pub fn drive(
     seed: u64,
     n: u32,
     patience: Duration,
-) -> Result<LiveRun, LiveError> {
+) -> Result<LiveRunResult, LiveError> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
@@ -131,9 +131,9 @@ async fn attempt(
     seed: u64,
     n: u32,
     patience: Duration,
-) -> Result<LiveRun, LiveAttemptError> {
+) -> Result<LiveRunResult, LiveAttemptError> {
     // Declared first so that it is dropped last: the servers write to it until they die.
-    let folder = ServerDirectory::new()?;
+    let folder = ServerTempDir::new()?;
     let origin = Instant::now();
     let (due, dues) = unbounded_channel();
     let (ports, listeners) = listeners(plan, binary)?;
@@ -146,7 +146,7 @@ async fn attempt(
     });
     let sentinels = sentinels.collect::<Result<Vec<_>, _>>()?;
     let context = LiveRunState::new(plan.clone(), (nodes, sentinels), due, origin);
-    let timeline = LiveTimeline::new(context.clone());
+    let timeline = LiveTimelineExecutor::new(context.clone());
     let clients = LiveClients::new(context.clone(), seed);
     let event = RecordedEvent::Meta {
         label: binary.label.clone(),
@@ -186,7 +186,7 @@ async fn attempt(
     }
     clients.begin();
     spawn_local(timeline.clone().perform_delayed(dues));
-    let lag = LagMonitor::default();
+    let lag = EventLoopLagMonitor::default();
     tokio::select! {
         biased;
         () = context.failed.notified() => {}
@@ -202,18 +202,18 @@ fn nodes(
     binary: &ServerBinary,
     root: &Path,
     ports: &[ServerPorts],
-) -> Result<(Vec<LiveNode>, Vec<UnboundedReceiver<OperatorBatch>>), LiveAttemptError> {
+) -> Result<(Vec<LiveNode>, Vec<UnboundedReceiver<OperatorPipeline>>), LiveAttemptError> {
     let (mut nodes, mut orders) = (Vec::new(), Vec::new());
     for (id, (node, own)) in plan.nodes.iter().zip(ports).enumerate() {
         let begins = match &plan.cluster {
             Some(cluster) => {
                 let with_shards = binary.is_at_least(7, 2);
                 let me = NodeId(id as u16);
-                InitialTopology::InCluster(nodes_conf(plan, cluster, ports, me, with_shards))
+                InitialServerRole::InCluster(nodes_conf(plan, cluster, ports, me, with_shards))
             }
             None => {
                 let primary = node.replica_of;
-                InitialTopology::Following(
+                InitialServerRole::Following(
                     primary.map(|primary| ports[usize::from(primary.0)].proxy),
                 )
             }
@@ -310,7 +310,11 @@ fn has_self_replication(plan: &Plan) -> bool {
 }
 
 /// Runs until the faults have healed and the load has drained, or a server dies.
-async fn phases(context: &Rc<LiveRunState>, timeline: &LiveTimeline, clients: &Rc<LiveClients>) {
+async fn phases(
+    context: &Rc<LiveRunState>,
+    timeline: &LiveTimelineExecutor,
+    clients: &Rc<LiveClients>,
+) {
     let limits = context.plan.limits;
     let until = |at: Time| tokio::time::sleep_until(context.instant(at).into());
     let drain = async {
@@ -354,7 +358,7 @@ async fn finish(
     context: &Rc<LiveRunState>,
     clients: &Rc<LiveClients>,
     late: Duration,
-) -> Result<LiveRun, LiveAttemptError> {
+) -> Result<LiveRunResult, LiveAttemptError> {
     if let Some(why) = context.failure.take() {
         let tails = context.log_tails();
         return Err(LiveAttemptError::Underway(format!("{why}; {tails}")));
@@ -378,7 +382,7 @@ async fn finish(
     });
     let mut lines = context.take_lines();
     lines.sort_by(|one, other| one.t.total_cmp(&other.t));
-    Ok(LiveRun {
+    Ok(LiveRunResult {
         lines,
         seen,
         judged,

@@ -8,9 +8,9 @@ const PERIOD: Duration = Duration::from_millis(5);
 
 /// The largest lag of the driver's event loop so far.
 #[derive(Debug, Default)]
-pub(crate) struct LagMonitor(Cell<Duration>);
+pub(crate) struct EventLoopLagMonitor(Cell<Duration>);
 
-impl LagMonitor {
+impl EventLoopLagMonitor {
     /// Samples the lag until the future is dropped. Anything that delays this task, whether a busy
     /// machine or another task, delays the clients and proxies too.
     pub(crate) async fn measure(&self) {
@@ -32,7 +32,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_blocking_task_shows_as_lag() {
-        let lag = LagMonitor::default();
+        let lag = EventLoopLagMonitor::default();
         let busy = async {
             tokio::time::sleep(Duration::from_millis(1)).await;
             std::thread::sleep(Duration::from_millis(60));

@@ -28,7 +28,7 @@ struct SentWrite {
 
 /// The clients' writes in a live run.
 #[derive(Debug, Default)]
-pub struct WriteLog {
+pub struct LostWriteDetector {
     sets: BTreeMap<WriteId, SentWrite>,
     /// The acknowledgement time of each successful write.
     served: BTreeMap<WriteId, Time>,
@@ -42,7 +42,7 @@ type KeyValues = BTreeMap<u32, Resp>;
 /// A node's final writes, whether it is a primary, and whether it is running.
 pub type FinalNodeData = (Dataset, bool, bool);
 
-impl WriteLog {
+impl LostWriteDetector {
     /// Records a command that a client sends.
     pub fn sent(&mut self, at: Time, command: Command) {
         if let Command::Set(key, write) = command {
@@ -172,8 +172,8 @@ mod tests {
     }
 
     /// Returns two sequential writes to one key, and a third that overlaps the second.
-    fn written() -> WriteLog {
-        let mut written = WriteLog::default();
+    fn written() -> LostWriteDetector {
+        let mut written = LostWriteDetector::default();
         for (write, sent, served) in [(1, 10, 20), (2, 30, 50), (3, 40, 60)] {
             written.sent(at(sent), Command::Set(7, WriteId(write)));
             let writes = WriteRange {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     /// Returns the writes that survive on a node whose key holds `value`.
-    fn surviving_writes(written: &WriteLog, value: Resp) -> Vec<u32> {
+    fn surviving_writes(written: &LostWriteDetector, value: Resp) -> Vec<u32> {
         let data = written.surviving_writes(&KeyValues::from([(7, value)]));
         (1..=3).filter(|write| data.has(WriteId(*write))).collect()
     }

@@ -30,7 +30,7 @@ pub mod trampoline;
 mod unblock;
 pub mod verdict;
 
-pub use drive::{LiveRun, drive};
+pub use drive::{LiveRunResult, drive};
 pub use error::LiveError;
 pub use process::binary::ServerBinary;
 pub use process::cleanup::end_servers_on_signals;

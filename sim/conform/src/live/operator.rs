@@ -10,14 +10,14 @@ use rebound_engine::Time;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Command, CommandKind, FailoverState, NodeId, PeerAction, Role, ServerEvent,
+    Command, CommandKind, FailoverState, MembershipSubcommand, NodeId, Role, ServerEvent,
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 
-use super::context::{OperatorBatch, node_letter};
-use super::net::admin_connection::DirectConnection;
-use super::timeline::LiveTimeline;
+use super::context::{OperatorPipeline, node_letter};
+use super::net::admin_connection::LiveAdminConnection;
+use super::timeline::LiveTimelineExecutor;
 use crate::answer::{Resp, answer};
 use crate::recording::RecordedEvent;
 
@@ -31,15 +31,15 @@ struct PendingOperatorCommand {
     at: Time,
     /// The commands that it executes: itself, a transaction's commands for `EXEC`, or none.
     runs: Vec<Command>,
-    /// Set on the last command of an [`OperatorBatch`].
+    /// Set on the last command of an [`OperatorPipeline`].
     answered: Option<oneshot::Sender<()>>,
 }
 
 /// The commands queued since `MULTI`, or `None` outside a transaction.
 #[derive(Debug, Default)]
-struct QueuedCommands(Option<Vec<Command>>);
+struct MultiCommandQueue(Option<Vec<Command>>);
 
-impl QueuedCommands {
+impl MultiCommandQueue {
     /// Tracks a sent command, and returns the commands that it executes unless it fails.
     fn send(&mut self, command: Command) -> Vec<Command> {
         match (command, &mut self.0) {
@@ -70,26 +70,26 @@ fn succeeded_commands<'a>(asked: &'a PendingOperatorCommand, reply: &Resp) -> Ve
     }
 }
 
-struct LiveOperator {
-    timeline: Rc<LiveTimeline>,
+struct LiveOperatorClient {
+    timeline: Rc<LiveTimelineExecutor>,
     node: NodeId,
-    conn: Option<DirectConnection>,
+    conn: Option<LiveAdminConnection>,
     open: VecDeque<PendingOperatorCommand>,
-    transaction: QueuedCommands,
+    transaction: MultiCommandQueue,
 }
 
 /// Runs a node's operator until the run ends.
 pub async fn run(
-    timeline: Rc<LiveTimeline>,
+    timeline: Rc<LiveTimelineExecutor>,
     node: NodeId,
-    mut batches: UnboundedReceiver<OperatorBatch>,
+    mut batches: UnboundedReceiver<OperatorPipeline>,
 ) {
-    let mut operator = LiveOperator {
+    let mut operator = LiveOperatorClient {
         timeline,
         node,
         conn: None,
         open: VecDeque::new(),
-        transaction: QueuedCommands::default(),
+        transaction: MultiCommandQueue::default(),
     };
     loop {
         tokio::select! {
@@ -105,18 +105,18 @@ pub async fn run(
 }
 
 /// Waits for a reply, or forever if there is no connection.
-async fn next_reply(conn: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
+async fn next_reply(conn: &mut Option<LiveAdminConnection>) -> std::io::Result<Resp> {
     match conn {
         Some(conn) => conn.read_reply().await,
         None => std::future::pending().await,
     }
 }
 
-impl LiveOperator {
-    async fn send(&mut self, batch: OperatorBatch) {
+impl LiveOperatorClient {
+    async fn send(&mut self, batch: OperatorPipeline) {
         let timeline = self.timeline.clone();
         let context = &timeline.context;
-        let OperatorBatch { commands, answered } = batch;
+        let OperatorPipeline { commands, answered } = batch;
         if !self.connected().await {
             // As in the model, commands for a dead server are dropped.
             return;
@@ -130,7 +130,7 @@ impl LiveOperator {
                 context.fail(format!("{name} cannot be sent to a real server"));
                 return;
             };
-            if let Command::ClusterPeer(PeerAction::Meet, peer) = command
+            if let Command::ClusterPeer(MembershipSubcommand::Meet, peer) = command
                 && let Some(bus) = context.node(*peer).ports.bus
             {
                 words.push(bus.proxy.to_string());
@@ -178,7 +178,7 @@ impl LiveOperator {
             if self.conn.is_some() {
                 return true;
             }
-            match DirectConnection::open(node.ports.own).await {
+            match LiveAdminConnection::open(node.ports.own).await {
                 Ok(conn) => {
                     let event = RecordedEvent::Connect {
                         node: node_letter(self.node),
@@ -198,7 +198,7 @@ impl LiveOperator {
     fn forget(&mut self) {
         self.conn = None;
         self.open.clear();
-        self.transaction = QueuedCommands::default();
+        self.transaction = MultiCommandQueue::default();
     }
 
     fn closed(&mut self) {
@@ -291,7 +291,7 @@ mod tests {
 
     /// Returns, for each reply, the kinds of the commands that it shows to have succeeded.
     fn done(exchange: &[(Command, Resp)]) -> Vec<Vec<CommandKind>> {
-        let mut transaction = QueuedCommands::default();
+        let mut transaction = MultiCommandQueue::default();
         let each = exchange.iter().map(|(command, reply)| {
             let asked = PendingOperatorCommand {
                 command: *command,

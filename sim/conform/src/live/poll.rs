@@ -13,8 +13,8 @@ use serde_json::{Map, Value};
 
 use super::cluster_poll;
 use super::context::{LiveRunState, node_letter};
-use super::net::admin_connection::DirectConnection;
-use super::timeline::LiveTimeline;
+use super::net::admin_connection::LiveAdminConnection;
+use super::timeline::LiveTimelineExecutor;
 use crate::recording::RecordedEvent;
 
 const PERIOD: Duration = Duration::from_millis(5);
@@ -37,9 +37,9 @@ const FIELDS: [&str; 11] = [
 ];
 
 /// Polls a node until the run ends.
-pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
+pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
     let context = timeline.context.clone();
-    let mut conn: Option<DirectConnection> = None;
+    let mut conn: Option<LiveAdminConnection> = None;
     let mut known = Map::new();
     let mut last: Option<ReplicationStatus> = None;
     let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
@@ -117,7 +117,7 @@ fn record_log(context: &LiveRunState, node: NodeId) {
 async fn ask(
     context: &LiveRunState,
     node: NodeId,
-    conn: &mut DirectConnection,
+    conn: &mut LiveAdminConnection,
 ) -> std::io::Result<Option<String>> {
     let mut answer = std::pin::pin!(conn.request_text("INFO replication"));
     loop {

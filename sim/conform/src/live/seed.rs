@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Faults, LiveRunObstacle, Plan, StepTiming, TimelineAction, TimelineItem, live_obstacles,
+    LiveRunObstacle, Plan, RandomFaultsPlan, StepTiming, TimelineAction, TimelineStep,
+    live_obstacles,
 };
 use rebound_sim::world::random_faults;
 
@@ -52,14 +53,14 @@ fn fix_faults(
             });
             continue;
         }
-        fixed.timeline.push(TimelineItem {
+        fixed.timeline.push(TimelineStep {
             occasion: StepTiming::At(drawn.begins),
             after: Duration::ZERO,
             action: with_duration(&spec.action, drawn.lasts),
             may_fail: true,
         });
     }
-    fixed.faults = Faults::default();
+    fixed.faults = RandomFaultsPlan::default();
     (fixed, left_out)
 }
 

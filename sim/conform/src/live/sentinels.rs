@@ -15,15 +15,15 @@ use rebound_sim::valkey::NodeId;
 
 use super::context::{LiveRunState, LiveSentinel, node_letter, sentinel_name};
 use super::error::{LiveAttemptError, LiveError};
-use super::net::admin_connection::DirectConnection;
+use super::net::admin_connection::LiveAdminConnection;
 use super::net::listener::ProxyListener;
 use super::process::binary::ServerBinary;
 use super::process::ports::ServerPorts;
 use super::process::server::LiveProcess;
-use super::proxy::tcp::{self, ProxyRoute};
-use super::timeline::LiveTimeline;
+use super::proxy::tcp::{self, ProxyConnectionParams};
+use super::timeline::LiveTimelineExecutor;
 use crate::answer::{Resp, field};
-use crate::observe::sentinels::InstanceNames;
+use crate::observe::sentinels::SentinelLogNameMap;
 use crate::recording::RecordedEvent;
 
 /// The interval of log reads and of readiness polls.
@@ -101,7 +101,7 @@ async fn serve(context: Rc<LiveRunState>, id: SentinelId, listener: ProxyListene
             context.plan.sentinel_host(from),
             context.plan.sentinel_host(id),
         );
-        Some(ProxyRoute::unrecorded(ends, sentinel.ports.own))
+        Some(ProxyConnectionParams::unrecorded(ends, sentinel.ports.own))
     };
     let behind = ("a Sentinel", &sentinel.server);
     tcp::serve(&context, behind, listener, link_from).await;
@@ -109,7 +109,7 @@ async fn serve(context: Rc<LiveRunState>, id: SentinelId, listener: ProxyListene
 
 /// Starts all Sentinels, and waits until they know the nodes and each other.
 pub(super) async fn start_all(
-    timeline: &Rc<LiveTimeline>,
+    timeline: &Rc<LiveTimelineExecutor>,
     listeners: Vec<ProxyListener>,
     patience: Duration,
 ) -> Result<(), LiveAttemptError> {
@@ -142,7 +142,7 @@ pub(super) async fn start_all(
 
 /// Returns whether a Sentinel considers the primary healthy and has discovered every instance.
 async fn is_ready(context: &LiveRunState, sentinel: &LiveSentinel) -> bool {
-    let Ok(mut line) = DirectConnection::open(sentinel.ports.own).await else {
+    let Ok(mut line) = LiveAdminConnection::open(sentinel.ports.own).await else {
         return false;
     };
     let reply = line.request(&format!("SENTINEL MASTER {MONITORED}")).await;
@@ -172,9 +172,9 @@ async fn is_ready(context: &LiveRunState, sentinel: &LiveSentinel) -> bool {
 }
 
 /// Follows a Sentinel's log until the run ends.
-async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
+async fn follow_log(timeline: Rc<LiveTimelineExecutor>, id: SentinelId) {
     let context = &timeline.context;
-    let mut names = InstanceNames::default();
+    let mut names = SentinelLogNameMap::default();
     for (node, own) in context.ids().zip(&context.nodes) {
         let name = node_letter(node).to_lowercase();
         names.ports.insert(own.ports.proxy, name);
@@ -196,9 +196,9 @@ async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
 
 /// Traces the event in a line of a Sentinel's log, and fires its trigger.
 fn trace_event(
-    timeline: &LiveTimeline,
+    timeline: &LiveTimelineExecutor,
     id: SentinelId,
-    names: &InstanceNames,
+    names: &SentinelLogNameMap,
     ago: Duration,
     line: &str,
 ) {

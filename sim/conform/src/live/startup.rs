@@ -10,7 +10,7 @@ use rebound_sim::valkey::{NodeId, Persistence};
 use super::cluster_poll;
 use super::context::{LiveRunState, node_letter};
 use super::error::LiveAttemptError;
-use super::net::admin_connection::DirectConnection;
+use super::net::admin_connection::LiveAdminConnection;
 use super::process::cluster_config;
 use crate::answer::Resp;
 use crate::recording::{ClusterNodesEntry, RecordedEvent};
@@ -22,7 +22,7 @@ pub(super) async fn wait_until_synced(
     rest: Duration,
 ) -> Result<(), LiveAttemptError> {
     let limit = Instant::now() + patience;
-    let mut lines: Vec<Option<DirectConnection>> = context.ids().map(|_| None).collect();
+    let mut lines: Vec<Option<LiveAdminConnection>> = context.ids().map(|_| None).collect();
     let mut wanted = vec![None; lines.len()];
     let mut unready = String::new();
     while Instant::now() < limit {
@@ -77,7 +77,7 @@ pub(super) async fn wait_until_synced(
 async fn ready(
     context: &LiveRunState,
     node: NodeId,
-    conn: &mut Option<DirectConnection>,
+    conn: &mut Option<LiveAdminConnection>,
     wanted: &mut Option<u64>,
 ) -> Option<bool> {
     if conn.is_none() {
@@ -118,7 +118,7 @@ async fn ready(
 async fn sees_cluster(
     context: &LiveRunState,
     node: NodeId,
-    conn: &mut DirectConnection,
+    conn: &mut LiveAdminConnection,
 ) -> Option<bool> {
     let info = conn.request_text("CLUSTER INFO").await.ok()??;
     let nodes = conn.request_text("CLUSTER NODES").await.ok()??;
@@ -173,7 +173,7 @@ fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option
 /// `repl-diskless-sync-delay` and node timeout, and the snapshot that a restart will load.
 async fn apply_settings(
     context: &Rc<LiveRunState>,
-    lines: Vec<Option<DirectConnection>>,
+    lines: Vec<Option<LiveAdminConnection>>,
     limit: Instant,
 ) -> Result<(), LiveAttemptError> {
     for (node, conn) in context.plan.nodes.iter().zip(lines) {
@@ -203,7 +203,11 @@ async fn apply_settings(
 
 /// Sends a command and expects `OK`. Retries while the snapshot for a resync is being written,
 /// because a server writes only one at a time.
-async fn expect_ok(conn: &mut DirectConnection, text: &str, limit: Instant) -> Result<(), String> {
+async fn expect_ok(
+    conn: &mut LiveAdminConnection,
+    text: &str,
+    limit: Instant,
+) -> Result<(), String> {
     loop {
         match conn.request(text).await {
             Ok(Resp::Simple(ok)) if ok == "OK" => return Ok(()),
@@ -267,7 +271,7 @@ mod tests {
             }
         };
         let client = async {
-            let mut conn = DirectConnection::open(port).await.expect("a connection");
+            let mut conn = LiveAdminConnection::open(port).await.expect("a connection");
             let limit = Instant::now() + Duration::from_secs(60);
             expect_ok(&mut conn, "SAVE", limit).await
         };

@@ -14,10 +14,10 @@ use rebound_sim::valkey::{FailoverState, NodeId, ReplicationStatus, Role};
 use tokio::sync::{mpsc, oneshot};
 
 use super::context::{
-    LatestNodeRole, LiveNode, LiveRunState, OperatorBatch, bus_proxy_name, node_letter,
+    LatestNodeRole, LiveNode, LiveRunState, OperatorPipeline, bus_proxy_name, node_letter,
     sentinel_name,
 };
-use super::net::admin_connection::DirectConnection;
+use super::net::admin_connection::LiveAdminConnection;
 use super::net::faults::duration;
 use crate::answer::Resp;
 use crate::recording::{ProxyDirection, RecordedEvent};
@@ -26,16 +26,16 @@ use crate::recording::{ProxyDirection, RecordedEvent};
 pub type ReplySignal = oneshot::Receiver<()>;
 
 /// The executor of a live run's timeline.
-pub struct LiveTimeline {
+pub struct LiveTimelineExecutor {
     pub context: Rc<LiveRunState>,
     /// The stopped nodes, with one entry for each active pause.
     stopped: RefCell<Vec<NodeId>>,
-    me: Weak<LiveTimeline>,
+    me: Weak<LiveTimelineExecutor>,
 }
 
-impl LiveTimeline {
-    pub fn new(context: Rc<LiveRunState>) -> Rc<LiveTimeline> {
-        Rc::new_cyclic(|me| LiveTimeline {
+impl LiveTimelineExecutor {
+    pub fn new(context: Rc<LiveRunState>) -> Rc<LiveTimelineExecutor> {
+        Rc::new_cyclic(|me| LiveTimelineExecutor {
             context,
             stopped: RefCell::default(),
             me: me.clone(),
@@ -43,7 +43,7 @@ impl LiveTimeline {
     }
 
     /// Starts the scenario's clock and schedules the timed items.
-    pub fn begin(self: &Rc<LiveTimeline>) {
+    pub fn begin(self: &Rc<LiveTimelineExecutor>) {
         self.context.begin();
         for (item, each) in self.context.plan.timeline.iter().enumerate() {
             if let StepTiming::At(at) = each.occasion {
@@ -107,7 +107,7 @@ impl LiveTimeline {
 
     /// Runs each of the triggered `items` after its delay.
     pub async fn perform_delayed(
-        self: Rc<LiveTimeline>,
+        self: Rc<LiveTimelineExecutor>,
         mut items: mpsc::UnboundedReceiver<usize>,
     ) {
         while let Some(item) = items.recv().await {
@@ -125,7 +125,7 @@ impl LiveTimeline {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
             // The operator's task ends only with the run.
-            let order = OperatorBatch { commands, answered };
+            let order = OperatorPipeline { commands, answered };
             let _ = context.node(*node).operator.send(order);
             return Some(waits);
         }
@@ -220,7 +220,11 @@ impl LiveTimeline {
     }
 
     /// Runs `undo` after `lasts`.
-    pub(super) fn after(&self, lasts: Duration, undo: impl FnOnce(&LiveTimeline) + 'static) {
+    pub(super) fn after(
+        &self,
+        lasts: Duration,
+        undo: impl FnOnce(&LiveTimelineExecutor) + 'static,
+    ) {
         let Some(timeline) = self.me.upgrade() else {
             return;
         };
@@ -322,7 +326,11 @@ fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<Re
 }
 
 /// Applies a timeline action to a Sentinel.
-fn act_on_sentinel(timeline: &LiveTimeline, which: SentinelTarget, action: &SentinelAction) {
+fn act_on_sentinel(
+    timeline: &LiveTimelineExecutor,
+    which: SentinelTarget,
+    action: &SentinelAction,
+) {
     let context = &timeline.context;
     let id = match (which, context.leader.get()) {
         (SentinelTarget::This(id), _) | (SentinelTarget::Leader, Some(id)) => id,
@@ -379,7 +387,7 @@ fn restart_sentinel(context: &LiveRunState, id: SentinelId) {
 /// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
 /// expect it.
 async fn command_sentinel(context: &LiveRunState, id: SentinelId, commands: &[SentinelCommand]) {
-    let Ok(mut line) = DirectConnection::open(context.sentinel(id).ports.own).await else {
+    let Ok(mut line) = LiveAdminConnection::open(context.sentinel(id).ports.own).await else {
         return;
     };
     for command in commands {

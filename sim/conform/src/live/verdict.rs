@@ -7,7 +7,7 @@ use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::drive::LiveRun;
+use super::drive::LiveRunResult;
 use super::error::LiveError;
 use crate::agreement::{ComparedAspect, difference, observation};
 use crate::observe::findings::{LiveFindings, check_live_support};
@@ -20,7 +20,7 @@ pub use crate::compat::verdict::*;
 /// The verdict of real servers on a finding of the model.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "Verdict", rename_all = "kebab-case")]
-pub enum LiveVerdict {
+pub enum FindingConfirmation {
     /// The real servers have the finding too.
     Confirmed,
     /// The real servers do not have the finding.
@@ -32,11 +32,11 @@ pub enum LiveVerdict {
 /// One check's findings in a model run, with the verdict of real servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename = "FindingJudged")]
-pub struct FindingVerdict {
+pub struct LiveVerifiedFindings {
     /// The check.
     pub check: CheckId,
     /// The verdict of the real servers.
-    pub verdict: LiveVerdict,
+    pub verdict: FindingConfirmation,
     /// The number of findings in the model, and the first of them.
     pub model: String,
     /// The result on the real servers, or the reason that it cannot be observed.
@@ -44,7 +44,7 @@ pub struct FindingVerdict {
 }
 
 /// Returns a verdict for each check that has findings in the model's run.
-pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<FindingVerdict> {
+pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<LiveVerifiedFindings> {
     judge_each(model, |check| verdict(check, live))
 }
 
@@ -53,28 +53,28 @@ pub fn judge_findings_by_runs(
     model: &RunReport,
     plan: &Plan,
     real: &[RunMetrics],
-) -> Vec<FindingVerdict> {
+) -> Vec<LiveVerifiedFindings> {
     judge_each(model, |check| {
         if !can_judge(plan, check) {
             let why = "cannot be observed from outside a server";
-            return (LiveVerdict::CannotBeJudged, why.to_owned());
+            return (FindingConfirmation::CannotBeJudged, why.to_owned());
         }
         let found: Vec<_> = real.iter().filter_map(|run| run.findings(check)).collect();
         let runs = format!("in {} of {} runs", found.len(), real.len());
         match found.first() {
             Some((total, first)) => (
-                LiveVerdict::Confirmed,
+                FindingConfirmation::Confirmed,
                 format!("{runs}; {total} in one, the first: {first}"),
             ),
-            None => (LiveVerdict::Refuted, runs),
+            None => (FindingConfirmation::Refuted, runs),
         }
     })
 }
 
 fn judge_each(
     model: &RunReport,
-    verdict: impl Fn(CheckId) -> (LiveVerdict, String),
-) -> Vec<FindingVerdict> {
+    verdict: impl Fn(CheckId) -> (FindingConfirmation, String),
+) -> Vec<LiveVerifiedFindings> {
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
     for check in CheckId::ALL {
@@ -84,7 +84,7 @@ fn judge_each(
         let first = model.findings.iter().find(|finding| finding.check == check);
         let first = first.map_or("", |finding| finding.why.as_str());
         let (verdict, seen) = verdict(check);
-        found.push(FindingVerdict {
+        found.push(LiveVerifiedFindings {
             check,
             verdict,
             model: format!("{total}, the first: {first}"),
@@ -94,30 +94,30 @@ fn judge_each(
     found
 }
 
-fn verdict(check: CheckId, live: &LiveFindings) -> (LiveVerdict, String) {
+fn verdict(check: CheckId, live: &LiveFindings) -> (FindingConfirmation, String) {
     if let Err(why) = check_live_support(check) {
-        return (LiveVerdict::CannotBeJudged, why.to_owned());
+        return (FindingConfirmation::CannotBeJudged, why.to_owned());
     }
     match live.totals.get(&check) {
         Some(total) => {
             let first = live.found.iter().find(|found| found.cause.check() == check);
             let first = first.map_or("", |found| found.why.as_str());
             (
-                LiveVerdict::Confirmed,
+                FindingConfirmation::Confirmed,
                 format!("{total}, the first: {first}"),
             )
         }
         // Later writes to the same keys can hide a lost write.
         None if check == CheckId::LostWrite => (
-            LiveVerdict::CannotBeJudged,
+            FindingConfirmation::CannotBeJudged,
             "no key's final value proves a lost write".to_owned(),
         ),
-        None => (LiveVerdict::Refuted, "no finding".to_owned()),
+        None => (FindingConfirmation::Refuted, "no finding".to_owned()),
     }
 }
 
 /// Checks that the model has an equivalent for every reply of the real servers.
-pub fn check_replies(run: &LiveRun) -> Vec<ComparedAspect> {
+pub fn check_replies(run: &LiveRunResult) -> Vec<ComparedAspect> {
     let unknown = run.unknown.iter();
     let unknown = unknown.map(|(at, what)| difference(ms(*at), what, "has no such reply"));
     vec![observation("replies known to the model", 1, unknown)]

@@ -42,25 +42,27 @@ pub(super) fn compare_with_more_runs<H>(
 }
 
 /// The facts of the model's runs. Each has one value, such as a time, for each run that has it.
-pub(super) struct ModelFacts<F, V = ()> {
+pub(super) struct ModelObservationTable<F, V = ()> {
     runs: usize,
     facts: BTreeMap<F, Vec<V>>,
 }
 
-impl<F: Ord> ModelFacts<F> {
+impl<F: Ord> ModelObservationTable<F> {
     /// Collects facts that have no value.
-    pub(super) fn of(runs: impl IntoIterator<Item: IntoIterator<Item = F>>) -> ModelFacts<F> {
+    pub(super) fn of(
+        runs: impl IntoIterator<Item: IntoIterator<Item = F>>,
+    ) -> ModelObservationTable<F> {
         let runs = runs.into_iter();
-        ModelFacts::with_values(runs.map(|run| run.into_iter().map(|fact| (fact, ()))))
+        ModelObservationTable::with_values(runs.map(|run| run.into_iter().map(|fact| (fact, ()))))
     }
 }
 
-impl<F: Ord, V> ModelFacts<F, V> {
+impl<F: Ord, V> ModelObservationTable<F, V> {
     /// Collects the facts of each run. If a run repeats a fact, its first value counts.
     pub(super) fn with_values(
         runs: impl IntoIterator<Item: IntoIterator<Item = (F, V)>>,
-    ) -> ModelFacts<F, V> {
-        let mut model = ModelFacts {
+    ) -> ModelObservationTable<F, V> {
+        let mut model = ModelObservationTable {
             runs: 0,
             facts: BTreeMap::<F, Vec<V>>::new(),
         };
@@ -104,7 +106,7 @@ impl<F: Ord, V> ModelFacts<F, V> {
     }
 }
 
-impl ModelFacts<String> {
+impl ModelObservationTable<String> {
     /// Lists the first three facts and counts the rest.
     pub(super) fn alternatives(&self) -> String {
         let mut listed: Vec<String> = self.allowed().take(3).cloned().collect();
@@ -123,7 +125,7 @@ impl ModelFacts<String> {
     }
 }
 
-impl ModelFacts<String, Millis> {
+impl ModelObservationTable<String, Millis> {
     /// Reports recorded events that no model run has, and missing events that every model run has.
     /// `is_due` returns whether the recording lasts long enough to show an event at the given time.
     pub(super) fn event_differences(
@@ -146,7 +148,7 @@ impl ModelFacts<String, Millis> {
 }
 
 /// The time that a real run took to reach a milestone.
-pub(super) struct MilestoneDuration {
+pub(super) struct TimeToMilestone {
     pub what: String,
     pub at: Millis,
     pub took: Millis,
@@ -154,7 +156,7 @@ pub(super) struct MilestoneDuration {
     pub slack: Millis,
 }
 
-impl MilestoneDuration {
+impl TimeToMilestone {
     /// Returns a difference if the step lies outside the model's range, given the lag `late`.
     pub(super) fn outside(
         &self,
@@ -179,7 +181,7 @@ mod tests {
     /// Returns whether a recording lacks an event that each model run has this many times.
     fn is_missing(times_in_runs: &[usize]) -> bool {
         let run = |times: &usize| vec![("+sdown".to_owned(), 1.0); *times];
-        let model = ModelFacts::with_values(times_in_runs.iter().map(run));
+        let model = ModelObservationTable::with_values(times_in_runs.iter().map(run));
         !model.event_differences(&[], |_| true).is_empty()
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rebound_engine::{ChoiceValue, Distribution, Duration, RandomChooser, TieBreak, Time};
 use rebound_net::TcpTimers;
 use rebound_sim::scenario::{
-    HostSelector, LIVE_FALLBACK, PathPlan, Plan, SentinelAction, StepTiming, TimelineAction,
+    HostSelector, LIVE_FALLBACK, NetworkPathPlan, Plan, SentinelAction, StepTiming, TimelineAction,
     Trigger,
 };
 use rebound_sim::valkey::{FailoverState, NodeId};
@@ -154,14 +154,14 @@ fn add_jitter(plan: &mut Plan, (from, to): (HostSelector, HostSelector), by: Dur
         | HostSelector::OutsideZone(_)
         | HostSelector::Sentinel(_) => end == whole,
     };
-    let is_meant = |path: &PathPlan| part_of(path.from, from) && part_of(path.to, to);
+    let is_meant = |path: &NetworkPathPlan| part_of(path.from, from) && part_of(path.to, to);
     for path in network.paths.iter_mut().filter(|path| is_meant(path)) {
         (path.forward, path.backward) = (slower(path.forward), slower(path.backward));
     }
     // The general path goes first, so that paths between particular hosts override it.
     let first = network.paths.iter().position(is_meant);
     let usual = slower(0);
-    let all = PathPlan {
+    let all = NetworkPathPlan {
         from,
         to,
         forward: usual,
@@ -251,7 +251,7 @@ mod tests {
     use rebound_sim::valkey::Behaviour;
 
     use super::*;
-    use crate::ModelRunEnvelope;
+    use crate::ReferenceModelRuns;
 
     /// Over a slow path, connecting takes longer than the operator waits before `REPLICAOF NO ONE`.
     #[test]
@@ -262,7 +262,7 @@ mod tests {
             "timeline": [{"at": "1ms", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "slow.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 20);
+        let envelope = ReferenceModelRuns::new(Arc::new(plan), behaviour, 20);
         for seen in envelope.observed_runs() {
             let states = |node: usize| seen.states[node].iter().map(|(_, state)| state.as_str());
             assert_eq!(
@@ -331,7 +331,7 @@ mod tests {
             "timeline": [{"at": "500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "tie.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 40);
+        let envelope = ReferenceModelRuns::new(Arc::new(plan), behaviour, 40);
         let promoted = envelope.observed_runs().map(|seen| {
             let is_primary = |node: &usize| {
                 let last = seen.states[*node].last();

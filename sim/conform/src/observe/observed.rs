@@ -12,11 +12,13 @@ use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
     Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
-use rebound_view::{CommandView as OpenCommand, NodeView, RoleStatus, RunState};
+use rebound_view::{
+    ReplicationRoleState, RunState, TrackedCommand as OpenCommand, TrackedNodeState,
+};
 
 /// The occurrences of one command outcome.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct OutcomeOccurrences {
+pub struct CommandOutcomeStats {
     /// The number of commands.
     pub count: u32,
     /// The time of the first.
@@ -50,7 +52,7 @@ pub struct ObservedRun {
     /// The handshakes, by connecting node, accepting node and connection number.
     pub exchanges: BTreeMap<(NodeId, NodeId, u64), ObservedHandshake>,
     /// The command outcomes, by client group and description.
-    pub commands: BTreeMap<(usize, String), OutcomeOccurrences>,
+    pub commands: BTreeMap<(usize, String), CommandOutcomeStats>,
     run: RunState,
     /// Connections that were opened during the warm-up.
     early: BTreeSet<(NodeId, NodeId, u64)>,
@@ -157,7 +159,7 @@ impl ObservedRun {
         let outcome = self
             .commands
             .entry((group, class))
-            .or_insert(OutcomeOccurrences {
+            .or_insert(CommandOutcomeStats {
                 count: 0,
                 first: at,
                 redirects: 0,
@@ -279,8 +281,8 @@ fn handshake_step(command: Command) -> Option<&'static str> {
 pub(crate) const NOT_RUNNING: &str = "not running";
 
 /// Describes a node's role, link and failover state.
-fn describe_state(node: &NodeView) -> String {
-    let Some(RoleStatus { role, link, .. }) = node.reported() else {
+fn describe_state(node: &TrackedNodeState) -> String {
+    let Some(ReplicationRoleState { role, link, .. }) = node.reported() else {
         return NOT_RUNNING.to_owned();
     };
     let role = match (role, link) {
@@ -387,7 +389,7 @@ mod tests {
     use rebound_sim::valkey::{Behaviour, WriteId};
 
     use super::*;
-    use crate::ModelRunEnvelope;
+    use crate::ReferenceModelRuns;
 
     /// Without writes, the wait ends in the event loop iteration in which it starts.
     #[test]
@@ -396,7 +398,7 @@ mod tests {
             "timeline": [{"at": "1s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "idle.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 5);
+        let envelope = ReferenceModelRuns::new(Arc::new(plan), behaviour, 5);
         for seen in envelope.observed_runs() {
             let states = seen.states[0].iter().map(|(_, state)| state.as_str());
             let passed = [

@@ -53,7 +53,7 @@ impl RecordingFileLine {
             RecordedEvent::Op { t0, hops, errs, .. } => {
                 instants.push(t0);
                 instants.extend(hops.iter_mut().map(|RecordedRedirect(_, at, _)| at));
-                instants.extend(errs.iter_mut().map(|FailedAttempt(_, at, _)| at));
+                instants.extend(errs.iter_mut().map(|FailedCommandAttempt(_, at, _)| at));
             }
             _ => {}
         }
@@ -96,7 +96,7 @@ pub struct RecordedRedirect(pub String, pub f64, pub String);
 /// A failed attempt of a command: the node, the time and the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Failure")]
-pub struct FailedAttempt(pub String, pub f64, pub String);
+pub struct FailedCommandAttempt(pub String, pub f64, pub String);
 
 /// One entry of `CLUSTER NODES`: flags such as `master,fail`, the primary or `-`, the config epoch,
 /// the link state and the slots.
@@ -298,7 +298,7 @@ pub enum RecordedEvent {
         hops: Vec<RecordedRedirect>,
         /// A sample of the failed attempts.
         #[serde(default)]
-        errs: Vec<FailedAttempt>,
+        errs: Vec<FailedCommandAttempt>,
         /// The total number of failed attempts.
         nerr: u32,
         /// Milliseconds from issue to end.

@@ -6,7 +6,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, NodeId};
 
-use super::command_parser::CommandReader;
+use super::command_parser::RecordedCommandParser;
 use super::replies;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
@@ -136,7 +136,7 @@ impl RecordedCommand {
 
 /// A command sent on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProbeRequest {
+pub struct RawClientRequest {
     pub at: Time,
     pub text: String,
     /// The parsed command, or the reason that the model does not support it.
@@ -147,7 +147,7 @@ pub struct ProbeRequest {
 
 /// A reply or Pub/Sub message received on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProbeConnectionMessage {
+pub struct RawClientReplyOrPush {
     pub at: Time,
     pub text: String,
     /// False for a Pub/Sub message.
@@ -156,13 +156,13 @@ pub struct ProbeConnectionMessage {
 
 /// A probe: a recorded connection whose client follows no redirects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecordedProbe {
+pub struct RecordedRawClient {
     /// The client's name.
     pub who: String,
     pub node: NodeId,
     pub opened_at: Time,
-    pub requests: Vec<ProbeRequest>,
-    pub received: Vec<ProbeConnectionMessage>,
+    pub requests: Vec<RawClientRequest>,
+    pub received: Vec<RawClientReplyOrPush>,
     /// The time at which the server closed the connection.
     pub closed: Option<Time>,
     /// The time at which the client closed it.
@@ -176,14 +176,14 @@ pub struct RecordedProbe {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReplayClients {
+pub struct RecordedClientTraffic {
     /// Commands that follow redirects, in order of issue.
     pub ops: Vec<RecordedCommand>,
     /// Probe connections, in order of opening.
-    pub probes: Vec<RecordedProbe>,
+    pub probes: Vec<RecordedRawClient>,
 }
 
-impl ReplayClients {
+impl RecordedClientTraffic {
     /// Reads the clients of a recording.
     ///
     /// # Errors
@@ -192,9 +192,9 @@ impl ReplayClients {
     pub fn of(
         recording: &[RecordingFileLine],
         servers: &NodeTable,
-        reader: &mut CommandReader,
-    ) -> Result<ReplayClients, RecordingError> {
-        let mut clients = ReplayClients::default();
+        reader: &mut RecordedCommandParser,
+    ) -> Result<RecordedClientTraffic, RecordingError> {
+        let mut clients = RecordedClientTraffic::default();
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
         let with_tx_lines: Vec<&str> = recording
             .iter()
@@ -215,13 +215,13 @@ impl ReplayClients {
                     open.insert(who, clients.probes.len());
                     clients
                         .probes
-                        .push(RecordedProbe::new(who, node, instant(line.t)));
+                        .push(RecordedRawClient::new(who, node, instant(line.t)));
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
                 RecordedEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
                     let node = servers.require(node, index)?;
-                    let mut probe = RecordedProbe::new(who, node, instant(line.t));
+                    let mut probe = RecordedRawClient::new(who, node, instant(line.t));
                     read_probe(&mut probe, line, index, servers, reader)?;
                     clients.probes.push(probe);
                 }
@@ -245,7 +245,7 @@ fn read_command(
     line: &RecordingFileLine,
     index: usize,
     servers: &NodeTable,
-    reader: &mut CommandReader,
+    reader: &mut RecordedCommandParser,
 ) -> Result<RecordedCommand, RecordingError> {
     let RecordedEvent::Op {
         kind,
@@ -288,11 +288,11 @@ fn read_command(
 }
 
 fn read_probe(
-    probe: &mut RecordedProbe,
+    probe: &mut RecordedRawClient,
     line: &RecordingFileLine,
     index: usize,
     servers: &NodeTable,
-    reader: &mut CommandReader,
+    reader: &mut RecordedCommandParser,
 ) -> Result<(), RecordingError> {
     let RecordedEvent::Probe {
         kind,
@@ -309,14 +309,14 @@ fn read_probe(
     probe.opened_at = at;
     let kind = ClientPreamble::of(kind, index)?;
     for command in kind.preamble() {
-        probe.requests.push(ProbeRequest {
+        probe.requests.push(RawClientRequest {
             at,
             text: command.kind().name().to_owned(),
             command: Ok(*command),
             after: probe.received.len(),
         });
         // The replies to the setup commands were not recorded, so any reply matches.
-        probe.received.push(ProbeConnectionMessage {
+        probe.received.push(RawClientReplyOrPush {
             at,
             text: "anything".to_owned(),
             answers: true,
@@ -332,7 +332,7 @@ fn read_probe(
         reader,
     );
     if !reply.is_null() {
-        probe.received.push(ProbeConnectionMessage {
+        probe.received.push(RawClientReplyOrPush {
             at: at + length(*lat),
             text: replies::recorded(reply, cmd, servers),
             answers: true,
@@ -341,9 +341,9 @@ fn read_probe(
     Ok(())
 }
 
-impl RecordedProbe {
-    fn new(who: &str, node: NodeId, opened_at: Time) -> RecordedProbe {
-        RecordedProbe {
+impl RecordedRawClient {
+    fn new(who: &str, node: NodeId, opened_at: Time) -> RecordedRawClient {
+        RecordedRawClient {
             who: who.to_owned(),
             node,
             opened_at,
@@ -363,11 +363,11 @@ impl RecordedProbe {
         event: &RecordedEvent,
         at: Time,
         servers: &NodeTable,
-        reader: &mut CommandReader,
+        reader: &mut RecordedCommandParser,
     ) {
         let answers = self.answer_positions().count();
         match event {
-            RecordedEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
+            RecordedEvent::Tx { cmd, .. } => self.requests.push(RawClientRequest {
                 at,
                 text: cmd.clone(),
                 command: reader.command(cmd),
@@ -379,13 +379,13 @@ impl RecordedProbe {
                 let answers = text != replies::MESSAGE;
                 self.duplicated_messages += usize::from(!answers);
                 self.received
-                    .push(ProbeConnectionMessage { at, text, answers });
+                    .push(RawClientReplyOrPush { at, text, answers });
             }
             // Some recordings report a message with both `rx` and `push`.
             RecordedEvent::Push { .. } if self.duplicated_messages > 0 => {
                 self.duplicated_messages -= 1
             }
-            RecordedEvent::Push { reply, .. } => self.received.push(ProbeConnectionMessage {
+            RecordedEvent::Push { reply, .. } => self.received.push(RawClientReplyOrPush {
                 at,
                 text: replies::recorded(reply, "", servers),
                 answers: false,
@@ -451,7 +451,7 @@ impl RecordedProbe {
 mod tests {
     use super::*;
 
-    fn clients(lines: &[&str]) -> Result<ReplayClients, RecordingError> {
+    fn clients(lines: &[&str]) -> Result<RecordedClientTraffic, RecordingError> {
         let start = [
             r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}"#,
             r#"{"t":0,"who":"lab","ev":"start","node":"B","port":7002}"#,
@@ -462,10 +462,10 @@ mod tests {
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
         let servers = NodeTable::of(&lines)?;
-        ReplayClients::of(
+        RecordedClientTraffic::of(
             &lines,
             &servers,
-            &mut CommandReader::new(servers.addresses()),
+            &mut RecordedCommandParser::new(servers.addresses()),
         )
     }
 

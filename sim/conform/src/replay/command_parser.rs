@@ -1,6 +1,6 @@
 //! Parses the text of recorded Valkey commands into the model's command type.
 
-use rebound_sim::valkey::codec::{self, SymbolTable};
+use rebound_sim::valkey::codec::{self, RecordingInterner};
 use rebound_sim::valkey::{AddressBook, Command};
 
 /// Collapses each run of white space to one space.
@@ -10,18 +10,18 @@ fn on_one_line(text: &str) -> String {
 }
 
 /// Parses the commands of one recording, and numbers their keys, channels and writes.
-pub struct CommandReader {
+pub struct RecordedCommandParser {
     /// The addresses of the servers, and of any other host that a command names.
     pub addresses: AddressBook,
-    symbols: SymbolTable,
+    symbols: RecordingInterner,
 }
 
-impl CommandReader {
+impl RecordedCommandParser {
     /// Creates a parser for a recording of these servers.
-    pub fn new(addresses: AddressBook) -> CommandReader {
-        CommandReader {
+    pub fn new(addresses: AddressBook) -> RecordedCommandParser {
+        RecordedCommandParser {
             addresses,
-            symbols: SymbolTable::default(),
+            symbols: RecordingInterner::default(),
         }
     }
 
@@ -40,9 +40,9 @@ mod tests {
     use super::*;
     use rebound_sim::valkey::{Addr, CommandKind, ErrorKind};
 
-    fn reader() -> CommandReader {
+    fn reader() -> RecordedCommandParser {
         let nodes = [7011, 7012].map(|port| ("127.0.0.1".to_owned(), port));
-        CommandReader::new(AddressBook::new(nodes))
+        RecordedCommandParser::new(AddressBook::new(nodes))
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use rebound_sim::valkey::{CommandKind, FailoverState, LinkState, NodeId, Reply, Role};
 use serde_json::Value;
 
-use super::command_parser::CommandReader;
+use super::command_parser::RecordedCommandParser;
 use crate::recording::node_table::NodeTable;
 
 /// The canonical text of a message to a subscriber.
@@ -52,7 +52,7 @@ fn array(parts: &[Value], cmd: &str, servers: &NodeTable) -> String {
 pub fn answer(
     reply: &Reply,
     command: CommandKind,
-    reader: &CommandReader,
+    reader: &RecordedCommandParser,
     servers: &NodeTable,
 ) -> String {
     match (reply, command) {
@@ -66,7 +66,11 @@ pub fn answer(
     clippy::wildcard_enum_match_arm,
     reason = "other replies compare by their summary"
 )]
-pub(crate) fn modelled(reply: &Reply, reader: &CommandReader, servers: &NodeTable) -> String {
+pub(crate) fn modelled(
+    reply: &Reply,
+    reader: &RecordedCommandParser,
+    servers: &NodeTable,
+) -> String {
     let redirect = |to| servers.with_names(&reader.addresses.text(to));
     match *reply {
         Reply::Value(_) => "a value".to_owned(),

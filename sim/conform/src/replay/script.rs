@@ -8,8 +8,8 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-use super::calibration::{InferredProxyDelay, ProcessStop, ProxyRejectionChange};
-use super::command_parser::CommandReader;
+use super::calibration::{InferredProxyDelay, ProxyResetModeChange, SigstopInterval};
+use super::command_parser::RecordedCommandParser;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{handshakes, openers};
@@ -17,7 +17,7 @@ use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ScriptCondition {
+pub enum ScriptWaitCondition {
     /// There are replicas, and the link of each is up.
     Paired,
     /// A server has this failover state.
@@ -89,7 +89,7 @@ pub enum ScriptAction {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScriptStepKind {
-    Wait(ScriptCondition),
+    Wait(ScriptWaitCondition),
     Do(ScriptAction),
 }
 
@@ -121,7 +121,7 @@ impl ReplayScript {
     pub fn of(
         recording: &[RecordingFileLine],
         servers: &NodeTable,
-        reader: &mut CommandReader,
+        reader: &mut RecordedCommandParser,
     ) -> Result<ReplayScript, RecordingError> {
         let mut script = ReplayScript {
             steps: Vec::new(),
@@ -195,9 +195,9 @@ impl ReplayScript {
                     again: self.steps.iter().any(same),
                 })
             }
-            RecordedEvent::Paired => ScriptStepKind::Wait(ScriptCondition::Paired),
+            RecordedEvent::Paired => ScriptStepKind::Wait(ScriptWaitCondition::Paired),
             RecordedEvent::Mark { what } if what == "psync-failover-seen" => {
-                ScriptStepKind::Wait(ScriptCondition::PsyncFailover)
+                ScriptStepKind::Wait(ScriptWaitCondition::PsyncFailover)
             }
             RecordedEvent::Mark { what } => match what.strip_suffix(" listens again") {
                 Some(proxy) => {
@@ -286,7 +286,7 @@ impl ReplayScript {
     /// Inserts a wait for the handshake message that the next step reacted to, and `act` after it.
     fn wait_for_message(
         &mut self,
-        message: Option<HandshakeMessage>,
+        message: Option<RecordedHandshakeStep>,
         recording: &[RecordingFileLine],
         act: Option<ScriptAction>,
     ) {
@@ -307,19 +307,21 @@ impl ReplayScript {
 
     /// Returns the time and index of the step that ends the initial sync.
     pub fn begin(&self) -> Option<(Time, usize)> {
-        let waits = |step: &ScriptStep| step.what == ScriptStepKind::Wait(ScriptCondition::Paired);
+        let waits =
+            |step: &ScriptStep| step.what == ScriptStepKind::Wait(ScriptWaitCondition::Paired);
         let index = self.steps.iter().position(waits)?;
         Some((self.steps[index].at, index))
     }
 
     /// Returns the periods in which processes were stopped.
-    pub(crate) fn stops(&self) -> Vec<ProcessStop> {
-        let mut stops: Vec<ProcessStop> = Vec::new();
+    pub(crate) fn stops(&self) -> Vec<SigstopInterval> {
+        let mut stops: Vec<SigstopInterval> = Vec::new();
         for step in &self.steps {
             if let ScriptStepKind::Do(ScriptAction::Stop(node, stopped)) = step.what {
-                let open = |stop: &&mut ProcessStop| stop.node == node && stop.to == Time::NEVER;
+                let open =
+                    |stop: &&mut SigstopInterval| stop.node == node && stop.to == Time::NEVER;
                 match (stopped, stops.iter_mut().find(open)) {
-                    (true, None) => stops.push(ProcessStop {
+                    (true, None) => stops.push(SigstopInterval {
                         node,
                         from: step.at,
                         to: Time::NEVER,
@@ -340,8 +342,8 @@ impl ReplayScript {
     }
 
     /// Inserts the inferred periods in which proxies reset connections.
-    pub(crate) fn reject(&mut self, rejections: &[ProxyRejectionChange]) {
-        for ProxyRejectionChange { at, node, begins } in rejections {
+    pub(crate) fn reject(&mut self, rejections: &[ProxyResetModeChange]) {
+        for ProxyResetModeChange { at, node, begins } in rejections {
             self.insert(*at, ScriptAction::Reject(*node, *begins));
         }
     }
@@ -350,7 +352,7 @@ impl ReplayScript {
     pub(crate) fn ask_for_acknowledgements(
         &mut self,
         asked: &[(Time, NodeId)],
-        reader: &mut CommandReader,
+        reader: &mut RecordedCommandParser,
     ) {
         for (at, node) in asked {
             let commands = ["SET seed again", "WAIT 1 1000"];
@@ -363,7 +365,7 @@ impl ReplayScript {
 
     /// Inserts a write just before the operator's command at `at`. It stands in for the dropped
     /// client writes that the replica had not yet acknowledged.
-    pub(crate) fn write_before(&mut self, at: Time, reader: &mut CommandReader) {
+    pub(crate) fn write_before(&mut self, at: Time, reader: &mut RecordedCommandParser) {
         let target = self.steps.iter().find_map(|step| {
             let Some(ScriptAction::Command { node, .. }) = step.act() else {
                 return None;
@@ -388,12 +390,12 @@ impl ReplayScript {
 
 /// A handshake message that a proxy saw.
 #[derive(Copy, Clone)]
-struct HandshakeMessage {
+struct RecordedHandshakeStep {
     /// Zero-based index of its line in the recording.
     line: usize,
     way: ProxyDirection,
     /// The condition that this message and all before it were sent.
-    condition: ScriptCondition,
+    condition: ScriptWaitCondition,
 }
 
 /// Returns the last message at a proxy, on connection `of` or on any, if it is part of a handshake.
@@ -404,7 +406,7 @@ fn last_handshake_message(
     servers: &NodeTable,
     to: NodeId,
     of: Option<u32>,
-) -> Option<HandshakeMessage> {
+) -> Option<RecordedHandshakeStep> {
     let message = before.iter().enumerate().rev().find_map(|(index, line)| {
         let RecordedEvent::Px { link, dir, .. } = &line.event else {
             return None;
@@ -419,13 +421,13 @@ fn last_handshake_message(
     }
     let from = *openers(before, servers, to).get(&link)?;
     let handshake = handshake(&before[..=line])?;
-    let condition = ScriptCondition::Handshake {
+    let condition = ScriptWaitCondition::Handshake {
         from,
         to,
         asked: handshake.requests.len(),
         answered: handshake.replies.len(),
     };
-    Some(HandshakeMessage {
+    Some(RecordedHandshakeStep {
         line,
         way,
         condition,
@@ -481,7 +483,7 @@ fn parse_condition(
     what: &str,
     index: usize,
     servers: &NodeTable,
-) -> Result<Option<ScriptCondition>, RecordingError> {
+) -> Result<Option<ScriptWaitCondition>, RecordingError> {
     let node = servers.require(node, index)?;
     // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
@@ -489,15 +491,24 @@ fn parse_condition(
         _ => what,
     };
     Ok(match what {
-        "waiting-for-sync" => Some(ScriptCondition::Failover(node, FailoverState::WaitForSync)),
-        "in-progress" | "failover-in-progress" => {
-            Some(ScriptCondition::Failover(node, FailoverState::InProgress))
+        "waiting-for-sync" => Some(ScriptWaitCondition::Failover(
+            node,
+            FailoverState::WaitForSync,
+        )),
+        "in-progress" | "failover-in-progress" => Some(ScriptWaitCondition::Failover(
+            node,
+            FailoverState::InProgress,
+        )),
+        "no-failover" => Some(ScriptWaitCondition::Failover(
+            node,
+            FailoverState::NoFailover,
+        )),
+        "master" | "primary" => Some(ScriptWaitCondition::Role(node, Role::Primary)),
+        "slave" | "replica" | "is a replica" => {
+            Some(ScriptWaitCondition::Role(node, Role::Replica))
         }
-        "no-failover" => Some(ScriptCondition::Failover(node, FailoverState::NoFailover)),
-        "master" | "primary" => Some(ScriptCondition::Role(node, Role::Primary)),
-        "slave" | "replica" | "is a replica" => Some(ScriptCondition::Role(node, Role::Replica)),
-        "linked" => Some(ScriptCondition::Linked(node)),
-        "online" | "replica online" => Some(ScriptCondition::Online(node)),
+        "linked" => Some(ScriptWaitCondition::Linked(node)),
+        "online" | "replica online" => Some(ScriptWaitCondition::Online(node)),
         _ => None,
     })
 }
@@ -522,7 +533,7 @@ mod tests {
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
         let servers = NodeTable::of(&lines)?;
-        let mut reader = CommandReader::new(servers.addresses());
+        let mut reader = RecordedCommandParser::new(servers.addresses());
         ReplayScript::of(&lines, &servers, &mut reader)
     }
 
@@ -555,7 +566,7 @@ mod tests {
         ));
         assert_eq!(
             what[4],
-            &ScriptStepKind::Wait(ScriptCondition::Role(b, Role::Primary))
+            &ScriptStepKind::Wait(ScriptWaitCondition::Role(b, Role::Primary))
         );
         assert_eq!(what[5], &ScriptStepKind::Do(ScriptAction::Refuse(b, false)));
         assert_eq!(what[6], &ScriptStepKind::Do(ScriptAction::End));

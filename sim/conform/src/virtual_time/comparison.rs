@@ -28,7 +28,7 @@ pub struct DistributionComparison {
     /// The bound on the probability that any row differs although the model is correct.
     pub level: f64,
     /// One row for each metric that some run has. Causes come before their effects.
-    pub rows: Vec<MetricRow>,
+    pub rows: Vec<MetricComparisonRow>,
     /// `true` if some row is not significant, but might be with more runs.
     #[serde(skip)]
     pub(super) is_suspicious: bool,
@@ -40,7 +40,8 @@ pub struct DistributionComparison {
 /// One metric's values on both sides.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[non_exhaustive]
-pub struct MetricRow {
+#[serde(rename = "MetricRow")]
+pub struct MetricComparisonRow {
     /// The nodes or clients concerned. `a > b` is what `a` does to or at `b`.
     pub subject: String,
     /// The quantity. It has no name from the scenario, so it can group differences.
@@ -57,7 +58,7 @@ pub struct MetricRow {
     pub has_outlier: bool,
 }
 
-impl MetricRow {
+impl MetricComparisonRow {
     /// Returns the subject and the kind.
     pub fn what(&self) -> String {
         format!("{}: {}", self.subject, self.kind)
@@ -99,7 +100,7 @@ impl DistributionComparison {
             comparison.lacks_common_event |= key.unit != MetricUnit::Nanoseconds
                 && occurring(&real).is_empty()
                 && occurring(&model).len() * COMMON >= model.len();
-            comparison.rows.push(MetricRow {
+            comparison.rows.push(MetricComparisonRow {
                 subject: key.subject.clone(),
                 kind: key.kind.clone(),
                 real: describe(key.unit, &real),
@@ -117,7 +118,7 @@ impl DistributionComparison {
     }
 
     /// Returns the rows that differ.
-    pub fn differences(&self) -> impl Iterator<Item = &MetricRow> {
+    pub fn differences(&self) -> impl Iterator<Item = &MetricComparisonRow> {
         self.rows.iter().filter(|row| row.differs)
     }
 

@@ -18,7 +18,7 @@ const COMMANDS_IN_FLIGHT: u64 = 2;
 
 /// The part of the system that a metric describes. Causes come before their effects.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum MetricTopic {
+pub(super) enum MetricSubsystem {
     Operator,
     Sentinel,
     Cluster,
@@ -58,7 +58,7 @@ impl MetricUnit {
 /// A quantity that has at most one value in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RunMetricKey {
-    pub topic: MetricTopic,
+    pub topic: MetricSubsystem,
     /// The nodes or clients concerned, by name.
     pub subject: String,
     /// The quantity, without any name from the scenario.
@@ -82,7 +82,7 @@ impl RunMetrics {
     }
 
     /// Returns the metrics of `subject`, for recording.
-    pub(super) fn of(&mut self, topic: MetricTopic, subject: &str) -> NodeOrClientMetrics<'_> {
+    pub(super) fn of(&mut self, topic: MetricSubsystem, subject: &str) -> NodeOrClientMetrics<'_> {
         NodeOrClientMetrics {
             values: &mut self.values,
             topic,
@@ -94,7 +94,7 @@ impl RunMetrics {
 /// The metrics of one subject in one run.
 pub(super) struct NodeOrClientMetrics<'a> {
     values: &'a mut BTreeMap<RunMetricKey, u64>,
-    topic: MetricTopic,
+    topic: MetricSubsystem,
     subject: String,
 }
 

@@ -1,7 +1,7 @@
 //! Comparison of the model with real servers that run in virtual time.
 //!
 //! Both sides are runs of the same world, with the same network, clients, faults and seeds, so one
-//! observer reduces each run to its [`RunMetrics`]. A [`SequentialTest`] then asks, for each metric
+//! observer reduces each run to its [`RunMetrics`]. A [`GroupSequentialTest`] then asks, for each metric
 //! and in both directions, whether the two samples come from one distribution.
 
 mod comparison;
@@ -12,7 +12,7 @@ mod sequential;
 #[cfg(test)]
 mod tests;
 
-pub use comparison::{DistributionComparison, MetricRow};
+pub use comparison::{DistributionComparison, MetricComparisonRow};
 pub use metric::RunMetrics;
-pub use plan::ComparablePlan;
-pub use sequential::{RunSource, SequentialTest};
+pub use plan::ModelVsRealPlan;
+pub use sequential::{GroupSequentialTest, SeededRunProvider};

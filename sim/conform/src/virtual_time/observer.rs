@@ -14,10 +14,10 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
     Addr, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState, LinkState,
-    ManualFailoverEnd, Message, NodeId, Reply, Resync, Role, ServerEvent,
+    ManualFailoverOutcome, Message, NodeId, Reply, Resync, Role, ServerEvent,
 };
 
-use super::metric::{MetricTopic, MetricUnit, RunMetrics};
+use super::metric::{MetricSubsystem, MetricUnit, RunMetrics};
 use crate::observe::observed::{NOT_RUNNING, incomparable_type};
 
 /// A node's replication state.
@@ -84,7 +84,7 @@ impl<'a> MetricObserver<'a> {
         window.contains(&at).then(|| at.since(self.begins))
     }
 
-    fn event(&mut self, at: Time, topic: MetricTopic, subject: &str, kind: &str) {
+    fn event(&mut self, at: Time, topic: MetricSubsystem, subject: &str, kind: &str) {
         if let Some(at) = self.measured(at) {
             self.metrics.of(topic, subject).event(kind, at);
         }
@@ -139,13 +139,18 @@ impl<'a> MetricObserver<'a> {
         } else if let ServerEvent::Failover { state, how, .. } = event {
             self.change_state(at, node, |node| node.failover = state);
             if let Some(kind) = describe_failover_end(how) {
-                self.event(at, MetricTopic::State, name, kind);
+                self.event(at, MetricSubsystem::State, name, kind);
             }
         } else if let ServerEvent::Resync { peer, how } = event
             && let Some(replica) = self.plan.node_at(peer)
         {
             let pair = self.pair(replica, node);
-            self.event(at, MetricTopic::Replication, &pair, &describe_resync(how));
+            self.event(
+                at,
+                MetricSubsystem::Replication,
+                &pair,
+                &describe_resync(how),
+            );
         } else if let ServerEvent::Operator { command, reply, .. } = event {
             self.operator_reply(at, node, command, reply);
         } else if let ServerEvent::Cluster(event) = event {
@@ -159,7 +164,12 @@ impl<'a> MetricObserver<'a> {
             None => reply.summary(|_| "to a node".to_owned()),
         };
         let kind = format!("{} replies {text}", command.name());
-        self.event(at, MetricTopic::Operator, self.plan.node_name(node), &kind);
+        self.event(
+            at,
+            MetricSubsystem::Operator,
+            self.plan.node_name(node),
+            &kind,
+        );
     }
 
     fn cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
@@ -184,7 +194,7 @@ impl<'a> MetricObserver<'a> {
             ClusterEvent::ElectionPlanned { delay, rank, .. } => {
                 let kind = format!("plans an election at rank {rank}");
                 if self.measured(at).is_some() {
-                    let mut any = self.metrics.of(MetricTopic::Cluster, ANY_NODE);
+                    let mut any = self.metrics.of(MetricSubsystem::Cluster, ANY_NODE);
                     any.first(&format!("{kind}, first delay"), delay);
                 }
                 return self.cluster_milestone(at, node, None, &kind);
@@ -198,7 +208,7 @@ impl<'a> MetricObserver<'a> {
                 (Some(replica), "pauses for a manual failover")
             }
             ClusterEvent::ManualFailoverEnded {
-                how: ManualFailoverEnd::TimedOut,
+                how: ManualFailoverOutcome::TimedOut,
             } => (None, "a manual failover times out"),
             _ => return,
         };
@@ -211,8 +221,8 @@ impl<'a> MetricObserver<'a> {
             Some(peer) => self.pair(node, peer),
             None => self.plan.node_name(node).to_owned(),
         };
-        self.event(at, MetricTopic::Cluster, &subject, kind);
-        self.event(at, MetricTopic::Cluster, ANY_NODE, kind);
+        self.event(at, MetricSubsystem::Cluster, &subject, kind);
+        self.event(at, MetricSubsystem::Cluster, ANY_NODE, kind);
     }
 
     /// Records an event for all Sentinels together, because their leader is random.
@@ -227,7 +237,7 @@ impl<'a> MetricObserver<'a> {
             }
             InstanceId::Node(_) | InstanceId::Sentinel(_) => "Sentinels".to_owned(),
         };
-        self.event(at, MetricTopic::Sentinel, &subject, what.name());
+        self.event(at, MetricSubsystem::Sentinel, &subject, what.name());
     }
 
     fn client_event(&mut self, client: ClientId, event: ClientEvent) {
@@ -259,10 +269,10 @@ impl<'a> MetricObserver<'a> {
             let last = self.nodes[index];
             let primary = last.primary.filter(|_| last.role.is_some());
             if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
-                let mut link = self.metrics.of(MetricTopic::State, &subject);
+                let mut link = self.metrics.of(MetricSubsystem::State, &subject);
                 link.flag("replicates it at the end");
             }
-            let mut node = self.metrics.of(MetricTopic::State, name);
+            let mut node = self.metrics.of(MetricSubsystem::State, name);
             node.flag(&format!("ends as {}", last.name()));
             for (visit, (since, state)) in states.iter().enumerate() {
                 let next = states.get(visit + 1);
@@ -283,11 +293,11 @@ impl<'a> MetricObserver<'a> {
                 subject = format!("{subject} > {}", self.plan.node_name(node));
             }
             let kind = format!("{} {outcome}", if writes { "writes" } else { "reads" });
-            let mut clients = self.metrics.of(MetricTopic::Clients, &subject);
+            let mut clients = self.metrics.of(MetricSubsystem::Clients, &subject);
             clients.add(&kind, MetricUnit::Commands, count);
         }
         for group in &report.groups {
-            let mut clients = self.metrics.of(MetricTopic::Clients, &group.group);
+            let mut clients = self.metrics.of(MetricSubsystem::Clients, &group.group);
             for (kind, service) in [("reads", group.reads), ("writes", group.writes)] {
                 if service.latency.count > 0 || service.longest_outage_ns > 0 {
                     let longest = Duration(service.longest_outage_ns);
@@ -296,7 +306,7 @@ impl<'a> MetricObserver<'a> {
             }
         }
         if !report.groups.is_empty() {
-            let mut all = self.metrics.of(MetricTopic::Clients, "all clients");
+            let mut all = self.metrics.of(MetricSubsystem::Clients, "all clients");
             let longest = report.hops.max_chain;
             all.add("longest redirect chain", MetricUnit::Events, longest);
             let unfinished = report.commands.unfinished;
@@ -313,7 +323,7 @@ impl<'a> MetricObserver<'a> {
             let first = report.findings.iter().find(|found| found.check == check);
             let why = first.map(|found| found.why.clone()).unwrap_or_default();
             self.metrics.findings.insert(check, (total, why));
-            let mut checks = self.metrics.of(MetricTopic::Check, "findings");
+            let mut checks = self.metrics.of(MetricSubsystem::Check, "findings");
             checks.add(check.name(), MetricUnit::Commands, total);
         }
     }
@@ -327,7 +337,7 @@ impl<'a> MetricObserver<'a> {
             let subject = format!("timeline[{}]", step.index);
             let outcome = serde_json::to_value(step.outcome).unwrap_or_default();
             let kind = format!("outcome {}", outcome.as_str().unwrap_or_default());
-            self.metrics.of(MetricTopic::Step, &subject).flag(&kind);
+            self.metrics.of(MetricSubsystem::Step, &subject).flag(&kind);
         }
         self.metrics
     }
@@ -397,7 +407,7 @@ impl Sink for MetricObserver<'_> {
                     && let (Some(from), Some(to)) = (self.plan.node_at(from), self.plan.node_at(to))
                 {
                     let pair = self.pair(from, to);
-                    self.event(at, MetricTopic::Replication, &pair, "PSYNC FAILOVER");
+                    self.event(at, MetricSubsystem::Replication, &pair, "PSYNC FAILOVER");
                 }
             }
             Event::Net(_) | Event::Fault { .. } => {}

@@ -19,17 +19,17 @@ const CONNECT: Duration = Duration::millis(300);
 /// Real servers are connected at time zero, whereas the model's connect then. Everything in the
 /// scenario is therefore postponed until they have, and nothing earlier is measured.
 #[derive(Clone, Debug)]
-pub struct ComparablePlan {
+pub struct ModelVsRealPlan {
     plan: Arc<Plan>,
     begins: Time,
 }
 
-impl ComparablePlan {
+impl ModelVsRealPlan {
     /// Adjusts `plan` for servers of `version`, such as `9.1.0`, which also run its Sentinels.
     ///
     /// # Errors
     /// The reason, if the scenario uses something that only real servers have.
-    pub fn new(plan: &Plan, version: &str) -> Result<ComparablePlan, String> {
+    pub fn new(plan: &Plan, version: &str) -> Result<ModelVsRealPlan, String> {
         if let Some(place) = plan.needs_real_servers() {
             return Err(format!(
                 "{place}: the model has no logs, files or wall clock"
@@ -50,7 +50,7 @@ impl ComparablePlan {
             sentinel.config.release = SentinelRelease::of_server(version);
         }
         let plan = Arc::new(plan);
-        Ok(ComparablePlan { plan, begins })
+        Ok(ModelVsRealPlan { plan, begins })
     }
 
     /// Returns the adjusted plan.

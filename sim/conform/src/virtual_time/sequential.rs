@@ -21,7 +21,7 @@ const MIN_MODEL_RUNS: usize = 50;
 const MAX_MODEL_RUNS: usize = 400;
 
 /// The runs of one side, in the order of their seeds.
-pub trait RunSource {
+pub trait SeededRunProvider {
     /// The reason why a run has no result.
     type Error;
 
@@ -34,21 +34,21 @@ pub trait RunSource {
 
 /// A group-sequential test of the model against real servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct SequentialTest {
+pub struct GroupSequentialTest {
     /// `true` if the test stops after one real run that lies within the model's range.
     screens: bool,
     least: usize,
     most: usize,
 }
 
-impl SequentialTest {
+impl GroupSequentialTest {
     /// The number of seeds that the first stage needs to find a difference.
     pub const MIN_SEEDS: u64 = (MIN_REAL_RUNS * MODEL_RUNS_PER_REAL) as u64;
 
     /// Returns a test with at least `real_runs` real runs.
-    pub fn at_least(real_runs: usize) -> SequentialTest {
+    pub fn at_least(real_runs: usize) -> GroupSequentialTest {
         let least = real_runs.max(MIN_REAL_RUNS);
-        SequentialTest {
+        GroupSequentialTest {
             screens: false,
             least,
             most: least.max(MAX_REAL_RUNS),
@@ -57,17 +57,17 @@ impl SequentialTest {
 
     /// Returns a test for many scenarios, which continues after the first real run only if that is
     /// unusual in the model. It misses more of the differences that only some seeds show.
-    pub fn screening() -> SequentialTest {
-        SequentialTest {
+    pub fn screening() -> GroupSequentialTest {
+        GroupSequentialTest {
             screens: true,
-            ..SequentialTest::at_least(MIN_REAL_RUNS)
+            ..GroupSequentialTest::at_least(MIN_REAL_RUNS)
         }
     }
 
     /// Returns this test without the stages that have more than `real_runs` real runs.
     #[must_use]
-    pub fn at_most(self, real_runs: usize) -> SequentialTest {
-        SequentialTest {
+    pub fn at_most(self, real_runs: usize) -> GroupSequentialTest {
+        GroupSequentialTest {
             most: real_runs.clamp(self.least, self.most),
             ..self
         }
@@ -77,7 +77,7 @@ impl SequentialTest {
     ///
     /// # Errors
     /// If a run fails.
-    pub fn run<S: RunSource>(
+    pub fn run<S: SeededRunProvider>(
         self,
         real: &mut S,
         model: &mut S,

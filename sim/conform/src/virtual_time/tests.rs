@@ -7,13 +7,13 @@ use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::metric::{MetricTopic, MetricUnit};
+use super::metric::{MetricSubsystem, MetricUnit};
 use super::*;
 
 /// Runs that a function makes from their positions.
 struct GeneratedRuns<'a>(Box<dyn FnMut(u64) -> RunMetrics + 'a>, Vec<RunMetrics>);
 
-impl RunSource for GeneratedRuns<'_> {
+impl SeededRunProvider for GeneratedRuns<'_> {
     type Error = Infallible;
 
     fn first(&mut self, count: usize) -> Result<&[RunMetrics], Infallible> {
@@ -24,7 +24,7 @@ impl RunSource for GeneratedRuns<'_> {
 }
 
 fn compare<'a>(
-    test: SequentialTest,
+    test: GroupSequentialTest,
     real: impl FnMut(u64) -> RunMetrics + 'a,
     model: impl FnMut(u64) -> RunMetrics + 'a,
 ) -> DistributionComparison {
@@ -35,7 +35,8 @@ fn compare<'a>(
 
 fn with(unit: MetricUnit, value: u64) -> RunMetrics {
     let mut run = RunMetrics::default();
-    run.of(MetricTopic::State, "a").add("metric", unit, value);
+    run.of(MetricSubsystem::State, "a")
+        .add("metric", unit, value);
     run
 }
 
@@ -50,13 +51,13 @@ fn hand_over(real: &str, model: &str) -> DistributionComparison {
              "do": {"clog": {"from": "a", "to": "b", "lasts": "200ms"}}}],
         "phases": {"faults_until": "1s", "load_until": "1s"}}"#;
     let plan = parse(text, "held.json").expect("a scenario");
-    let plan = ComparablePlan::new(&plan, "9.0.3").expect("a comparable scenario");
+    let plan = ModelVsRealPlan::new(&plan, "9.0.3").expect("a comparable scenario");
     let side = |name: &str, first: u64| {
         let behaviour = Behaviour::named(name).expect("a behaviour");
         let (plan, mut runner) = (&plan, ScenarioRunner::new(plan.plan().clone(), behaviour));
         move |seed: u64| plan.measure(&mut runner, first + seed)
     };
-    let test = SequentialTest::at_least(1);
+    let test = GroupSequentialTest::at_least(1);
     compare(test, side(real, 1_000), side(model, 0))
 }
 
@@ -82,7 +83,10 @@ fn real_runs_are_spent_only_on_suspicious_samples() {
     let every =
         |period: u64| move |n: u64| with(MetricUnit::Events, (n.is_multiple_of(period)).into());
     let never = |_| RunMetrics::default();
-    let (full, screening) = (SequentialTest::at_least(1), SequentialTest::screening());
+    let (full, screening) = (
+        GroupSequentialTest::at_least(1),
+        GroupSequentialTest::screening(),
+    );
     let result = |compared: DistributionComparison| (compared.real_runs, compared.differs());
     assert_eq!(result(compare(full, every(1), every(1))), (4, false));
     assert_eq!(result(compare(screening, every(1), every(1))), (1, false));
@@ -99,7 +103,7 @@ fn real_runs_are_spent_only_on_suspicious_samples() {
 #[test]
 fn times_and_counts_have_a_tolerance_and_occurrence_has_none() {
     let differs = |unit, real, model| {
-        let test = SequentialTest::at_least(1);
+        let test = GroupSequentialTest::at_least(1);
         compare(test, |_| with(unit, real), |_| with(unit, model)).differs()
     };
     let ms = |ms| Duration::millis(ms).0;
@@ -119,14 +123,14 @@ fn many_random_metrics_do_not_cause_a_difference() {
         chooser.reset(seed);
         let mut run = RunMetrics::default();
         for metric in 0..20 {
-            let mut node = run.of(MetricTopic::State, "a");
+            let mut node = run.of(MetricSubsystem::State, "a");
             let value = chooser.below(stream, "value", 4).pow(3);
             node.add(&metric.to_string(), MetricUnit::Events, value);
         }
         run
     };
     for first in (0..20).map(|trial| trial * 1_000) {
-        let test = SequentialTest::at_least(1).at_most(4);
+        let test = GroupSequentialTest::at_least(1).at_most(4);
         let compared = compare(test, |n| random(first + 500 + n), |n| random(first + n));
         assert!(!compared.differs(), "{}", compared.table(false));
     }
@@ -136,6 +140,6 @@ fn many_random_metrics_do_not_cause_a_difference() {
 fn settings_that_the_model_ignores_are_refused() {
     let text = r#"{"name": "s", "nodes": [{"name": "a"}], "server_config": {"maxmemory": "1mb"}}"#;
     let plan = parse(text, "s.json").expect("a scenario");
-    let why = ComparablePlan::new(&plan, "9.0.3").expect_err("an obstacle");
+    let why = ModelVsRealPlan::new(&plan, "9.0.3").expect_err("an obstacle");
     assert!(why.contains("maxmemory"), "{why}");
 }

@@ -3,8 +3,8 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
     AddressBook, ClusterEvent, ClusterFailover, ClusterHealth, Command, ErrorKind, HASH_SLOTS,
-    HashSlot, ManualFailoverEnd, NodeId, PeerAction, Redirect, RedirectKind, Reply, Script,
-    SetSlot, VoteRefusal, WriteId,
+    HashSlot, ManualFailoverOutcome, MembershipSubcommand, NodeId, Redirect, RedirectKind, Reply,
+    Script, SetSlot, VoteRefusal, WriteId,
 };
 
 use rebound_conform::harness::{A, B, C, Harness};
@@ -264,7 +264,7 @@ fn c70_without_a_quorum_writes_are_released_after_five_seconds() {
         assert!(harness.is_primary(A) && !harness.is_primary(B));
         for node in [A, B] {
             let ended = |event| {
-                let how = ManualFailoverEnd::TimedOut;
+                let how = ManualFailoverOutcome::TimedOut;
                 event == ClusterEvent::ManualFailoverEnded { how }
             };
             assert_eq!(saw(&harness, node, ended), 1);

@@ -2,7 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, Command, ErrorKind, Redirect, Reply, UnblockReason, WriteId,
+    AddressBook, ClientUnblockMode, Command, ErrorKind, Redirect, Reply, WriteId,
 };
 
 use rebound_conform::harness::{A, B, Harness};
@@ -39,7 +39,7 @@ fn c36_client_unblock_with_error_drops_a_postponed_command_up_to_8_0() {
     for version in ALL {
         let (mut harness, client, id) = postponed(version);
         let admin = harness.connect(A);
-        let reply = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
+        let reply = harness.ask(admin, Command::ClientUnblock(id, ClientUnblockMode::Error));
         if PANICKING.contains(&version) {
             assert_eq!(reply, Some(Reply::Int(1)));
             let unblocked = Some(Reply::Error(ErrorKind::UnblockedByClient));
@@ -62,7 +62,10 @@ fn c37_client_unblock_of_a_postponed_client_ends_the_process_up_to_8_0() {
     for version in ALL {
         let (mut harness, client, id) = postponed(version);
         let admin = harness.connect(A);
-        let reply = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Timeout));
+        let reply = harness.ask(
+            admin,
+            Command::ClientUnblock(id, ClientUnblockMode::Timeout),
+        );
         let panics = PANICKING.contains(&version);
         assert_eq!(harness.is_running(A), !panics, "{version}");
         assert_eq!(harness.is_open(admin), !panics);
@@ -82,13 +85,13 @@ fn client_unblock_ends_a_blocking_command() {
             timeout_ms: 0,
         };
         for (command, reason, reply) in [
-            (BLPOP, UnblockReason::Timeout, Reply::Nil),
+            (BLPOP, ClientUnblockMode::Timeout, Reply::Nil),
             (
                 BLPOP,
-                UnblockReason::Error,
+                ClientUnblockMode::Error,
                 Reply::Error(ErrorKind::UnblockedByClient),
             ),
-            (wait, UnblockReason::Timeout, Reply::Int(1)),
+            (wait, ClientUnblockMode::Timeout, Reply::Int(1)),
         ] {
             assert_eq!(harness.ask(client, command), None);
             let said = harness.ask(admin, Command::ClientUnblock(id, reason));
@@ -97,7 +100,7 @@ fn client_unblock_ends_a_blocking_command() {
             assert!(harness.is_open(client));
         }
         for id in [id, 9_999] {
-            let said = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
+            let said = harness.ask(admin, Command::ClientUnblock(id, ClientUnblockMode::Error));
             assert_eq!(said, Some(Reply::Int(0)));
         }
     }

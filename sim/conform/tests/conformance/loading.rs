@@ -4,7 +4,7 @@
 use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, Command, Config, ErrorKind, LinkState, LoadedFrom, Persistence, ProcessEvent,
+    AddressBook, Command, Config, DatasetOrigin, ErrorKind, LinkState, Persistence, ProcessEvent,
     Reply, ServerEvent,
 };
 
@@ -41,7 +41,7 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
         assert_eq!(
             loads(&harness),
             [ProcessEvent::Loads {
-                from: LoadedFrom::Disk,
+                from: DatasetOrigin::Disk,
                 takes: Duration::secs(8)
             }]
         );

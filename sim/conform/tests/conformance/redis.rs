@@ -7,7 +7,7 @@ use rebound_sim::valkey::{
     Shutdown, WriteId,
 };
 
-use rebound_conform::harness::{A, B, C, ClientHandle, Harness, WireEvent, WireRecord};
+use rebound_conform::harness::{A, B, C, ClientHandle, Harness, TimedServerLinkEvent, WireEvent};
 
 /// The two versions between which the rules changed.
 const BOTH: [&str; 2] = ["6.2", "7.2.7"];
@@ -147,7 +147,7 @@ fn a_transfer_that_breaks_off_begins_anew() {
         harness.wire.clear();
         harness.cut(C, A);
         harness.advance(Duration::millis(1_200));
-        let from_nothing = |passed: &&WireRecord| {
+        let from_nothing = |passed: &&TimedServerLinkEvent| {
             let WireEvent::Sent(Message::Request(request)) = passed.what else {
                 return false;
             };

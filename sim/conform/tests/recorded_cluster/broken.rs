@@ -8,7 +8,7 @@ use rebound_conform::cluster::{
 use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ComparedAspect, ModelAgreement, compare_recording, parse};
 use rebound_sim::valkey::{
-    Behaviour, ClusterRules, ElectionDelay, ElectionReset, HASH_SLOTS, VoteRefusal,
+    Behaviour, ClusterRules, ElectionDelayRule, ElectionReset, HASH_SLOTS, VoteRefusal,
 };
 
 /// A comparison starts with this many model runs, so later seeds are new to it.
@@ -240,7 +240,7 @@ fn what_the_model_does_agrees_when_it_is_read_from_logs() {
 #[test]
 #[ignore = "slow: runs the model many times for each broken rule"]
 fn broken_rules_of_elections_are_detected() {
-    let by_node_timeout = ElectionDelay::ByNodeTimeout {
+    let by_node_timeout = ElectionDelayRule::ByNodeTimeout {
         survives_zero: true,
     };
     let mutants = [

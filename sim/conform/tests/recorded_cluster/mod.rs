@@ -8,11 +8,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rebound_conform::cluster::{
-    self, ManualFailoverRun, SEEDS, SampleCoverage, bus_paths, compare_manual_failovers, fact_sets,
-    facts, model_runs,
+    self, AssumedSampleCoverage, ManualFailoverHistory, SEEDS, bus_paths, compare_manual_failovers,
+    fact_sets, facts, model_runs,
 };
 use rebound_conform::recording::RecordingFileLine;
-use rebound_conform::{AspectOutcome, ComparedAspect, compare_recording, parse};
+use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording, parse};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
@@ -51,14 +51,14 @@ fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordingFileLine>)> {
     found
 }
 
-fn runs(bus: &str) -> Vec<ManualFailoverRun> {
+fn runs(bus: &str) -> Vec<ManualFailoverHistory> {
     let read = |(path, lines): (PathBuf, Vec<RecordingFileLine>)| {
         cluster::read_manual_failover(&lines).unwrap_or_else(|error| panic!("{path:?}: {error}"))
     };
     recordings(bus).into_iter().map(read).collect()
 }
 
-fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverRun> {
+fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverHistory> {
     let behaviour = Behaviour::named(behaviour).expect("a known behaviour");
     model_runs(behaviour, ClusterFailover::Agreed, paths, SEEDS)
         .unwrap_or_else(|error| panic!("{error}"))
@@ -68,7 +68,7 @@ fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverRun> {
 fn differences(observed: &[ComparedAspect]) -> String {
     let mut told = String::new();
     for ComparedAspect { what, outcome, .. } in observed {
-        if let AspectOutcome::Differs(differences) = outcome {
+        if let ConformanceOutcome::Differs(differences) = outcome {
             for difference in differences {
                 let (recorded, model) = (&difference.recorded, &difference.model);
                 let _ = writeln!(told, "{what}:\n  recorded {recorded}\n  model    {model}");
@@ -80,7 +80,7 @@ fn differences(observed: &[ComparedAspect]) -> String {
 
 /// The recordings of all versions together show every possible behaviour, so the model must have
 /// all of it and no other.
-fn assert_same(bus: &str, known: SampleCoverage) {
+fn assert_same(bus: &str, known: AssumedSampleCoverage) {
     let recorded = runs(bus);
     let paths = bus_paths(&recorded[0]);
     assert!(recorded.iter().all(|run| bus_paths(run) == paths), "{bus}");
@@ -94,12 +94,12 @@ fn assert_same(bus: &str, known: SampleCoverage) {
 
 #[test]
 fn a_failover_over_a_slow_bus_is_as_recorded() {
-    assert_same("busdelay", SampleCoverage::All);
+    assert_same("busdelay", AssumedSampleCoverage::All);
 }
 
 #[test]
 fn a_plain_failover_is_as_recorded() {
-    assert_same("plain", SampleCoverage::UpperBounds);
+    assert_same("plain", AssumedSampleCoverage::UpperBounds);
 }
 
 /// Compares each recording on its own, as a user would.

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 
 use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::sentinels::{
-    ClientHistory, LIBRARIES, SentinelHistory, SentinelMilestone, histories,
+    ClientOutcomeHistory, LIBRARIES, SentinelHistory, SentinelMilestone, histories,
 };
 use rebound_conform::{ComparedAspect, compare_recording};
 use rebound_sim::valkey::Behaviour;
@@ -103,7 +103,7 @@ fn times_are_distributed_alike() {
             }
         }
         for library in LIBRARIES {
-            let of = |runs: &[SentinelHistory], what: fn(&ClientHistory) -> Option<f64>| {
+            let of = |runs: &[SentinelHistory], what: fn(&ClientOutcomeHistory) -> Option<f64>| {
                 let clients = runs.iter().filter_map(|run| run.clients.get(library));
                 middle(clients.filter_map(what).collect())
             };
@@ -116,7 +116,7 @@ fn times_are_distributed_alike() {
             };
             if real.iter().any(|run| run.clients.contains_key(library)) {
                 row("back", |client| client.served_again(1_000.0));
-                row("moved", ClientHistory::moved);
+                row("moved", ClientOutcomeHistory::moved);
                 row("errors", |client| Some(client.errors as f64));
             }
         }

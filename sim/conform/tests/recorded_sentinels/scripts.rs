@@ -1,7 +1,7 @@
 //! Tests of the conversion of a Sentinel recording's script to a timeline.
 
 use rebound_conform::parse;
-use rebound_conform::sentinels::SentinelScript;
+use rebound_conform::sentinels::RecordedSentinelScenario;
 use rebound_sim::scenario;
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ fn timeline(done: &[&str]) -> Result<Vec<Value>, String> {
     text.extend(done.iter().map(|line| (*line).to_owned()));
     text.push(r#"{"t":20000,"who":"lab","ev":"end","loop_maxlag_ms":1}"#.to_owned());
     let recording = parse(&text.join("\n")).map_err(|error| error.to_string())?;
-    let script = SentinelScript::of(&recording).map_err(|error| error.to_string())?;
+    let script = RecordedSentinelScenario::of(&recording).map_err(|error| error.to_string())?;
     let made = script.scenario();
     scenario::parse(&made.to_string(), "made").map_err(|error| error.to_string())?;
     let items = made["timeline"].as_array().expect("a list");

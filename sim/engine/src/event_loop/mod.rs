@@ -12,7 +12,7 @@ use crate::time::Time;
 const BUDGET_CHECK_INTERVAL: u64 = 256;
 
 /// A simulated system, as the event loop sees it.
-pub trait World {
+pub trait SimulatedSystem {
     /// The type of its scheduled events.
     type Event: Copy;
 
@@ -20,7 +20,7 @@ pub trait World {
     fn handle(&mut self, event: Self::Event, scheduler: &mut Scheduler<Self::Event>);
 
     /// Enters a phase of the run.
-    fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler<Self::Event>);
+    fn enter(&mut self, phase: RunEndPhase, scheduler: &mut Scheduler<Self::Event>);
 
     /// Returns whether all work has finished.
     ///
@@ -73,18 +73,18 @@ pub trait World {
     /// Returns the time of the next external input if it is before `until`, the next scheduled
     /// event.
     ///
-    /// It may block in real time. It is called only while the world [is open](World::is_open).
+    /// It may block in real time. It is called only while the world [is open](SimulatedSystem::is_open).
     fn next_input(&mut self, _now: Time, _until: Time) -> Option<Time> {
         None
     }
 
-    /// Consumes the input that [`World::next_input`] announced, after all events up to its time.
+    /// Consumes the input that [`SimulatedSystem::next_input`] announced, after all events up to its time.
     fn take_input(&mut self, _agenda: &mut Scheduler<Self::Event>) {}
 }
 
 /// A phase that follows the initial fault phase of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum RunEndPhase {
     /// Faults end and everything heals.
     Healing,
     /// No new work starts; work in progress must end.
@@ -94,17 +94,17 @@ pub enum Phase {
 /// The start times of the phases, and the budgets of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RunLimits {
-    /// The start of [`Phase::Healing`].
+    /// The start of [`RunEndPhase::Healing`].
     pub heal_at: Time,
-    /// The start of [`Phase::Draining`]. It must not be before `heal_at`.
+    /// The start of [`RunEndPhase::Draining`]. It must not be before `heal_at`.
     pub load_until: Time,
     /// The liveness bound, at which a run that has not settled is stopped.
     pub deadline: Time,
-    /// The budget for events, and separately for [`World::work`].
+    /// The budget for events, and separately for [`SimulatedSystem::work`].
     pub max_events: u64,
-    /// The budget for pending events plus [`World::backlog`].
+    /// The budget for pending events plus [`SimulatedSystem::backlog`].
     pub max_backlog: u64,
-    /// The budget in bytes for the event queue plus [`World::memory`].
+    /// The budget in bytes for the event queue plus [`SimulatedSystem::memory`].
     pub max_memory: u64,
 }
 
@@ -117,7 +117,7 @@ pub enum StopReason {
     Deadline,
     /// [`RunLimits::max_events`] was reached.
     EventBudget,
-    /// [`RunLimits::max_events`] was reached by [`World::work`].
+    /// [`RunLimits::max_events`] was reached by [`SimulatedSystem::work`].
     WorkBudget,
     /// [`RunLimits::max_backlog`] was reached.
     BacklogBudget,
@@ -224,11 +224,15 @@ impl<E: Copy> Scheduler<E> {
     ///
     /// # Panics
     /// If the limits are out of order. Scenario validation prevents that.
-    pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &RunLimits) -> StopReason {
+    pub fn run<W: SimulatedSystem<Event = E>>(
+        &mut self,
+        world: &mut W,
+        limits: &RunLimits,
+    ) -> StopReason {
         assert!(limits.heal_at <= limits.load_until && limits.load_until <= limits.deadline);
         for (phase, begins) in [
-            (Phase::Healing, limits.heal_at),
-            (Phase::Draining, limits.load_until),
+            (RunEndPhase::Healing, limits.heal_at),
+            (RunEndPhase::Draining, limits.load_until),
         ] {
             if let Some(stop) = self.run_until(world, begins, limits, false) {
                 return stop;
@@ -248,7 +252,7 @@ impl<E: Copy> Scheduler<E> {
 
     /// Runs all events and external inputs before `end`, and any reseed that is due. Returns `None`
     /// if nothing stopped the run.
-    fn run_until<W: World<Event = E>>(
+    fn run_until<W: SimulatedSystem<Event = E>>(
         &mut self,
         world: &mut W,
         end: Time,
@@ -279,7 +283,7 @@ impl<E: Copy> Scheduler<E> {
         self.run_events(world, end, limits, draining)
     }
 
-    fn run_events<W: World<Event = E>>(
+    fn run_events<W: SimulatedSystem<Event = E>>(
         &mut self,
         world: &mut W,
         end: Time,
@@ -314,7 +318,7 @@ impl<E: Copy> Scheduler<E> {
 
     /// Returns the reason to stop after the latest event, if there is one.
     #[inline(never)]
-    fn reason_to_stop<W: World>(
+    fn reason_to_stop<W: SimulatedSystem>(
         &self,
         world: &W,
         limits: &RunLimits,
@@ -360,7 +364,7 @@ mod tests {
         taken: u64,
     }
 
-    impl World for Countdown {
+    impl SimulatedSystem for Countdown {
         type Event = ();
 
         fn handle(&mut self, (): (), scheduler: &mut Scheduler<()>) {
@@ -371,10 +375,10 @@ mod tests {
             }
         }
 
-        fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler<()>) {
+        fn enter(&mut self, phase: RunEndPhase, scheduler: &mut Scheduler<()>) {
             let name = match phase {
-                Phase::Healing => "heal",
-                Phase::Draining => "drain",
+                RunEndPhase::Healing => "heal",
+                RunEndPhase::Draining => "drain",
             };
             self.log.push((scheduler.now(), name));
         }
@@ -499,14 +503,14 @@ mod tests {
         seen: Vec<(u64, char)>,
     }
 
-    impl World for Open {
+    impl SimulatedSystem for Open {
         type Event = char;
 
         fn handle(&mut self, event: char, scheduler: &mut Scheduler<char>) {
             self.seen.push((scheduler.now().0, event));
         }
 
-        fn enter(&mut self, _: Phase, _: &mut Scheduler<char>) {}
+        fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<char>) {}
 
         fn settled(&self) -> bool {
             self.inputs.is_empty()

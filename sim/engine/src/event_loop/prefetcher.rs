@@ -5,7 +5,7 @@
 //! concerns a different client and the next ones are all scheduled, so the queue pops them early.
 
 use crate::chooser::RandomChooser;
-use crate::event_loop::World;
+use crate::event_loop::SimulatedSystem;
 use crate::prefetch::Stage;
 use crate::queue::{AHEAD, EventQueue};
 use crate::time::{Duration, Time};
@@ -39,7 +39,7 @@ impl<E> Default for EventCachePrefetcher<E> {
 impl<E: Copy> EventCachePrefetcher<E> {
     /// Advances the upcoming events by one stage. Call this after each event.
     #[inline(never)]
-    pub(crate) fn prefetch<W: World<Event = E>>(
+    pub(crate) fn prefetch<W: SimulatedSystem<Event = E>>(
         &mut self,
         world: &W,
         queue: &mut EventQueue<E>,
@@ -72,7 +72,7 @@ impl<E: Copy> EventCachePrefetcher<E> {
 
 /// Prefetches for the event at each stage. It is unrolled so that each stage is specialized.
 #[inline]
-fn pass<W: World>(
+fn pass<W: SimulatedSystem>(
     world: &W,
     event_at: impl Fn(Stage) -> Option<W::Event>,
     chooser: &RandomChooser,
@@ -92,7 +92,9 @@ mod tests {
     use std::cell::RefCell;
 
     use super::Stage::{self, Fifth, First, Fourth, Second, Third};
-    use crate::{Phase, RandomChooser, RunLimits, Scheduler, TieBreak, Time, World};
+    use crate::{
+        RandomChooser, RunEndPhase, RunLimits, Scheduler, SimulatedSystem, TieBreak, Time,
+    };
 
     /// Notes the stages that each event had passed when it came.
     struct Watcher {
@@ -101,14 +103,14 @@ mod tests {
         passed: Vec<Vec<Stage>>,
     }
 
-    impl World for Watcher {
+    impl SimulatedSystem for Watcher {
         type Event = usize;
 
         fn handle(&mut self, event: usize, _: &mut Scheduler<usize>) {
             self.passed.push(self.stages.get_mut()[event].clone());
         }
 
-        fn enter(&mut self, _: Phase, _: &mut Scheduler<usize>) {}
+        fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<usize>) {}
 
         fn settled(&self) -> bool {
             false

@@ -5,7 +5,7 @@ use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
 use super::SwarmFaultKind;
-use super::start::{InjectionStart, format_duration};
+use super::start::{FaultStartCondition, format_duration};
 use crate::actions::set_duration;
 
 /// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
@@ -13,7 +13,7 @@ use crate::actions::set_duration;
 pub struct FaultInjection {
     /// The kind of injection.
     pub feature: SwarmFaultKind,
-    pub(super) start: InjectionStart,
+    pub(super) start: FaultStartCondition,
     /// The target node and its counterpart.
     pub(super) nodes: [NodeId; 2],
     pub(super) steps: Vec<InjectedAction>,

@@ -1,7 +1,7 @@
 //! Random faults and operator commands for the fault search.
 //!
 //! A run adds a few [`FaultInjection`]s, each of one [`SwarmFaultKind`]. They are aimed at a [`StableRoleInterval`] of an
-//! earlier run, or placed without feedback ([`InjectionTiming`]).
+//! earlier run, or placed without feedback ([`FaultTimingStrategy`]).
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
@@ -20,19 +20,19 @@ use serde_json::{Value, json};
 
 pub use feature::SwarmFaultKind;
 pub use injection::FaultInjection;
-pub use scene::{InjectionTargetNode, StableRoleInterval};
+pub use scene::{FaultTargetSelector, StableRoleInterval};
 pub use start::SENTINEL_DECISIONS;
 
 use crate::draw::Draw;
-use site::{InjectionSite, NEWCOMERS};
-use start::InjectionStart;
+use site::{FaultTargetContext, NEWCOMERS};
+use start::FaultStartCondition;
 
 #[doc(hidden)]
 pub use crate::compat::swarm::*;
 
 /// The placement of injections without feedback from earlier runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum InjectionTiming {
+pub enum FaultTimingStrategy {
     /// At a uniformly random time and node.
     Anywhere,
     /// On failover triggers and near the operator's steps. Each run enables about half of the
@@ -41,7 +41,7 @@ pub enum InjectionTiming {
 }
 
 /// A generator of injections for one base scenario.
-pub struct FaultInjector {
+pub struct FaultInjectionGenerator {
     plan: Arc<Plan>,
     written: Value,
     /// The times of the scenario's own steps, in nanoseconds.
@@ -54,9 +54,9 @@ pub struct FaultInjector {
 /// The maximum length of a timeline.
 const MAX_ITEMS: usize = 1_000;
 
-impl FaultInjector {
+impl FaultInjectionGenerator {
     /// Creates a generator that adds up to `budget` injections to each run of `plan`.
-    pub fn new(plan: &Arc<Plan>, budget: u32) -> FaultInjector {
+    pub fn new(plan: &Arc<Plan>, budget: u32) -> FaultInjectionGenerator {
         let mut written = Value::Object(plan.runnable_fields());
         if !written["timeline"].is_array() {
             written["timeline"] = json!([]);
@@ -65,7 +65,7 @@ impl FaultInjector {
             StepTiming::At(at) => Some((at + item.after).nanos()),
             StepTiming::When { .. } | StepTiming::Then(_) => None,
         });
-        let mut swarm = FaultInjector {
+        let mut swarm = FaultInjectionGenerator {
             plan: Arc::clone(plan),
             written,
             steps: steps.collect(),
@@ -84,8 +84,8 @@ impl FaultInjector {
     }
 
     /// Like [`new`](Self::new), with the injections that only real servers can run.
-    pub fn for_real_servers(plan: &Arc<Plan>, budget: u32) -> FaultInjector {
-        let mut swarm = FaultInjector::new(plan, budget);
+    pub fn for_real_servers(plan: &Arc<Plan>, budget: u32) -> FaultInjectionGenerator {
+        let mut swarm = FaultInjectionGenerator::new(plan, budget);
         let more = SwarmFaultKind::all().filter(|one| one.fits(plan) && one.needs_real_servers());
         swarm.features.extend(more);
         swarm.real_servers = true;
@@ -120,9 +120,9 @@ impl FaultInjector {
     }
 
     /// Returns a full budget of injections, placed without feedback.
-    pub fn blind(&self, aim: InjectionTiming, draw: &mut Draw) -> Vec<FaultInjection> {
+    pub fn blind(&self, aim: FaultTimingStrategy, draw: &mut Draw) -> Vec<FaultInjection> {
         let mut features = self.features.clone();
-        features.retain(|_| aim == InjectionTiming::Anywhere || draw.once_in(2));
+        features.retain(|_| aim == FaultTimingStrategy::Anywhere || draw.once_in(2));
         if features.is_empty() {
             return Vec::new();
         }
@@ -139,13 +139,15 @@ impl FaultInjector {
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
             let start = match aim {
-                InjectionTiming::Anywhere => InjectionStart::at(any_time),
-                InjectionTiming::Moments if draw.once_in(4) => InjectionStart::near(step, draw),
-                InjectionTiming::Moments => {
-                    InjectionStart::on_trigger(&self.plan, node, step, draw)
+                FaultTimingStrategy::Anywhere => FaultStartCondition::at(any_time),
+                FaultTimingStrategy::Moments if draw.once_in(4) => {
+                    FaultStartCondition::near(step, draw)
+                }
+                FaultTimingStrategy::Moments => {
+                    FaultStartCondition::on_trigger(&self.plan, node, step, draw)
                 }
             };
-            let side = *draw.entry(&InjectionTargetNode::BOTH);
+            let side = *draw.entry(&FaultTargetSelector::BOTH);
             self.inject((feature, side), &scene, start, draw)
         };
         (0..self.budget).map(injection).collect()
@@ -154,11 +156,11 @@ impl FaultInjector {
     /// Returns an injection of one feature, aimed at one side of a scene of an earlier run.
     pub fn aimed(
         &self,
-        what: (SwarmFaultKind, InjectionTargetNode),
+        what: (SwarmFaultKind, FaultTargetSelector),
         scene: &StableRoleInterval,
         draw: &mut Draw,
     ) -> FaultInjection {
-        let start = InjectionStart::within(&self.plan, scene, what.0.end(&self.plan), draw);
+        let start = FaultStartCondition::within(&self.plan, scene, what.0.end(&self.plan), draw);
         self.inject(what, scene, start, draw)
     }
 
@@ -179,9 +181,9 @@ impl FaultInjector {
             ..scene.clone()
         };
         let mut companions = Vec::new();
-        let mut add = |feature, start: &InjectionStart, draw: &mut Draw| {
+        let mut add = |feature, start: &FaultStartCondition, draw: &mut Draw| {
             if self.features.contains(&feature) {
-                let side = *draw.entry(&InjectionTargetNode::BOTH);
+                let side = *draw.entry(&FaultTargetSelector::BOTH);
                 companions.push(self.inject((feature, side), &scene, start.clone(), draw));
             }
         };
@@ -200,20 +202,20 @@ impl FaultInjector {
             add(SwarmFaultKind::Newcomers, &start, draw);
         }
         if draw.once_in(3) {
-            add(SwarmFaultKind::ConfigSet, &InjectionStart::at(0), draw);
+            add(SwarmFaultKind::ConfigSet, &FaultStartCondition::at(0), draw);
         }
         companions
     }
 
     fn inject(
         &self,
-        (feature, side): (SwarmFaultKind, InjectionTargetNode),
+        (feature, side): (SwarmFaultKind, FaultTargetSelector),
         scene: &StableRoleInterval,
-        start: InjectionStart,
+        start: FaultStartCondition,
         draw: &mut Draw,
     ) -> FaultInjection {
         let (node, other) = scene.pair(side, draw);
-        let site = InjectionSite {
+        let site = FaultTargetContext {
             plan: &self.plan,
             scene,
             node,

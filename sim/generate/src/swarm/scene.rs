@@ -23,17 +23,17 @@ pub struct StableRoleInterval {
 
 /// The node of a scene that an injection targets.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum InjectionTargetNode {
+pub enum FaultTargetSelector {
     /// The first node involved. Network faults affect the path from it to the second.
     First,
     /// The second node involved. Network faults affect the path from it to the first.
     Second,
 }
 
-impl InjectionTargetNode {
+impl FaultTargetSelector {
     /// Both sides.
-    pub const BOTH: [InjectionTargetNode; 2] =
-        [InjectionTargetNode::First, InjectionTargetNode::Second];
+    pub const BOTH: [FaultTargetSelector; 2] =
+        [FaultTargetSelector::First, FaultTargetSelector::Second];
 }
 
 impl StableRoleInterval {
@@ -63,7 +63,7 @@ impl StableRoleInterval {
     }
 
     /// Returns the target node and its counterpart. They are equal only if there is a single node.
-    pub(super) fn pair(&self, side: InjectionTargetNode, draw: &mut Draw) -> (NodeId, NodeId) {
+    pub(super) fn pair(&self, side: FaultTargetSelector, draw: &mut Draw) -> (NodeId, NodeId) {
         // Uninvolved nodes are targeted occasionally, too.
         let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
         let first = first.unwrap_or_else(|| self.any(|_| true, draw).unwrap_or(NodeId(0)));
@@ -75,8 +75,8 @@ impl StableRoleInterval {
             .or_else(|| self.any(|node| node != first, draw))
             .unwrap_or(first);
         match side {
-            InjectionTargetNode::First => (first, second),
-            InjectionTargetNode::Second => (second, first),
+            FaultTargetSelector::First => (first, second),
+            FaultTargetSelector::Second => (second, first),
         }
     }
 

@@ -28,7 +28,7 @@ const SETTINGS: [&str; 7] = [
 ];
 
 /// The nodes at which an injection is aimed, with their context.
-pub(super) struct InjectionSite<'a> {
+pub(super) struct FaultTargetContext<'a> {
     pub(super) plan: &'a Plan,
     pub(super) scene: &'a StableRoleInterval,
     /// The target node.
@@ -38,7 +38,7 @@ pub(super) struct InjectionSite<'a> {
     pub(super) real_servers: bool,
 }
 
-impl InjectionSite<'_> {
+impl FaultTargetContext<'_> {
     /// Returns the actions of one injection.
     pub(super) fn steps(&self, feature: SwarmFaultKind, draw: &mut Draw) -> Vec<InjectedAction> {
         let here = |command: &str| vec![self.run(self.node, command)];

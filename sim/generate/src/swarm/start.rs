@@ -22,7 +22,7 @@ pub const SENTINEL_DECISIONS: [SentinelEvent; 8] = [
 
 /// The start of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct InjectionStart {
+pub(super) struct FaultStartCondition {
     /// The time. With a trigger, this is only the expected time.
     pub(super) at: u64,
     /// A timeline item that waits for the trigger, and the delay after it. Unlike a fixed time, it
@@ -30,22 +30,22 @@ pub(super) struct InjectionStart {
     occasion: Option<(Value, u64)>,
 }
 
-impl InjectionStart {
-    pub(super) fn at(at: u64) -> InjectionStart {
-        InjectionStart { at, occasion: None }
+impl FaultStartCondition {
+    pub(super) fn at(at: u64) -> FaultStartCondition {
+        FaultStartCondition { at, occasion: None }
     }
 
-    pub(super) fn after(&self, later: u64) -> InjectionStart {
-        InjectionStart {
+    pub(super) fn after(&self, later: u64) -> FaultStartCondition {
+        FaultStartCondition {
             at: self.at + later,
             occasion: (self.occasion.clone()).map(|(item, after)| (item, after + later)),
         }
     }
 
     /// Returns a time shortly before or after `step`.
-    pub(super) fn near(step: u64, draw: &mut Draw) -> InjectionStart {
+    pub(super) fn near(step: u64, draw: &mut Draw) -> FaultStartCondition {
         let distance = short_delay(draw);
-        InjectionStart::at(if draw.once_in(4) {
+        FaultStartCondition::at(if draw.once_in(4) {
             step.saturating_sub(distance)
         } else {
             step + distance
@@ -59,7 +59,7 @@ impl InjectionStart {
         node: NodeId,
         expected: u64,
         draw: &mut Draw,
-    ) -> InjectionStart {
+    ) -> FaultStartCondition {
         let mut triggers = vec![Trigger::Promoted(node), Trigger::Demoted(node)];
         if plan.cluster.is_none() {
             triggers.extend([
@@ -77,7 +77,7 @@ impl InjectionStart {
         }
         let item = json!({"when": format_trigger(plan, *draw.entry(&triggers))});
         let after = at_once_or_soon(draw);
-        InjectionStart {
+        FaultStartCondition {
             at: expected + after,
             occasion: Some((item, after)),
         }
@@ -90,7 +90,7 @@ impl InjectionStart {
         scene: &StableRoleInterval,
         end: u64,
         draw: &mut Draw,
-    ) -> InjectionStart {
+    ) -> FaultStartCondition {
         const MILLISECOND: u64 = 1_000_000;
         let from = scene.from.nanos();
         let millis = scene.until.nanos().min(end).saturating_sub(from) / MILLISECOND;
@@ -102,7 +102,7 @@ impl InjectionStart {
         } * MILLISECOND;
         match scene.occasion {
             StepTiming::Then(_) => unreachable!("a scene starts at a time or at a trigger"),
-            StepTiming::At(at) => InjectionStart::at(at.nanos() + after),
+            StepTiming::At(at) => FaultStartCondition::at(at.nanos() + after),
             StepTiming::When {
                 trigger,
                 not_before,
@@ -111,7 +111,7 @@ impl InjectionStart {
                 if not_before.nanos() > 0 {
                     item["not_before"] = format_duration(not_before.nanos().min(end - 1));
                 }
-                InjectionStart {
+                FaultStartCondition {
                     at: from + after,
                     occasion: Some((item, after)),
                 }

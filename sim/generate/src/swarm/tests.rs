@@ -9,11 +9,13 @@ use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
 use super::{
-    FaultInjector, InjectionTargetNode, InjectionTiming, StableRoleInterval, SwarmFaultKind,
+    FaultInjectionGenerator, FaultTargetSelector, FaultTimingStrategy, StableRoleInterval,
+    SwarmFaultKind,
 };
 use crate::Draw;
 
-const AIMS: [InjectionTiming; 2] = [InjectionTiming::Anywhere, InjectionTiming::Moments];
+const AIMS: [FaultTimingStrategy; 2] =
+    [FaultTimingStrategy::Anywhere, FaultTimingStrategy::Moments];
 
 /// Returns the library's scenarios and some random ones.
 fn plans() -> Vec<Arc<Plan>> {
@@ -41,7 +43,7 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 fn injections_keep_the_scenario_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {
-        let swarm = FaultInjector::for_real_servers(&own, 4);
+        let swarm = FaultInjectionGenerator::for_real_servers(&own, 4);
         let draw = &mut Draw::of(seed, "test");
         for aim in AIMS {
             plan(&swarm.scenario(&swarm.blind(aim, draw)));
@@ -58,7 +60,7 @@ fn injections_keep_the_scenario_valid() {
         for feature in swarm.features() {
             let scene = draw.entry(&scenes);
             let injection = swarm.aimed(
-                (*feature, *draw.entry(&InjectionTargetNode::BOTH)),
+                (*feature, *draw.entry(&FaultTargetSelector::BOTH)),
                 scene,
                 draw,
             );
@@ -85,9 +87,9 @@ fn pair(clients: u32) -> Arc<Plan> {
 }
 
 fn with(own: &Arc<Plan>, feature: SwarmFaultKind, scene: &StableRoleInterval) -> serde_json::Value {
-    let swarm = FaultInjector::new(own, 1);
+    let swarm = FaultInjectionGenerator::new(own, 1);
     swarm.scenario(&[swarm.aimed(
-        (feature, InjectionTargetNode::First),
+        (feature, FaultTargetSelector::First),
         scene,
         &mut Draw::of(0, "test"),
     )])
@@ -116,7 +118,7 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
     assert_eq!(more.groups[1].name, "newcomer-2");
     assert_eq!(more.groups[1].policy, own.groups[0].policy);
     let may_come = |own| {
-        FaultInjector::new(own, 1)
+        FaultInjectionGenerator::new(own, 1)
             .features()
             .contains(&SwarmFaultKind::Newcomers)
     };
@@ -128,8 +130,8 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
 fn only_real_servers_get_kills_at_writes_and_clock_jumps() {
     let own = pair(1);
     let (model, real) = (
-        FaultInjector::new(&own, 1),
-        FaultInjector::for_real_servers(&own, 1),
+        FaultInjectionGenerator::new(&own, 1),
+        FaultInjectionGenerator::for_real_servers(&own, 1),
     );
     for feature in [SwarmFaultKind::KillAtWrite, SwarmFaultKind::ClockJump] {
         assert!(!model.features().contains(&feature) && real.features().contains(&feature));

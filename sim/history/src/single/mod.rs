@@ -18,8 +18,8 @@ use rebound_engine::Time;
 #[doc(hidden)]
 pub use crate::compat::single::*;
 use crate::search::{
-    LinearizationSearch, OpenOperations, SearchLimitReached, SearchState, SequentialSpecification,
-    boundaries,
+    InFlightOperations, LinearizationSearch, SearchLimitReached, SearchState,
+    SequentialSpecification, boundaries,
 };
 
 /// The limit on successor states that the completion of one operation may generate.
@@ -209,7 +209,7 @@ impl<'a> RegisterSpec<'a> {
 
     /// Returns true if an identical open operation completes earlier. That one can be linearized
     /// first without loss of generality.
-    fn has_earlier_twin(&self, open: &OpenOperations, done: u128, index: usize) -> bool {
+    fn has_earlier_twin(&self, open: &InFlightOperations, done: u128, index: usize) -> bool {
         let one = &self.history[index];
         open.pending(done).any(|(_, other)| {
             let elder = &self.history[other];
@@ -218,7 +218,7 @@ impl<'a> RegisterSpec<'a> {
     }
 
     /// Returns true if the write is open and has not taken effect.
-    fn is_pending(&self, open: &OpenOperations, done: u128, write: u32) -> bool {
+    fn is_pending(&self, open: &InFlightOperations, done: u128, write: u32) -> bool {
         open.pending(done)
             .any(|(_, index)| self.history[index].action == Action::Write(write))
     }
@@ -250,7 +250,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
 
     /// Applies the reads of the current value. If it has no further reads, also applies the writes
     /// that have none.
-    fn settle(&self, open: &OpenOperations, mut state: SearchState<Self>) -> SearchState<Self> {
+    fn settle(&self, open: &InFlightOperations, mut state: SearchState<Self>) -> SearchState<Self> {
         for (bit, index) in open.pending(state.done) {
             if let Action::Read(value) = self.history[index].action
                 && RegisterValue::of(value) == Some(state.holds)
@@ -286,7 +286,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
 
     fn apply(
         &mut self,
-        open: &OpenOperations,
+        open: &InFlightOperations,
         state: SearchState<Self>,
         index: usize,
     ) -> Option<RegisterValue> {

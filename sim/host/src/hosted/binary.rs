@@ -14,10 +14,10 @@ use rebound_sim::sentinel::InstanceId;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::deployment::RealServerDeployment;
-use super::directory::{RunDirectory, unwritable};
+use super::directory::{RunTempDir, unwritable};
 use crate::kernel::{
-    EmulatedMachine, FileId, KernelError, KernelOutput, MachineBootOptions, OpenFileTable,
-    ProcessExit,
+    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
+    OpenFileTable, ProcessExit,
 };
 use crate::{DebuggerBreakpoint, ServerBinarySelection};
 
@@ -136,9 +136,9 @@ impl VerifiedServerBinary {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
         let program = find(given).map_err(problem)?;
-        let directory = RunDirectory::create()?;
-        let failed = |error: KernelError| {
-            if let KernelError::NotHosted { output, .. } = &error {
+        let directory = RunTempDir::create()?;
+        let failed = |error: EmulatedKernelError| {
+            if let EmulatedKernelError::NotHosted { output, .. } = &error {
                 let is_server = output.lines().any(|line| parse_version(line).is_some());
                 return problem(if is_server {
                     NOT_LOADED.to_owned()
@@ -146,14 +146,14 @@ impl VerifiedServerBinary {
                     not_a_server(output)
                 });
             }
-            if let KernelError::Spawn(error) = &error
+            if let EmulatedKernelError::Spawn(error) = &error
                 && error.kind() == io::ErrorKind::StorageFull
             {
                 return unwritable(error);
             }
             problem(error.to_string())
         };
-        let mut machine = EmulatedMachine::boot(MachineBootOptions {
+        let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &program,
             arguments: &["--version"],
             directory: directory.path(),
@@ -221,7 +221,7 @@ impl VerifiedServerBinary {
 
 /// A [`ServerBinarySelection`] whose programs have been probed.
 #[derive(Clone, Debug)]
-pub(crate) struct ProbedBinaries {
+pub(crate) struct VerifiedBinarySet {
     pub(super) default: Arc<VerifiedServerBinary>,
     alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
@@ -229,8 +229,10 @@ pub(crate) struct ProbedBinaries {
     breakpoint: Arc<Mutex<Option<DebuggerBreakpoint>>>,
 }
 
-impl ProbedBinaries {
-    pub(crate) fn probe(selection: ServerBinarySelection) -> Result<ProbedBinaries, ServerError> {
+impl VerifiedBinarySet {
+    pub(crate) fn probe(
+        selection: ServerBinarySelection,
+    ) -> Result<VerifiedBinarySet, ServerError> {
         let default = Arc::new(VerifiedServerBinary::probe(&selection.default)?);
         if !default.fixed_addresses {
             (selection.warn)(
@@ -245,7 +247,7 @@ impl ProbedBinaries {
         let alternatives = (selection.alternatives.iter())
             .map(|program| VerifiedServerBinary::probe(program).map(Arc::new))
             .collect::<Result<_, ServerError>>()?;
-        Ok(ProbedBinaries {
+        Ok(VerifiedBinarySet {
             alternatives,
             default,
             overrides,
@@ -290,7 +292,7 @@ impl ProbedBinaries {
     }
 }
 
-impl rebound_sim::valkey::Binaries for ProbedBinaries {
+impl rebound_sim::valkey::ServerBinaries for VerifiedBinarySet {
     fn builds(&self) -> Vec<ServerBuild> {
         let overrides = self.overrides.iter().map(|(name, binary)| {
             let mut build = binary.build.clone();
@@ -334,7 +336,7 @@ impl rebound_sim::valkey::Binaries for ProbedBinaries {
     }
 }
 
-impl ServerLauncher for ProbedBinaries {
+impl ServerLauncher for VerifiedBinarySet {
     fn prepare(
         &self,
         plan: &Arc<Plan>,

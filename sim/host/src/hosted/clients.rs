@@ -7,14 +7,14 @@ use rebound_net::HostId;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::external_clients::RealServer;
+use rebound_sim::scenario::external_clients::RealReplySource;
 use rebound_sim::scenario::request::{request, value};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, RedirectKind,
     ReplOp, ReplicationStatus, Reply, Request, RequestTag, Role, Script, ServerEvent, StoredValue,
-    WriteResult, shard_channel,
+    WriteDuplicateStatus, shard_channel,
 };
 
 use super::addresses;
@@ -259,7 +259,7 @@ fn verdict(reply: Reply) -> GateVerdict {
 
 /// The decoded replies that a server wrote to its clients during one turn.
 #[derive(Default)]
-pub(super) struct EventLoopReplies {
+pub(super) struct DecodedReplyBatch {
     /// The server's state before and after the turn.
     pub(super) beliefs: [ReplicationStatus; 2],
     pub(super) notes: Vec<ServerEvent>,
@@ -268,7 +268,7 @@ pub(super) struct EventLoopReplies {
     pub(super) released: u32,
 }
 
-impl EventLoopReplies {
+impl DecodedReplyBatch {
     /// Returns the server's state when it made a reply. A node that was promoted in this turn can
     /// have refused a command only before that.
     fn belief(&self, refused: bool) -> ReplicationStatus {
@@ -315,7 +315,7 @@ impl RealServerDeployment {
         &mut self,
         socket: FileId,
         bytes: &[u8],
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let Some(mut connection) = self.clients.remove(&socket) else {
@@ -363,7 +363,7 @@ impl RealServerDeployment {
         socket: FileId,
         connection: &RespConnection,
         bytes: &[u8],
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) {
         let belief = replies.belief(true);
@@ -386,7 +386,7 @@ impl RealServerDeployment {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         };
-        let server = RealServer::new(node, &read_error);
+        let server = RealReplySource::new(node, &read_error);
         let relayed = (context.external.as_mut())
             .map(|external| external.server_wrote(connection.slot, bytes, &server));
         for (request, reply) in relayed.into_iter().flatten() {
@@ -409,7 +409,7 @@ impl RealServerDeployment {
         connection: &mut RespConnection,
         pending: PendingRequest,
         frame: &Resp,
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<Reply, String> {
         let command = pending.request.command;
@@ -470,10 +470,10 @@ impl RealServerDeployment {
         node: NodeId,
         peer: HostId,
         op: ReplOp,
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
     ) {
         self.writes.executed(now, op);
-        if let (WriteResult::Again { changed }, Some(write)) =
+        if let (WriteDuplicateStatus::Again { changed }, Some(write)) =
             (self.ledger.execute(node, op), op.write())
         {
             replies.notes.push(ServerEvent::Repeated {

@@ -20,15 +20,17 @@ use rebound_sim::valkey::{CommandKind, LinkState, Message, Persistence};
 use rustix::io::Errno;
 
 use super::affinity::CpuPin;
-use super::binary::{EPOCH, ProbedBinaries};
+use super::binary::{EPOCH, VerifiedBinarySet};
 use super::clients::RespConnection;
-use super::directory::RunDirectory;
+use super::directory::RunTempDir;
 use super::final_state::IssuedWrites;
-use super::ledger::WriteLedger;
-use super::links::PeerLink;
-use super::monitor::{NodeMonitor, ReplicationAndShardIds};
-use super::operator::{CommandOrigin, OperatorCommand, ProbedWait, pauses_all_clients};
-use super::server::{HostedServer, owner};
+use super::ledger::ReplicatedWriteTracker;
+use super::links::PeerConnectionEnd;
+use super::monitor::{NodeStateTracker, TraceIdMap};
+use super::operator::{
+    InFlightOperatorCommand, OperatorCommandSource, WaitVerification, pauses_all_clients,
+};
+use super::server::{RealServerInstance, owner};
 use super::{addresses, config, warm_up};
 use crate::DebuggerBreakpoint;
 use crate::kernel::{FileId, OpenFileTable};
@@ -38,24 +40,24 @@ use crate::resp::encode;
 const SPLIT_READ: Probability = Probability::per_million(10_000);
 
 /// The operating system resources of one run.
-struct RunDirectoryAndCpuPin {
+struct RunOsResources {
     seed: u64,
-    directory: RunDirectory,
+    directory: RunTempDir,
     _processor: Option<CpuPin>,
 }
 
 /// The servers of one scenario, for one run after another.
 pub(super) struct RealServerDeployment {
     pub(super) plan: Arc<Plan>,
-    binaries: ProbedBinaries,
+    binaries: VerifiedBinarySet,
     /// The nodes, then the Sentinels.
-    pub(super) servers: Vec<HostedServer>,
-    pub(super) links: BTreeMap<FileId, PeerLink>,
+    pub(super) servers: Vec<RealServerInstance>,
+    pub(super) links: BTreeMap<FileId, PeerConnectionEnd>,
     pub(super) clients: BTreeMap<FileId, Box<RespConnection>>,
-    pub(super) ids: ReplicationAndShardIds,
-    pub(super) ledger: WriteLedger,
+    pub(super) ids: TraceIdMap,
+    pub(super) ledger: ReplicatedWriteTracker,
     pub(super) writes: IssuedWrites,
-    pub(super) waits: Vec<ProbedWait>,
+    pub(super) waits: Vec<WaitVerification>,
     /// The number of the last message that a client has published.
     pub(super) messages: u32,
     pub(super) stream: StreamId,
@@ -67,12 +69,12 @@ pub(super) struct RealServerDeployment {
     pub(super) in_run: bool,
     breakpoint: Option<DebuggerBreakpoint>,
     debugged: bool,
-    resources: Option<RunDirectoryAndCpuPin>,
+    resources: Option<RunOsResources>,
 }
 
 impl RealServerDeployment {
     pub(super) fn new(
-        binaries: ProbedBinaries,
+        binaries: VerifiedBinarySet,
         plan: &Arc<Plan>,
         chooser: &mut RandomChooser,
     ) -> RealServerDeployment {
@@ -83,7 +85,7 @@ impl RealServerDeployment {
         let parties = nodes.chain(plan.sentinels().map(InstanceId::Sentinel));
         let servers = parties.enumerate().map(|(index, party)| {
             let binary = binaries.for_process(plan, party);
-            HostedServer::new(plan, index, party, binary, chooser)
+            RealServerInstance::new(plan, index, party, binary, chooser)
         });
         RealServerDeployment {
             servers: servers.collect(),
@@ -91,8 +93,8 @@ impl RealServerDeployment {
             binaries,
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
-            ids: ReplicationAndShardIds::default(),
-            ledger: WriteLedger::default(),
+            ids: TraceIdMap::default(),
+            ledger: ReplicatedWriteTracker::default(),
             writes: IssuedWrites::default(),
             waits: Vec::new(),
             messages: 0,
@@ -199,7 +201,7 @@ impl RealServerDeployment {
         self.redial(index, context.effects);
     }
 
-    fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: CommandOrigin) {
+    fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: OperatorCommandSource) {
         if let Some(process) = &mut self.servers[index].process {
             if pauses_all_clients(words) {
                 process.observer.set_exempt_from_pauses(true);
@@ -207,7 +209,7 @@ impl RealServerDeployment {
             }
             process
                 .operator
-                .send(words, OperatorCommand::new(words, origin));
+                .send(words, InFlightOperatorCommand::new(words, origin));
             process.operator.flush(&mut process.machine.files);
         }
     }
@@ -233,7 +235,7 @@ impl RealServerDeployment {
             self.operate(
                 index,
                 &words,
-                CommandOrigin::Modelled(CommandKind::Sentinel),
+                OperatorCommandSource::Modelled(CommandKind::Sentinel),
             );
         }
     }
@@ -332,12 +334,12 @@ impl RealServerProcesses for RealServerDeployment {
     fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError> {
         self.end()?;
         self.check_plan()?;
-        self.servers.iter_mut().for_each(HostedServer::reset);
+        self.servers.iter_mut().for_each(RealServerInstance::reset);
         self.links.clear();
         self.clients.clear();
         self.waits.clear();
-        self.ids = ReplicationAndShardIds::new(&self.plan);
-        self.ledger = WriteLedger::new(self.plan.nodes.len());
+        self.ids = TraceIdMap::new(&self.plan);
+        self.ledger = ReplicatedWriteTracker::new(self.plan.nodes.len());
         (self.writes, self.messages) = (IssuedWrites::default(), 0);
         (self.origin, self.in_run) = (Duration::ZERO, false);
         self.breakpoint = self.binaries.take_breakpoint();
@@ -350,9 +352,9 @@ impl RealServerProcesses for RealServerDeployment {
             + context
                 .chooser
                 .between(self.stream, "clock", Duration::ZERO, Duration::secs(1));
-        self.resources = Some(RunDirectoryAndCpuPin {
+        self.resources = Some(RunOsResources {
             seed,
-            directory: RunDirectory::create()?,
+            directory: RunTempDir::create()?,
             _processor: CpuPin::to_idlest_processor(),
         });
 
@@ -361,7 +363,7 @@ impl RealServerProcesses for RealServerDeployment {
         (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
         self.detach_links();
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
-        self.ids = ReplicationAndShardIds::new(&self.plan);
+        self.ids = TraceIdMap::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
             if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)
@@ -399,13 +401,13 @@ impl RealServerProcesses for RealServerDeployment {
                 self.operate(
                     index,
                     &words.unwrap_or_default(),
-                    CommandOrigin::Modelled(command.kind()),
+                    OperatorCommandSource::Modelled(command.kind()),
                 );
             }
             Input::RawCommand(command) => {
                 let words = self.plan.real.commands[command as usize]
                     .words(|node| self.servers[usize::from(node.0)].address.ip().to_string());
-                self.operate(index, &words, CommandOrigin::Raw(command));
+                self.operate(index, &words, OperatorCommandSource::Raw(command));
             }
             Input::SentinelCommand(command) => self.operate_sentinel(index, command),
             Input::Terminate => (self.servers[index].process.iter_mut())
@@ -506,7 +508,7 @@ impl RealServerProcesses for RealServerDeployment {
 
     fn kill(&mut self, process: InstanceId) {
         let index = self.index(process);
-        let observed: Option<(NodeMonitor, u64)> = self.servers[index].kill();
+        let observed: Option<(NodeStateTracker, u64)> = self.servers[index].kill();
         if let (InstanceId::Node(node), Some((monitor, streamed))) = (process, observed) {
             if monitor.belief().link == LinkState::Up {
                 self.ledger.stream(node, streamed);

@@ -13,27 +13,27 @@ const PREFIX: &str = "rebound-run-";
 const LOCK: &str = ".lock";
 
 /// A directory that is removed when it is dropped, or else by a later run.
-pub(super) struct RunDirectory {
+pub(super) struct RunTempDir {
     directory: TempDir,
     _lock: File,
 }
 
-impl RunDirectory {
-    pub(super) fn create() -> Result<RunDirectory, ServerError> {
+impl RunTempDir {
+    pub(super) fn create() -> Result<RunTempDir, ServerError> {
         static SWEEP: Once = Once::new();
         let parent = std::env::temp_dir();
         SWEEP.call_once(|| remove_abandoned(&parent));
-        RunDirectory::create_in(&parent).map_err(|error| unwritable(&error))
+        RunTempDir::create_in(&parent).map_err(|error| unwritable(&error))
     }
 
-    fn create_in(parent: &Path) -> io::Result<RunDirectory> {
+    fn create_in(parent: &Path) -> io::Result<RunTempDir> {
         let directory = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
         // The file gets its name only once it is locked, so no other run takes it for abandoned.
         let unnamed = directory.path().join(".lock.new");
         let lock = File::create(&unnamed)?;
         lock.lock()?;
         fs::rename(unnamed, directory.path().join(LOCK))?;
-        Ok(RunDirectory {
+        Ok(RunTempDir {
             directory,
             _lock: lock,
         })
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn only_directories_of_dead_runs_are_removed() {
         let parent = tempfile::tempdir().unwrap();
-        let live = RunDirectory::create_in(parent.path()).unwrap();
+        let live = RunTempDir::create_in(parent.path()).unwrap();
         let [dead, other] = ["rebound-run-dead", "other"].map(|name| parent.path().join(name));
         for directory in [&dead, &other] {
             fs::create_dir(directory).unwrap();

@@ -15,7 +15,7 @@ use super::keyspace::{Query, query};
 use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
-struct SetCommand {
+struct SetDeliveryRecord {
     /// The number of times that the write has reached a server.
     deliveries: u32,
     /// The time of its first observed execution.
@@ -25,7 +25,7 @@ struct SetCommand {
 /// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
 #[derive(Debug, Default)]
 pub(super) struct IssuedWrites {
-    sets: BTreeMap<WriteId, SetCommand>,
+    sets: BTreeMap<WriteId, SetDeliveryRecord>,
     /// For each key, whether nothing but `SET` has been sent for it.
     keys: BTreeMap<u32, bool>,
 }

@@ -1,13 +1,13 @@
 //! Collects the real nodes' final state for the correctness checks ([`rebound_sim::inspection`]).
 
-use rebound_sim::inspection::{DataComparison, SlotListing, SlotView};
+use rebound_sim::inspection::{NodeSlotMapView, ReplicaDataDiff, SlotListing};
 use rebound_sim::real::{Context, Effect, FinalNodeState, ServerError};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{CommandKind, HashSlot, LinkState, NodeId, Role, SlotRange};
 
 use super::addresses::node_with_id;
 use super::deployment::RealServerDeployment;
-use super::keyspace::{Keyspace, Query, query};
+use super::keyspace::{KeyspaceSnapshot, Query, query};
 use super::server::StatusQueryKind;
 use super::status::{self, NodeStatus};
 use crate::reply::{Resp, field};
@@ -19,7 +19,7 @@ impl RealServerDeployment {
         finals: &mut [FinalNodeState],
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let mut datasets: Vec<(NodeId, (NodeStatus, Keyspace))> = Vec::new();
+        let mut datasets: Vec<(NodeId, (NodeStatus, KeyspaceSnapshot))> = Vec::new();
         for (node, state) in (0..).map(NodeId).zip(finals.iter_mut()) {
             let mut failure = None;
             let plan = std::sync::Arc::clone(&self.plan);
@@ -44,7 +44,7 @@ impl RealServerDeployment {
                     && position(other) == position(status)
             });
             finals[usize::from(node.0)].inspection.data = primary.map(|(primary, (_, theirs))| {
-                DataComparison::new(*primary, status.offset, theirs.differences(keys))
+                ReplicaDataDiff::new(*primary, status.offset, theirs.differences(keys))
             });
         }
         for wait in self.waits.drain(..) {
@@ -110,12 +110,12 @@ fn read_data(
     plan: &Plan,
     node: NodeId,
     ask: &mut impl FnMut(Vec<Query>) -> Option<Vec<Resp>>,
-) -> Option<(NodeStatus, Keyspace)> {
+) -> Option<(NodeStatus, KeyspaceSnapshot)> {
     let before = read_status(plan, node, ask)?;
     if plan.cluster.is_some() {
         ask(vec![query(&["READONLY"])])?;
     }
-    let keys = Keyspace::read(&mut *ask)?;
+    let keys = KeyspaceSnapshot::read(&mut *ask)?;
     let after = read_status(plan, node, ask)?;
     (position(&before) == position(&after)).then_some((after, keys))
 }
@@ -124,9 +124,9 @@ fn read_slots(
     plan: &Plan,
     node: NodeId,
     ask: &mut impl FnMut(Vec<Query>) -> Option<Vec<Resp>>,
-) -> Option<SlotView> {
+) -> Option<NodeSlotMapView> {
     let members = read_status(plan, node, ask)?.cluster?.members;
-    let mut view = SlotView::default();
+    let mut view = NodeSlotMapView::default();
     for (node, member) in members {
         view.known.push(node);
         view.owners

@@ -21,7 +21,7 @@ struct KeyContents {
 
 /// The keys of a node, by database and name.
 #[derive(Debug, Default)]
-pub(super) struct Keyspace(BTreeMap<(u32, String), KeyContents>);
+pub(super) struct KeyspaceSnapshot(BTreeMap<(u32, String), KeyContents>);
 
 /// A command as its words.
 pub(super) type Query = Vec<String>;
@@ -59,14 +59,16 @@ fn elements(kind: &str, reply: &Resp) -> Option<Vec<String>> {
     Some(elements)
 }
 
-impl Keyspace {
+impl KeyspaceSnapshot {
     /// Reads all keys with `ask`, which returns one reply for each command or `None`. Returns `None`
     /// if the node does not list its keys.
-    pub(super) fn read(mut ask: impl FnMut(Vec<Query>) -> Option<Vec<Resp>>) -> Option<Keyspace> {
+    pub(super) fn read(
+        mut ask: impl FnMut(Vec<Query>) -> Option<Vec<Resp>>,
+    ) -> Option<KeyspaceSnapshot> {
         let info = ask(vec![query(&["INFO", "keyspace"])])?.pop()?.text()?;
         let databases =
             (info.lines()).filter_map(|line| line.strip_prefix("db")?.split(':').next());
-        let mut keyspace = Keyspace::default();
+        let mut keyspace = KeyspaceSnapshot::default();
         for database in databases {
             let list = vec![query(&["SELECT", database]), query(&["KEYS", "*"])];
             let keys = ask(list)?.pop()?;
@@ -101,7 +103,7 @@ impl Keyspace {
     }
 
     /// Returns the keys in which `replica` differs from this primary.
-    pub(super) fn differences(&self, replica: &Keyspace) -> Vec<KeyDifference> {
+    pub(super) fn differences(&self, replica: &KeyspaceSnapshot) -> Vec<KeyDifference> {
         let keys: BTreeSet<&(u32, String)> = self.0.keys().chain(replica.0.keys()).collect();
         let difference = |key: &(u32, String)| {
             let both = [self, replica].map(|keyspace| keyspace.0.get(key));
@@ -142,7 +144,7 @@ mod tests {
     use super::*;
 
     /// Reads a node whose database 3 has these sets, each with its `PTTL` and its members.
-    fn node(sets: &[(&str, i64, &str)]) -> Keyspace {
+    fn node(sets: &[(&str, i64, &str)]) -> KeyspaceSnapshot {
         let bulk = |text: &str| Resp::Bulk(text.into());
         let set = |key: &str| sets.iter().find(|set| set.0 == key).unwrap();
         let answer = |words: &Query| match &*words[0] {
@@ -153,7 +155,7 @@ mod tests {
             "SMEMBERS" => Resp::Array(set(&words[1]).2.split(' ').map(bulk).collect()),
             _ => Resp::Simple("OK".to_owned()),
         };
-        Keyspace::read(|queries| Some(queries.iter().map(answer).collect())).unwrap()
+        KeyspaceSnapshot::read(|queries| Some(queries.iter().map(answer).collect())).unwrap()
     }
 
     #[test]

@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::valkey::{
-    AddressBook, Dataset, DropCause, DroppedWrites, NodeId, ReplOp, Role, WriteResult,
+    AddressBook, Dataset, DroppedWrites, NodeId, ReplOp, Role, WriteDuplicateStatus, WriteLossCause,
 };
 
 use super::status::NodeStatus;
 
 #[derive(Copy, Clone, Debug)]
-struct WriteLedgerEntry {
+struct WriteAtReplOffset {
     /// A node in this history has the write if its offset is at least this.
     offset: u64,
     op: ReplOp,
@@ -24,14 +24,14 @@ struct WriteLedgerEntry {
 
 /// A prefix of a history.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-struct StreamPosition {
+struct ReplHistoryPosition {
     history: usize,
     len: usize,
 }
 
 #[derive(Debug, Default)]
-struct NodeWriteLedger {
-    position: StreamPosition,
+struct NodeReplPosition {
+    position: ReplHistoryPosition,
     /// The data at `position`, if the node is the one that appends to that history.
     own_data: Option<Dataset>,
     replid: String,
@@ -46,36 +46,36 @@ struct NodeWriteLedger {
 
 /// The replication histories of a run, and each node's position in them.
 #[derive(Debug, Default)]
-pub(super) struct WriteLedger {
+pub(super) struct ReplicatedWriteTracker {
     /// The first history is empty and stays so.
-    histories: Vec<Vec<WriteLedgerEntry>>,
+    histories: Vec<Vec<WriteAtReplOffset>>,
     by_replid: BTreeMap<String, usize>,
-    accounts: Vec<NodeWriteLedger>,
+    accounts: Vec<NodeReplPosition>,
 }
 
-impl WriteLedger {
-    pub(super) fn new(nodes: usize) -> WriteLedger {
-        WriteLedger {
+impl ReplicatedWriteTracker {
+    pub(super) fn new(nodes: usize) -> ReplicatedWriteTracker {
+        ReplicatedWriteTracker {
             histories: vec![Vec::new()],
             by_replid: BTreeMap::new(),
-            accounts: std::iter::repeat_with(NodeWriteLedger::default)
+            accounts: std::iter::repeat_with(NodeReplPosition::default)
                 .take(nodes)
                 .collect(),
         }
     }
 
-    fn account(&mut self, node: NodeId) -> &mut NodeWriteLedger {
+    fn account(&mut self, node: NodeId) -> &mut NodeReplPosition {
         &mut self.accounts[usize::from(node.0)]
     }
 
-    fn locate(&self, replid: &str, offset: u64) -> Option<StreamPosition> {
+    fn locate(&self, replid: &str, offset: u64) -> Option<ReplHistoryPosition> {
         let history = *self.by_replid.get(replid)?;
         let len = self.histories[history].partition_point(|entry| entry.offset <= offset);
-        Some(StreamPosition { history, len })
+        Some(ReplHistoryPosition { history, len })
     }
 
     /// Replays a prefix, leaving out the operations that `keep` rejects.
-    fn replay(&self, position: StreamPosition, keep: impl Fn(ReplOp) -> bool) -> Dataset {
+    fn replay(&self, position: ReplHistoryPosition, keep: impl Fn(ReplOp) -> bool) -> Dataset {
         let mut data = Dataset::default();
         for entry in self.histories[position.history][..position.len]
             .iter()
@@ -108,7 +108,7 @@ impl WriteLedger {
     }
 
     /// Records a write that a node has executed, and returns whether its data already had it.
-    pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> WriteResult {
+    pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> WriteDuplicateStatus {
         if self.account(node).own_data.is_none() {
             // A writable replica.
             self.branch(node, true);
@@ -119,13 +119,13 @@ impl WriteLedger {
             .last()
             .map_or(0, |last| last.offset)
             .max(account.offset + 1);
-        history.push(WriteLedgerEntry { offset, op });
+        history.push(WriteAtReplOffset { offset, op });
         account.position.len += 1;
         let applied = account
             .own_data
             .as_mut()
             .and_then(|data| data.apply(op).ok());
-        applied.unwrap_or(WriteResult::First)
+        applied.unwrap_or(WriteDuplicateStatus::First)
     }
 
     /// Moves a replica forward by bytes that it has read from its primary since its last status.
@@ -167,16 +167,16 @@ impl WriteLedger {
             // A node that has been appending still has all of its own writes.
             Some(found) if appends && found.history == before.history => before,
             Some(found) => found,
-            None if emptied => StreamPosition::default(),
+            None if emptied => ReplHistoryPosition::default(),
             None => before,
         };
         let dropped =
             (position.history != before.history || position.len < before.len).then(|| {
                 let of = status.primary.unwrap_or(AddressBook::of(node));
                 let how = if restarting {
-                    DropCause::ByRestart
+                    WriteLossCause::ByRestart
                 } else {
-                    DropCause::BySnapshot { of }
+                    WriteLossCause::BySnapshot { of }
                 };
                 let [old, new] = [before, position].map(|prefix| self.replay(prefix, |_| true));
                 DroppedWrites::between(at, how, (old_offset, &old), (status.offset, &new))
@@ -229,21 +229,21 @@ mod tests {
     }
 
     /// A primary with three writes, at offsets 100, 200 and 300, and its replica.
-    fn replicating() -> WriteLedger {
-        let mut ledger = WriteLedger::new(2);
+    fn replicating() -> ReplicatedWriteTracker {
+        let mut ledger = ReplicatedWriteTracker::new(2);
         ledger.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
         ledger.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
         for write in 1..=3 {
             ledger.advance(OLD, 100 * u64::from(write));
             assert_eq!(
                 ledger.execute(OLD, ReplOp::Incr(0, WriteId(write))),
-                WriteResult::First
+                WriteDuplicateStatus::First
             );
         }
         ledger
     }
 
-    fn writes(ledger: &mut WriteLedger, node: NodeId) -> (Vec<u32>, Vec<DroppedWrites>) {
+    fn writes(ledger: &mut ReplicatedWriteTracker, node: NodeId) -> (Vec<u32>, Vec<DroppedWrites>) {
         let (data, dropped) = ledger.close(node, |_| true);
         (
             (1..=3).filter(|write| data.has(WriteId(*write))).collect(),
@@ -264,7 +264,8 @@ mod tests {
         let (kept, dropped) = writes(&mut ledger, OLD);
         assert_eq!(kept, [1, 2]);
         assert!(
-            dropped[0].has(WriteId(3)) && matches!(dropped[0].how, DropCause::BySnapshot { .. })
+            dropped[0].has(WriteId(3))
+                && matches!(dropped[0].how, WriteLossCause::BySnapshot { .. })
         );
     }
 
@@ -277,8 +278,8 @@ mod tests {
             &status(Role::Primary, "b", 300, Some(("a", 300))),
         );
         let mut retry = |write| ledger.execute(NEW, ReplOp::Incr(0, WriteId(write)));
-        assert_eq!(retry(2), WriteResult::Again { changed: true });
-        assert_eq!(retry(3), WriteResult::First);
+        assert_eq!(retry(2), WriteDuplicateStatus::Again { changed: true });
+        assert_eq!(retry(3), WriteDuplicateStatus::First);
     }
 
     #[test]

@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
 use super::deployment::RealServerDeployment;
-use super::monitor::ReplicationAndShardIds;
+use super::monitor::TraceIdMap;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -29,7 +29,7 @@ const SEGMENT_BYTES: usize = 16 << 10;
 
 /// One end of a connection between servers.
 #[derive(Debug, Default)]
-pub(super) struct PeerLink {
+pub(super) struct PeerConnectionEnd {
     /// The other end, once the connection has been accepted.
     pub(super) peer: Option<FileId>,
     /// On the initiator's end: the host that dials.
@@ -51,11 +51,7 @@ pub(super) struct PeerLink {
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
-fn handshake_message(
-    bytes: &[u8],
-    sender: NodeId,
-    ids: &mut ReplicationAndShardIds,
-) -> Option<Message> {
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut TraceIdMap) -> Option<Message> {
     // Pipelined replies, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
@@ -102,7 +98,7 @@ fn handshake_message(
     Some(Message::Reply { tag, reply })
 }
 
-impl PeerLink {
+impl PeerConnectionEnd {
     /// Advances the handshake by a message in either direction. Returns the message's name if a
     /// step can wait for it.
     fn pass(&mut self, message: Message) -> Option<TriggerMessage> {
@@ -143,10 +139,10 @@ impl RealServerDeployment {
             InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
             InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(party),
         };
-        let link = PeerLink {
+        let link = PeerConnectionEnd {
             origin: Some(from),
             in_handshake: !on_bus && matches!(party, InstanceId::Node(_)),
-            ..PeerLink::default()
+            ..PeerConnectionEnd::default()
         };
         self.links.insert(socket, link);
         effects.push(Effect::Dial {
@@ -164,7 +160,7 @@ impl RealServerDeployment {
         host: HostId,
         open: impl FnOnce(&mut RealServerDeployment) -> Option<FileId>,
     ) -> Option<FileId> {
-        let PeerLink {
+        let PeerConnectionEnd {
             peer, in_handshake, ..
         } = *self.links.get(&initiator)?;
         if let Some(socket) = peer {
@@ -173,10 +169,10 @@ impl RealServerDeployment {
         let socket = open(self)?;
         let link = self.links.get_mut(&initiator)?;
         (link.peer, link.target) = (Some(socket), Some(host));
-        let accepted = PeerLink {
+        let accepted = PeerConnectionEnd {
             peer: Some(initiator),
             in_handshake,
-            ..PeerLink::default()
+            ..PeerConnectionEnd::default()
         };
         self.links.insert(socket, accepted);
         Some(socket)
@@ -315,10 +311,10 @@ mod tests {
     #[test]
     fn the_failover_handshake_fires_its_triggers() {
         let (mut ids, mut link) = (
-            ReplicationAndShardIds::default(),
-            PeerLink {
+            TraceIdMap::default(),
+            PeerConnectionEnd {
                 in_handshake: true,
-                ..PeerLink::default()
+                ..PeerConnectionEnd::default()
             },
         );
         let mut pass =

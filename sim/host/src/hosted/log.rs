@@ -4,8 +4,8 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::valkey::{
-    Addr, CannotFailOver, ClusterEvent, ElectionReset, FailoverEnd, HashSlot, ManualFailoverEnd,
-    MigrationFailure, MigrationStep, NodeId, Resync, SlotRange, VoteRefusal,
+    Addr, CannotFailOver, ClusterEvent, ElectionReset, FailoverEnd, HashSlot,
+    ManualFailoverOutcome, MigrationFailure, MigrationStep, NodeId, Resync, SlotRange, VoteRefusal,
 };
 
 use super::addresses;
@@ -204,7 +204,7 @@ fn cluster_event(plan: &Plan, me: NodeId, text: &str) -> Option<ClusterEvent> {
         ClusterEvent::ManualFailoverStarted { replica: me }
     } else if starts("Manual failover timed out") {
         ClusterEvent::ManualFailoverEnded {
-            how: ManualFailoverEnd::TimedOut,
+            how: ManualFailoverOutcome::TimedOut,
         }
     } else if starts("Slot migration {") {
         let first = HashSlot(number_after(text, "slots: ")?.try_into().ok()?);

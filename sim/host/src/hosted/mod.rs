@@ -27,4 +27,4 @@ mod status;
 mod turn;
 mod warm_up;
 
-pub(crate) use binary::ProbedBinaries;
+pub(crate) use binary::VerifiedBinarySet;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, ClusterEvent, ClusterHealth, FailoverEnd, FailoverState, LoadedFrom, ManualFailoverEnd,
-    NodeId, ProcessEvent, ReplId, ReplicationStatus, Role, ServerEvent,
+    Addr, ClusterEvent, ClusterHealth, DatasetOrigin, FailoverEnd, FailoverState,
+    ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Role, ServerEvent,
 };
 
 use super::log::LogEvent;
@@ -13,15 +13,15 @@ use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
-pub(super) struct ReplicationAndShardIds {
+pub(super) struct TraceIdMap {
     replids: BTreeMap<String, ReplId>,
     /// For each node, the primary with which its shard was formed.
     shards: Vec<NodeId>,
 }
 
-impl ReplicationAndShardIds {
-    pub(super) fn new(plan: &Plan) -> ReplicationAndShardIds {
-        ReplicationAndShardIds {
+impl TraceIdMap {
+    pub(super) fn new(plan: &Plan) -> TraceIdMap {
+        TraceIdMap {
             replids: BTreeMap::new(),
             shards: plan
                 .addresses
@@ -45,7 +45,7 @@ impl ReplicationAndShardIds {
 
 /// The observed state of one server process.
 #[derive(Debug, Default)]
-pub(super) struct NodeMonitor {
+pub(super) struct NodeStateTracker {
     /// The last status outside of loading.
     pub(super) status: Option<NodeStatus>,
     loading: bool,
@@ -57,7 +57,7 @@ pub(super) struct NodeMonitor {
     pub(super) lagging_replicas: u32,
 }
 
-impl NodeMonitor {
+impl NodeStateTracker {
     pub(super) fn belief(&self) -> ReplicationStatus {
         self.status
             .as_ref()
@@ -101,15 +101,15 @@ impl NodeMonitor {
         plan: &Plan,
         me: NodeId,
         now: NodeStatus,
-        ids: &mut ReplicationAndShardIds,
+        ids: &mut TraceIdMap,
     ) -> Vec<ServerEvent> {
         let mut notes = Vec::new();
         let was_loading = std::mem::replace(&mut self.loading, now.loading);
         if now.loading {
             let config = &plan.nodes[usize::from(me.0)].config;
             let (from, takes) = match self.status {
-                None => (LoadedFrom::Disk, config.dataset_load),
-                Some(_) => (LoadedFrom::Primary, config.snapshot_load),
+                None => (DatasetOrigin::Disk, config.dataset_load),
+                Some(_) => (DatasetOrigin::Primary, config.snapshot_load),
             };
             notes.extend(
                 (!was_loading).then_some(ServerEvent::Process(ProcessEvent::Loads { from, takes })),
@@ -155,7 +155,7 @@ impl NodeMonitor {
         if before.is_some_and(|status| status.primary != now.primary)
             && std::mem::take(&mut self.in_manual_failover)
         {
-            let how = ManualFailoverEnd::Over;
+            let how = ManualFailoverOutcome::Over;
             notes.push(ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
                 how,
             }));

@@ -5,7 +5,7 @@
 //! serves the observer first, so even a stopped process answers with its data of that moment.
 
 use rebound_engine::Time;
-use rebound_sim::inspection::{RawReply, WaitReply};
+use rebound_sim::inspection::{SendStepReply, WaitReply};
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::{is_unprintable, quoted, truncate};
 use rebound_sim::sentinel::InstanceId;
@@ -18,7 +18,7 @@ use crate::reply::Resp;
 
 /// The part of a scenario that a command comes from.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum CommandOrigin {
+pub(super) enum OperatorCommandSource {
     /// A `command` step.
     Modelled(CommandKind),
     /// A `send` step, with the command's index in the plan.
@@ -27,7 +27,7 @@ pub(super) enum CommandOrigin {
 
 /// The meaning of a command for `WAIT`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum WaitProbeCommandKind {
+enum CommandEffectOnWait {
     /// An unconditional `SET` of a key to a value.
     Set(String, String),
     /// `WAIT`, or a script that returns its result.
@@ -42,31 +42,32 @@ enum WaitProbeCommandKind {
 
 /// A command that awaits its reply on the operator's connection.
 #[derive(Clone, Debug)]
-pub(super) struct OperatorCommand {
-    origin: CommandOrigin,
-    role: WaitProbeCommandKind,
+pub(super) struct InFlightOperatorCommand {
+    origin: OperatorCommandSource,
+    role: CommandEffectOnWait,
 }
 
-impl OperatorCommand {
-    pub(super) fn new(words: &[impl AsRef<str>], origin: CommandOrigin) -> OperatorCommand {
+impl InFlightOperatorCommand {
+    pub(super) fn new(
+        words: &[impl AsRef<str>],
+        origin: OperatorCommandSource,
+    ) -> InFlightOperatorCommand {
         let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
         let name = words.first().copied().unwrap_or_default();
         let arguments = words.get(1..).unwrap_or_default();
         let role = match (&*name.to_ascii_uppercase(), arguments) {
             ("SET", [key, value]) => {
-                WaitProbeCommandKind::Set((*key).to_owned(), (*value).to_owned())
+                CommandEffectOnWait::Set((*key).to_owned(), (*value).to_owned())
             }
-            ("WAIT", _) => WaitProbeCommandKind::Wait,
-            ("EVAL" | "EVAL_RO", [script, ..]) if returns_wait(script) => {
-                WaitProbeCommandKind::Wait
-            }
-            ("SELECT", [database]) => WaitProbeCommandKind::Select((*database).to_owned()),
-            ("EXEC", _) => WaitProbeCommandKind::Exec,
-            ("MULTI" | "DISCARD", _) => WaitProbeCommandKind::ClearsQueue,
-            ("RESET", _) => WaitProbeCommandKind::Reset,
-            _ => WaitProbeCommandKind::None,
+            ("WAIT", _) => CommandEffectOnWait::Wait,
+            ("EVAL" | "EVAL_RO", [script, ..]) if returns_wait(script) => CommandEffectOnWait::Wait,
+            ("SELECT", [database]) => CommandEffectOnWait::Select((*database).to_owned()),
+            ("EXEC", _) => CommandEffectOnWait::Exec,
+            ("MULTI" | "DISCARD", _) => CommandEffectOnWait::ClearsQueue,
+            ("RESET", _) => CommandEffectOnWait::Reset,
+            _ => CommandEffectOnWait::None,
         };
-        OperatorCommand { origin, role }
+        InFlightOperatorCommand { origin, role }
     }
 }
 
@@ -97,7 +98,7 @@ fn returns_wait(script: &str) -> bool {
 
 /// An acknowledged `SET`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct AcknowledgedSet {
+struct AckedSetCommand {
     /// `None` for the initial database.
     database: Option<String>,
     key: String,
@@ -107,27 +108,27 @@ struct AcknowledgedSet {
 
 /// The state of the operator's connection that decides what a `WAIT` covers.
 #[derive(Debug, Default)]
-pub(super) struct OperatorSession {
+pub(super) struct WaitCommandContext {
     database: Option<String>,
-    last_set: Option<AcknowledgedSet>,
-    queued: Vec<WaitProbeCommandKind>,
+    last_set: Option<AckedSetCommand>,
+    queued: Vec<CommandEffectOnWait>,
 }
 
-impl OperatorSession {
+impl WaitCommandContext {
     /// Takes in a reply. Returns the count of each `WAIT` in it, with the write that it covers.
     fn reply(
         &mut self,
         now: Time,
-        role: WaitProbeCommandKind,
+        role: CommandEffectOnWait,
         reply: &Resp,
-    ) -> Vec<(u32, AcknowledgedSet)> {
+    ) -> Vec<(u32, AckedSetCommand)> {
         if matches!(reply, Resp::Simple(status) if status == "QUEUED") {
             self.queued.push(role);
             return Vec::new();
         }
         // A transaction's writes are replicated at its end, so a `WAIT` inside does not cover them.
         let covered = self.last_set.clone();
-        let roles = if role == WaitProbeCommandKind::Exec {
+        let roles = if role == CommandEffectOnWait::Exec {
             let replies = reply.items().unwrap_or_default();
             self.queued.drain(..).zip(replies).collect()
         } else {
@@ -136,25 +137,25 @@ impl OperatorSession {
         let mut waits = Vec::new();
         for (role, reply) in roles {
             match (role, reply) {
-                (WaitProbeCommandKind::Set(key, value), Resp::Simple(_)) => {
+                (CommandEffectOnWait::Set(key, value), Resp::Simple(_)) => {
                     let database = self.database.clone();
-                    self.last_set = Some(AcknowledgedSet {
+                    self.last_set = Some(AckedSetCommand {
                         database,
                         key,
                         value,
                         at: now,
                     });
                 }
-                (WaitProbeCommandKind::Wait, Resp::Int(count @ 1..)) => {
+                (CommandEffectOnWait::Wait, Resp::Int(count @ 1..)) => {
                     let count = u32::try_from(*count).unwrap_or(u32::MAX);
                     waits.extend(covered.clone().map(|set| (count, set)));
                 }
-                (WaitProbeCommandKind::Select(database), Resp::Simple(_)) => {
+                (CommandEffectOnWait::Select(database), Resp::Simple(_)) => {
                     self.database = Some(database)
                 }
-                (WaitProbeCommandKind::ClearsQueue, Resp::Simple(_)) => self.queued.clear(),
-                (WaitProbeCommandKind::Reset, Resp::Simple(_)) => {
-                    *self = OperatorSession::default()
+                (CommandEffectOnWait::ClearsQueue, Resp::Simple(_)) => self.queued.clear(),
+                (CommandEffectOnWait::Reset, Resp::Simple(_)) => {
+                    *self = WaitCommandContext::default()
                 }
                 _ => {}
             }
@@ -165,13 +166,13 @@ impl OperatorSession {
 
 /// A `WAIT` whose write the nodes have been asked for.
 #[derive(Debug)]
-pub(super) struct ProbedWait {
+pub(super) struct WaitVerification {
     pub(super) primary: NodeId,
     pub(super) reply: WaitReply,
     value: String,
 }
 
-impl ProbedWait {
+impl WaitVerification {
     /// Takes in a node's reply to `GET`. An error proves nothing about a replica.
     pub(super) fn answer(&mut self, node: NodeId, reply: &Resp) {
         let has_value = matches!(reply, Resp::Bulk(bytes) if bytes == self.value.as_bytes());
@@ -187,13 +188,15 @@ impl RealServerDeployment {
     pub(super) fn handle_operator_reply(
         &mut self,
         index: usize,
-        command: OperatorCommand,
+        command: InFlightOperatorCommand,
         reply: &Resp,
         context: &mut Context<'_>,
     ) {
         match command.origin {
-            CommandOrigin::Modelled(kind) => self.operator_reply(index, kind, reply, context),
-            CommandOrigin::Raw(number) => self.raw_reply(number, reply, context),
+            OperatorCommandSource::Modelled(kind) => {
+                self.operator_reply(index, kind, reply, context)
+            }
+            OperatorCommandSource::Raw(number) => self.raw_reply(number, reply, context),
         }
         let server = &mut self.servers[index];
         if let (InstanceId::Node(node), Some(process)) = (server.party, &mut server.process)
@@ -225,7 +228,7 @@ impl RealServerDeployment {
         } else {
             None
         };
-        let reply = RawReply::new(context.now, number, error);
+        let reply = SendStepReply::new(context.now, number, error);
         context.effects.push(Effect::Replied(reply));
     }
 
@@ -234,7 +237,7 @@ impl RealServerDeployment {
         &mut self,
         primary: NodeId,
         replicas: u32,
-        set: AcknowledgedSet,
+        set: AckedSetCommand,
         context: &mut Context<'_>,
     ) {
         let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
@@ -262,7 +265,7 @@ impl RealServerDeployment {
             context.effects.push(Effect::Wake(server.party));
         }
         let value = set.value;
-        self.waits.push(ProbedWait {
+        self.waits.push(WaitVerification {
             primary,
             reply,
             value,
@@ -289,10 +292,10 @@ mod tests {
 
     #[test]
     fn a_wait_in_a_transaction_covers_only_earlier_writes() {
-        let mut session = OperatorSession::default();
+        let mut session = WaitCommandContext::default();
         let mut run = |line: &str, reply: Resp| {
             let words: Vec<&str> = line.split(' ').collect();
-            let role = OperatorCommand::new(&words, CommandOrigin::Raw(0)).role;
+            let role = InFlightOperatorCommand::new(&words, OperatorCommandSource::Raw(0)).role;
             let waits = session.reply(Time(1), role, &reply).into_iter();
             waits
                 .map(|(count, set)| format!("{count} {}", set.key))

@@ -7,7 +7,7 @@ use std::net::SocketAddrV4;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_engine::{Duration, RandomChooser, StreamId, StreamName};
+use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId};
 use rebound_sim::real::ServerError;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
@@ -20,13 +20,15 @@ use super::binary::VerifiedServerBinary;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
 use super::log::LogLine;
-use super::monitor::NodeMonitor;
-use super::operator::{OperatorCommand, OperatorSession};
+use super::monitor::NodeStateTracker;
+use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{
     LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, padded_snapshot, padding_bytes,
     startup_load,
 };
-use crate::kernel::{EmulatedMachine, FileId, KernelError, MachineBootOptions, OpenFileTable};
+use crate::kernel::{
+    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
+};
 use crate::reply::Resp;
 
 /// A file's ID has the index of its server above this many bits.
@@ -48,7 +50,7 @@ pub(super) enum StatusQueryKind {
     WaitProbe(usize),
     /// A command whose reply is of no interest.
     Ignored,
-    /// Any other command, whose reply goes to [`HostedProcess::replies`].
+    /// Any other command, whose reply goes to [`RunningServerState::replies`].
     Other,
     /// `INFO clients`, for the number of blocked clients.
     BlockedClients,
@@ -63,12 +65,12 @@ pub(super) struct ServerRandomStreams {
 }
 
 /// A running server, and the state that ends with it.
-pub(super) struct HostedProcess {
-    pub(super) machine: EmulatedMachine,
+pub(super) struct RunningServerState {
+    pub(super) machine: EmulatedKernel,
     pub(super) observer: AdminConnection<StatusQueryKind>,
-    pub(super) operator: AdminConnection<OperatorCommand>,
-    pub(super) session: OperatorSession,
-    pub(super) monitor: NodeMonitor,
+    pub(super) operator: AdminConnection<InFlightOperatorCommand>,
+    pub(super) session: WaitCommandContext,
+    pub(super) monitor: NodeStateTracker,
     /// True if the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
     /// The parts of the status that have arrived.
@@ -87,7 +89,7 @@ pub(super) struct HostedProcess {
 }
 
 /// A node or Sentinel.
-pub(super) struct HostedServer {
+pub(super) struct RealServerInstance {
     pub(super) party: InstanceId,
     pub(super) name: String,
     pub(super) address: SocketAddrV4,
@@ -99,7 +101,7 @@ pub(super) struct HostedServer {
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
     pub(super) streams: ServerRandomStreams,
-    pub(super) process: Option<HostedProcess>,
+    pub(super) process: Option<RunningServerState>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
@@ -111,23 +113,23 @@ pub(super) struct HostedServer {
     boots: u32,
 }
 
-impl HostedServer {
+impl RealServerInstance {
     pub(super) fn new(
         plan: &Plan,
         index: usize,
         party: InstanceId,
         binary: Arc<VerifiedServerBinary>,
         chooser: &mut RandomChooser,
-    ) -> HostedServer {
+    ) -> RealServerInstance {
         let name = plan.names().party(party);
-        let mut stream = |purpose| chooser.stream(StreamName::new("server", &name, purpose));
+        let mut stream = |purpose| chooser.stream(RandomStreamName::new("server", &name, purpose));
         let streams = ServerRandomStreams {
             boot: stream("boot"),
             reads: stream("reads"),
             disk: stream("disk"),
         };
         let first_file = FileId((index as u32) << FILE_BITS);
-        HostedServer {
+        RealServerInstance {
             party,
             name,
             address: addresses::of_process(plan, party),
@@ -230,7 +232,7 @@ impl HostedServer {
         if starts_at_once {
             arguments.extend([option.as_str(), &never]);
         }
-        let machine = EmulatedMachine::boot(MachineBootOptions {
+        let machine = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &self.binary.program,
             arguments: &arguments,
             directory: &directory,
@@ -248,12 +250,12 @@ impl HostedServer {
             let restore = ["CONFIG", "SET", LOAD_STEP_SETTING, &LOAD_STEP.to_string()];
             observer.send(&restore, StatusQueryKind::Ignored);
         }
-        self.process = Some(HostedProcess {
+        self.process = Some(RunningServerState {
             machine,
             observer,
             operator,
-            session: OperatorSession::default(),
-            monitor: NodeMonitor::default(),
+            session: WaitCommandContext::default(),
+            monitor: NodeStateTracker::default(),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),
@@ -267,7 +269,7 @@ impl HostedServer {
     }
 
     /// Kills the process and returns what was observed of it.
-    pub(super) fn kill(&mut self) -> Option<(NodeMonitor, u64)> {
+    pub(super) fn kill(&mut self) -> Option<(NodeStateTracker, u64)> {
         let process = self.process.take()?;
         self.next_file = process.machine.files.next_id();
         Some((process.monitor, process.streamed))
@@ -313,13 +315,13 @@ impl HostedServer {
         }
     }
 
-    pub(super) fn kernel_failure(&self, error: &KernelError) -> ServerError {
+    pub(super) fn kernel_failure(&self, error: &EmulatedKernelError) -> ServerError {
         use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
-        if let KernelError::Exhausted(cause) | KernelError::Spawn(cause) = error
+        if let EmulatedKernelError::Exhausted(cause) | EmulatedKernelError::Spawn(cause) = error
             && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
         {
             unwritable(cause)
-        } else if let KernelError::NotHosted { output, .. } = error {
+        } else if let EmulatedKernelError::NotHosted { output, .. } = error {
             self.failure(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {
             self.failure_with_log(&error.to_string())

@@ -7,21 +7,21 @@
 
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
-use rebound_sim::scenario::{Plan, RealServerCondition, Trigger};
+use rebound_sim::scenario::{Plan, RealServerTrigger, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEvent};
 
 use super::addresses;
-use super::clients::{EventLoopReplies, translate};
+use super::clients::{DecodedReplyBatch, translate};
 
 use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
-use super::operator::{OperatorCommand, OperatorSession};
+use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
-use super::server::{HostedProcess, StatusQueryKind};
+use super::server::{RunningServerState, StatusQueryKind};
 use super::status::{self, NodeStatus};
-use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerProcessActivity};
+use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerIoEvent};
 use crate::reply::Resp;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
@@ -32,17 +32,13 @@ const OBSERVATIONS: usize = 4;
 struct DeferredServerOutput {
     sockets: Vec<KernelOutput>,
     statuses: Vec<NodeStatus>,
-    operator_replies: Vec<(OperatorCommand, Resp)>,
+    operator_replies: Vec<(InFlightOperatorCommand, Resp)>,
     /// The conditions that were met. Each has suspended the thread that met it.
     conditions: Vec<u16>,
     exit: Option<ProcessExit>,
 }
 
-fn meets(
-    plan: &Plan,
-    condition: &RealServerCondition,
-    activity: ServerProcessActivity<'_>,
-) -> bool {
+fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerIoEvent<'_>) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]
@@ -51,20 +47,18 @@ fn meets(
         file.contains(wanted) && !is_temporary
     };
     match (condition, activity) {
-        (RealServerCondition::Logs(wanted), ServerProcessActivity::Logged(raw)) => {
+        (RealServerTrigger::Logs(wanted), ServerIoEvent::Logged(raw)) => {
             let text = LogLine::parse(raw).text;
             text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
         }
-        (RealServerCondition::Writes(wanted), ServerProcessActivity::Writing(file))
-        | (RealServerCondition::Wrote(wanted), ServerProcessActivity::Wrote(file)) => {
-            names(file, wanted)
-        }
+        (RealServerTrigger::Writes(wanted), ServerIoEvent::Writing(file))
+        | (RealServerTrigger::Wrote(wanted), ServerIoEvent::Wrote(file)) => names(file, wanted),
         _ => false,
     }
 }
 
 impl RealServerDeployment {
-    fn running(&mut self, index: usize) -> &mut HostedProcess {
+    fn running(&mut self, index: usize) -> &mut RunningServerState {
         self.servers[index]
             .process
             .as_mut()
@@ -101,9 +95,9 @@ impl RealServerDeployment {
             self.iterate(index, false, &mut turn, context)?;
         }
         let after = self.running(index).monitor.belief();
-        let mut replies = EventLoopReplies {
+        let mut replies = DecodedReplyBatch {
             beliefs: [before, after],
-            ..EventLoopReplies::default()
+            ..DecodedReplyBatch::default()
         };
         self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
         if turn.exit.is_none() && turn.conditions.is_empty() && self.ask_about_pops(index) {
@@ -180,7 +174,7 @@ impl RealServerDeployment {
             Some(_) => server.config.snapshot_load,
         };
         let chooser = &mut *context.chooser;
-        let mut delays = |activity: ServerProcessActivity<'_>| {
+        let mut delays = |activity: ServerIoEvent<'_>| {
             if !in_run {
                 return Duration::ZERO;
             }
@@ -192,14 +186,14 @@ impl RealServerDeployment {
                 }
             }
             match (activity, party, &plan.sentinel) {
-                (ServerProcessActivity::Read { name, bytes, size }, ..)
+                (ServerIoEvent::Read { name, bytes, size }, ..)
                     if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
                         && load >= SLOW_LOAD =>
                 {
                     Duration(load.as_nanos() / size.max(1) * bytes)
                 }
                 (
-                    ServerProcessActivity::Writing(super::config::CONFIG_FILE),
+                    ServerIoEvent::Writing(super::config::CONFIG_FILE),
                     InstanceId::Sentinel(_),
                     Some(sentinels),
                 ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),
@@ -264,7 +258,7 @@ impl RealServerDeployment {
             }
             KernelOutput::Closed(socket) if Some(socket) == operator => {
                 process.operator.reset();
-                process.session = OperatorSession::default();
+                process.session = WaitCommandContext::default();
             }
             KernelOutput::Exited { child: false, exit } => turn.exit = Some(exit),
             KernelOutput::Exited { child: true, exit } => {
@@ -394,7 +388,7 @@ impl RealServerDeployment {
         index: usize,
         was_primary: bool,
         turn: &mut DeferredServerOutput,
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         // A write belongs before a demotion in the same turn, and after a promotion.
@@ -450,7 +444,7 @@ impl RealServerDeployment {
         &mut self,
         index: usize,
         output: KernelOutput,
-        replies: &mut EventLoopReplies,
+        replies: &mut DecodedReplyBatch,
         read: &mut Vec<FileId>,
         context: &mut Context<'_>,
     ) -> Result<(), String> {

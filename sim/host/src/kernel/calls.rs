@@ -8,11 +8,11 @@ use rebound_preload::abi::request;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::files::FileKind;
+use super::files::EmulatedFileKind;
 use super::process::SandboxedServerProcess;
-use super::scheduler::{NEVER, Thread, ThreadWait, failure};
+use super::scheduler::{NEVER, SuspendedThread, ThreadWait, failure};
 use super::{
-    Delays, EmulatedMachine, KernelError, KernelOutput, ProcessExit, ServerProcessActivity, UPTIME,
+    Delays, EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit, ServerIoEvent, UPTIME,
 };
 
 /// The size at which a log ends the run, in MiB.
@@ -53,7 +53,7 @@ pub(super) enum SyscallError {
     /// The server sees this error.
     Errno(#[from] Errno),
     /// The run ends.
-    Fatal(#[from] KernelError),
+    Fatal(#[from] EmulatedKernelError),
 }
 
 /// The only real I/O in a call is access to the server's memory.
@@ -68,7 +68,7 @@ pub(super) type SyscallResult = Result<SyscallOutcome, SyscallError>;
 pub(super) const SUCCESS: SyscallResult = Ok(SyscallOutcome::Return(0));
 
 pub(super) fn unsupported(call: impl Into<String>) -> SyscallResult {
-    Err(KernelError::Unsupported(call.into()).into())
+    Err(EmulatedKernelError::Unsupported(call.into()).into())
 }
 
 /// Converts a `struct timespec` to nanoseconds.
@@ -76,7 +76,7 @@ fn nanos([seconds, nanos]: [u64; 2]) -> u64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     pub(super) fn process(&mut self, pid: u32) -> &mut SandboxedServerProcess {
         self.processes.get_mut(&pid).expect("the process is alive")
     }
@@ -87,7 +87,7 @@ impl EmulatedMachine {
         slot: usize,
         call: Syscall,
         delays: Delays<'_>,
-    ) -> Result<SyscallOutcome, KernelError> {
+    ) -> Result<SyscallOutcome, EmulatedKernelError> {
         let pid = self.thread(slot).pid;
         let result = match Sysno::new(call.number as usize) {
             Some(number) => self.system_call(slot, number, call.arguments, delays),
@@ -144,16 +144,16 @@ impl EmulatedMachine {
         match call.number {
             request::NEW_THREAD => {
                 let slot = self.free_slot()?;
-                self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), 0));
+                self.threads[slot] = Some(SuspendedThread::new(pid, ThreadWait::Done(0), 0));
                 Ok(SyscallOutcome::Return(slot as i64))
             }
             request::RESERVE_CHILD => Ok(SyscallOutcome::Return(self.free_slot()? as i64)),
             request::FORKED => self.adopt_child(pid, second),
-            request::OPEN_RANDOM => self.open(pid, FileKind::Random, 0),
+            request::OPEN_RANDOM => self.open(pid, EmulatedFileKind::Random, 0),
             request::FILE_READ => {
                 let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
                 let (name, bytes) = (name.as_str(), second);
-                Ok(self.after(delays(ServerProcessActivity::Read { name, bytes, size }), 0))
+                Ok(self.after(delays(ServerIoEvent::Read { name, bytes, size }), 0))
             }
             request::FILE_WRITE | request::FILE_RENAME => {
                 let name = if call.number == request::FILE_RENAME {
@@ -165,9 +165,9 @@ impl EmulatedMachine {
                     self.process(pid).open_file(first).unwrap_or_default().0
                 };
                 let activity = if second == 0 {
-                    ServerProcessActivity::Writing
+                    ServerIoEvent::Writing
                 } else {
-                    ServerProcessActivity::Wrote
+                    ServerIoEvent::Wrote
                 };
                 let mut delay = delays(activity(&name));
                 if call.number == request::FILE_RENAME {
@@ -176,9 +176,10 @@ impl EmulatedMachine {
                 Ok(self.after(delay, 0))
             }
             request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
-            request::EXHAUSTED => {
-                Err(KernelError::Exhausted(io::Error::from_raw_os_error(first as i32)).into())
-            }
+            request::EXHAUSTED => Err(EmulatedKernelError::Exhausted(
+                io::Error::from_raw_os_error(first as i32),
+            )
+            .into()),
             request::THREAD_RETURNED => unsupported("exit (of a single thread)"),
             number => unsupported(format!("number {number}")),
         }
@@ -213,7 +214,7 @@ impl EmulatedMachine {
     fn log(&mut self, bytes: &[u8], delays: Delays<'_>) -> SyscallResult {
         self.logged_bytes += bytes.len();
         if self.logged_bytes > LOG_LIMIT << 20 {
-            return Err(KernelError::LogFlood(LOG_LIMIT).into());
+            return Err(EmulatedKernelError::LogFlood(LOG_LIMIT).into());
         }
         let mut delay = Duration::ZERO;
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -221,7 +222,7 @@ impl EmulatedMachine {
             if part.ends_with(b"\n") {
                 let line = String::from_utf8_lossy(self.partial_line.trim_ascii_end()).into_owned();
                 self.partial_line.clear();
-                delay += delays(ServerProcessActivity::Logged(&line));
+                delay += delays(ServerIoEvent::Logged(&line));
                 self.files.output.push(KernelOutput::Log(line));
             }
         }
@@ -297,7 +298,7 @@ impl EmulatedMachine {
             Some(_) => self.clock(),
             None => self.child_deadline,
         };
-        self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), starts));
+        self.threads[slot] = Some(SuspendedThread::new(pid, ThreadWait::Done(0), starts));
         Ok(SyscallOutcome::Return(pid.into()))
     }
 

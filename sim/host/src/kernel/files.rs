@@ -64,7 +64,7 @@ pub(crate) enum KernelOutput {
 
 /// One end of a TCP connection or of a pipe.
 #[derive(Debug, Default)]
-pub(super) struct ByteStream {
+pub(super) struct EmulatedStreamEnd {
     pub(super) peer: Option<SocketAddrV4>,
     /// The other end, if this is a pipe.
     pipe: Option<FileId>,
@@ -81,7 +81,7 @@ pub(super) struct ByteStream {
     pub(super) error: Option<Errno>,
 }
 
-impl ByteStream {
+impl EmulatedStreamEnd {
     fn room(&self) -> usize {
         let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
         window.saturating_sub(self.unread)
@@ -124,7 +124,7 @@ pub(super) struct EpollInterest {
 
 /// A level-triggered epoll instance.
 #[derive(Debug, Default)]
-pub(super) struct Epoll {
+pub(super) struct EmulatedEpoll {
     /// By descriptor.
     interests: Vec<Option<EpollInterest>>,
     /// Descriptors that may be ready, in the order in which they changed, as in Linux.
@@ -132,19 +132,19 @@ pub(super) struct Epoll {
 }
 
 #[derive(Debug)]
-pub(super) enum FileKind {
+pub(super) enum EmulatedFileKind {
     /// A socket that is neither listening nor connected.
     Socket,
     /// A listening socket with the connections that have not been accepted.
     Listener(VecDeque<FileId>),
-    Stream(ByteStream),
-    Epoll(Epoll),
+    Stream(EmulatedStreamEnd),
+    Epoll(EmulatedEpoll),
     Random,
 }
 
 #[derive(Debug)]
 pub(super) struct File {
-    pub(super) kind: FileKind,
+    pub(super) kind: EmulatedFileKind,
     /// The descriptors, over all processes, that refer to it.
     pub(super) references: u32,
     pub(super) local: SocketAddrV4,
@@ -206,7 +206,7 @@ impl OpenFileTable {
         self.files.get_mut(index)?.as_deref_mut()
     }
 
-    pub(super) fn create(&mut self, kind: FileKind) -> FileId {
+    pub(super) fn create(&mut self, kind: EmulatedFileKind) -> FileId {
         let id = self.next_id();
         let file = File {
             kind,
@@ -233,30 +233,34 @@ impl OpenFileTable {
         self.open(id)?.keepalive.effective()
     }
 
-    pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {
-        let FileKind::Stream(stream) = &self.open(id)?.kind else {
+    pub(super) fn stream(&self, id: FileId) -> Option<&EmulatedStreamEnd> {
+        let EmulatedFileKind::Stream(stream) = &self.open(id)?.kind else {
             return None;
         };
         Some(stream)
     }
 
-    fn epoll(&self, id: FileId) -> Option<&Epoll> {
-        let FileKind::Epoll(epoll) = &self.open(id)?.kind else {
+    fn epoll(&self, id: FileId) -> Option<&EmulatedEpoll> {
+        let EmulatedFileKind::Epoll(epoll) = &self.open(id)?.kind else {
             return None;
         };
         Some(epoll)
     }
 
-    fn epoll_mut(&mut self, id: FileId) -> Option<&mut Epoll> {
-        let FileKind::Epoll(epoll) = &mut self.open_mut(id)?.kind else {
+    fn epoll_mut(&mut self, id: FileId) -> Option<&mut EmulatedEpoll> {
+        let EmulatedFileKind::Epoll(epoll) = &mut self.open_mut(id)?.kind else {
             return None;
         };
         Some(epoll)
     }
 
     /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
-    fn update<T>(&mut self, id: FileId, change: impl FnOnce(&mut ByteStream) -> T) -> Option<T> {
-        let FileKind::Stream(stream) = &mut self.open_mut(id)?.kind else {
+    fn update<T>(
+        &mut self,
+        id: FileId,
+        change: impl FnOnce(&mut EmulatedStreamEnd) -> T,
+    ) -> Option<T> {
+        let EmulatedFileKind::Stream(stream) = &mut self.open_mut(id)?.kind else {
             return None;
         };
         let result = change(stream);
@@ -270,7 +274,7 @@ impl OpenFileTable {
         }
         for index in 0..self.get(id).watchers.len() {
             let (epoll, fd) = self.get(id).watchers[index];
-            if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll)
+            if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll)
                 && let Some(interest) = &mut interests[fd as usize]
                 && !std::mem::replace(&mut interest.listed, true)
             {
@@ -282,10 +286,14 @@ impl OpenFileTable {
     /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
     pub(super) fn poll(&self, id: FileId, events: u32) -> u32 {
         let ready = match self.open(id).map(|file| &file.kind) {
-            Some(FileKind::Stream(stream)) => stream.readiness(),
-            Some(FileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
-            Some(FileKind::Random) => READABLE,
-            Some(FileKind::Socket | FileKind::Listener(_) | FileKind::Epoll(_)) => 0,
+            Some(EmulatedFileKind::Stream(stream)) => stream.readiness(),
+            Some(EmulatedFileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
+            Some(EmulatedFileKind::Random) => READABLE,
+            Some(
+                EmulatedFileKind::Socket
+                | EmulatedFileKind::Listener(_)
+                | EmulatedFileKind::Epoll(_),
+            ) => 0,
             // Another thread has closed it.
             None => HANG_UP,
         };
@@ -311,13 +319,13 @@ impl OpenFileTable {
 
     /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
     pub(super) fn would_drain(&self, id: FileId) -> bool {
-        let ends = |stream: &ByteStream| stream.split.is_none() && !stream.is_over();
+        let ends = |stream: &EmulatedStreamEnd| stream.split.is_none() && !stream.is_over();
         self.stream(id).is_some_and(ends) && self.open(id).is_some_and(|file| file.nonblocking)
     }
 
     /// Sets or removes what `epoll` watches `fd` for.
     pub(super) fn watch(&mut self, epoll: FileId, fd: u32, file: FileId, on: Option<(u32, u64)>) {
-        let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) else {
+        let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) else {
             return;
         };
         interests.resize(interests.len().max(fd as usize + 1), None);
@@ -362,7 +370,7 @@ impl OpenFileTable {
             Some((*fd, EpollInterest { events, ..interest }))
         });
         events.extend(polled);
-        if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) {
+        if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) {
             ready.clear();
             events.retain(|(fd, interest)| {
                 if interest.events != 0 {
@@ -378,7 +386,8 @@ impl OpenFileTable {
 
     /// Creates a pipe and returns its two ends.
     pub(super) fn pipe(&mut self) -> [FileId; 2] {
-        let ends = [(); 2].map(|()| self.create(FileKind::Stream(ByteStream::default())));
+        let ends =
+            [(); 2].map(|()| self.create(EmulatedFileKind::Stream(EmulatedStreamEnd::default())));
         self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
         self.update(ends[1], |stream| stream.pipe = Some(ends[0]));
         ends
@@ -390,16 +399,16 @@ impl OpenFileTable {
             return Err(Errno::ADDRINUSE);
         }
         self.listeners.insert(port, id);
-        self.get(id).kind = FileKind::Listener(VecDeque::new());
+        self.get(id).kind = EmulatedFileKind::Listener(VecDeque::new());
         self.output.push(KernelOutput::Listening { port, up: true });
         Ok(())
     }
 
     pub(super) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
-        self.get(id).kind = FileKind::Stream(ByteStream {
+        self.get(id).kind = EmulatedFileKind::Stream(EmulatedStreamEnd {
             peer: Some(to),
             connecting: true,
-            ..ByteStream::default()
+            ..EmulatedStreamEnd::default()
         });
         self.output.push(KernelOutput::Connect { socket: id, to });
     }
@@ -497,35 +506,35 @@ impl OpenFileTable {
         let index = self.index(id);
         let file = self.files[index].take().expect("it was open");
         match file.kind {
-            FileKind::Stream(stream) => match stream.pipe {
+            EmulatedFileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
                 None if stream.shut_down => {}
                 None => self.output.push(KernelOutput::Closed(id)),
             },
-            FileKind::Listener(backlog) => {
+            EmulatedFileKind::Listener(backlog) => {
                 let port = file.local.port();
                 self.listeners.remove(&port);
                 self.output
                     .push(KernelOutput::Listening { port, up: false });
                 backlog.into_iter().for_each(|socket| self.release(socket));
             }
-            FileKind::Socket | FileKind::Epoll(_) | FileKind::Random => {}
+            EmulatedFileKind::Socket | EmulatedFileKind::Epoll(_) | EmulatedFileKind::Random => {}
         }
     }
 
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
     pub(crate) fn incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let listener = *self.listeners.get(&port)?;
-        let id = self.create(FileKind::Stream(ByteStream {
+        let id = self.create(EmulatedFileKind::Stream(EmulatedStreamEnd {
             peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
-            ..ByteStream::default()
+            ..EmulatedStreamEnd::default()
         }));
         let local = &mut self.get(id).local;
         local.set_port(port);
         if peer.is_loopback() {
             local.set_ip(peer);
         }
-        if let FileKind::Listener(backlog) = &mut self.get(listener).kind {
+        if let EmulatedFileKind::Listener(backlog) = &mut self.get(listener).kind {
             backlog.push_back(id);
         }
         self.notify(listener);
@@ -586,7 +595,7 @@ mod tests {
 
     fn connection() -> (OpenFileTable, FileId) {
         let mut files = OpenFileTable::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
-        let listener = files.create(FileKind::Socket);
+        let listener = files.create(EmulatedFileKind::Socket);
         files.get(listener).local.set_port(6379);
         files.listen(listener).unwrap();
         let socket = files.incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
@@ -674,7 +683,7 @@ mod tests {
     fn epoll_is_level_triggered_and_keeps_the_order_of_arrival() {
         let (mut files, one) = connection();
         let two = files.incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
-        let epoll = files.create(FileKind::Epoll(Epoll::default()));
+        let epoll = files.create(EmulatedFileKind::Epoll(EmulatedEpoll::default()));
         files.watch(epoll, 40, one, Some((READABLE, 0)));
         files.watch(epoll, 41, two, Some((READABLE, 0)));
         let ready = |files: &mut OpenFileTable| -> Vec<u32> {

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use rebound_preload::abi::{EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_READ};
 
 use super::calls::Syscall;
-use super::{EmulatedMachine, FileId};
+use super::{EmulatedKernel, FileId};
 
 pub(super) const AF_INET: u16 = 2;
 
@@ -21,7 +21,7 @@ pub(super) fn encode_address(address: SocketAddrV4) -> u64 {
     u64::from(AF_INET) | u64::from(port) << 16 | u64::from(ip) << 32
 }
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     /// Updates the cached state of the files that have changed.
     pub(super) fn publish_descriptors(&mut self) {
         while let Some(id) = self.files.changed.pop() {

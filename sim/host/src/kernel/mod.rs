@@ -1,8 +1,8 @@
 //! The simulated kernel under one server process and its children.
 //!
-//! An [`EmulatedMachine`] serves the system calls that the preloaded library forwards. It runs one
+//! An [`EmulatedKernel`] serves the system calls that the preloaded library forwards. It runs one
 //! thread at a time, each until it blocks. It knows nothing of Valkey or of the simulated network:
-//! bytes come in through [`EmulatedMachine::files`] and leave as [`KernelOutput`].
+//! bytes come in through [`EmulatedKernel::files`] and leave as [`KernelOutput`].
 
 mod calls;
 mod files;
@@ -26,7 +26,7 @@ use rustix::process::Pid;
 
 pub(crate) use files::{FileId, KernelOutput, OpenFileTable};
 use process::SandboxedServerProcess;
-use scheduler::{Thread, ThreadWait};
+use scheduler::{SuspendedThread, ThreadWait};
 
 /// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
 const UPTIME: u64 = 86_400_000_000_000;
@@ -52,7 +52,7 @@ impl fmt::Display for ProcessExit {
 
 /// A reason why a machine cannot continue.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum KernelError {
+pub(crate) enum EmulatedKernelError {
     #[error("could not be started: {0}")]
     Spawn(io::Error),
     /// The program ended without loading the preloaded library.
@@ -82,7 +82,7 @@ pub(crate) enum KernelError {
 
 /// Something that a server does outside the network.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum ServerProcessActivity<'a> {
+pub(crate) enum ServerIoEvent<'a> {
     /// It has written this line to its log.
     Logged(&'a str),
     /// It has read `bytes` of the `size` bytes of a file.
@@ -98,10 +98,10 @@ pub(crate) enum ServerProcessActivity<'a> {
 }
 
 /// Returns how long an activity suspends its thread. Any delay ends the thread's turn.
-pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerProcessActivity<'_>) -> Duration;
+pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerIoEvent<'_>) -> Duration;
 
-/// The parameters of a new [`EmulatedMachine`].
-pub(crate) struct MachineBootOptions<'a> {
+/// The parameters of a new [`EmulatedKernel`].
+pub(crate) struct EmulatedKernelOptions<'a> {
     pub(crate) program: &'a Path,
     pub(crate) arguments: &'a [&'a str],
     /// The working directory, and the only one that the server can change.
@@ -109,12 +109,12 @@ pub(crate) struct MachineBootOptions<'a> {
     /// Decides the process IDs and the output of the random devices.
     pub(crate) seed: u64,
     pub(crate) files: OpenFileTable,
-    /// True if reads and writes of files count as [`ServerProcessActivity`]. Renames always do.
+    /// True if reads and writes of files count as [`ServerIoEvent`]. Renames always do.
     pub(crate) watch_files: bool,
 }
 
 /// A server process with its threads, children and open files. Dropping it kills them.
-pub(crate) struct EmulatedMachine {
+pub(crate) struct EmulatedKernel {
     pub(crate) files: OpenFileTable,
     channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
@@ -124,7 +124,7 @@ pub(crate) struct EmulatedMachine {
     server_pid: u32,
     last_pid: u32,
     /// By slot. The server's main thread has slot 0.
-    threads: Vec<Option<Thread>>,
+    threads: Vec<Option<SuspendedThread>>,
     /// The descriptors that have data in the channel's read-ahead buffer.
     read_ahead: Vec<usize>,
     /// A reusable copy of the channel's journal.
@@ -149,22 +149,28 @@ pub(crate) struct EmulatedMachine {
     pub(crate) debugged: bool,
 }
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     /// Starts a server and lets it run up to its first instruction.
-    pub(crate) fn boot(boot: MachineBootOptions<'_>) -> Result<EmulatedMachine, KernelError> {
-        let (child, channel) = process::spawn(&boot).map_err(KernelError::Spawn)?;
+    pub(crate) fn boot(
+        boot: EmulatedKernelOptions<'_>,
+    ) -> Result<EmulatedKernel, EmulatedKernelError> {
+        let (child, channel) = process::spawn(&boot).map_err(EmulatedKernelError::Spawn)?;
         channel.watch_files.store(boot.watch_files, Relaxed);
         let mut entropy = system::SeededEntropy::new(boot.seed);
         // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
         let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
-        let mut machine = EmulatedMachine {
+        let mut machine = EmulatedKernel {
             files: boot.files,
             channel,
             child,
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
-            threads: vec![Some(Thread::new(server_pid, ThreadWait::Done(0), 0))],
+            threads: vec![Some(SuspendedThread::new(
+                server_pid,
+                ThreadWait::Done(0),
+                0,
+            ))],
             read_ahead: Vec::new(),
             journal: Vec::new(),
             events: Vec::new(),
@@ -219,7 +225,7 @@ impl EmulatedMachine {
     }
 }
 
-impl Drop for EmulatedMachine {
+impl Drop for EmulatedKernel {
     fn drop(&mut self) {
         self.processes.clear();
         process::kill_group(self.child);

@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use rebound_preload::{LIBRARY, PreloadedCommand, SharedMemoryChannel};
+use rebound_preload::{LIBRARY, PreloadProcessBuilder, SharedMemoryChannel};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{
@@ -14,13 +14,13 @@ use rustix::process::{
     pidfd_send_signal, waitid,
 };
 
-use super::{FileId, KernelError, MachineBootOptions, ProcessExit};
+use super::{EmulatedKernelError, EmulatedKernelOptions, FileId, ProcessExit};
 
 /// Receives what a program prints before the preloaded library is in control.
 const EARLY_OUTPUT: &str = "startup-output";
 
 /// Starts the program, and returns its process ID and the memory that it shares.
-pub(super) fn spawn(boot: &MachineBootOptions<'_>) -> io::Result<(Pid, SharedMemoryChannel)> {
+pub(super) fn spawn(boot: &EmulatedKernelOptions<'_>) -> io::Result<(Pid, SharedMemoryChannel)> {
     let memfd = |name: &str| memfd_create(name, MemfdFlags::CLOEXEC).map(File::from);
     let mut library = memfd("rebound-preload")?;
     library.write_all(LIBRARY)?;
@@ -29,7 +29,7 @@ pub(super) fn spawn(boot: &MachineBootOptions<'_>) -> io::Result<(Pid, SharedMem
     let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
     // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
     let arguments = [&["server"], boot.arguments].concat();
-    let command = PreloadedCommand::new(boot.program, &arguments, boot.directory);
+    let command = PreloadProcessBuilder::new(boot.program, &arguments, boot.directory);
     let pid = command.spawn(library.as_fd(), memory.as_fd(), output.as_fd())?;
     Ok((Pid::from_raw(pid).expect("a child has an ID"), channel))
 }
@@ -43,14 +43,14 @@ pub(super) fn kill_group(child: Pid) {
 }
 
 /// Describes a program that ended without loading the preloaded library.
-pub(super) fn not_hosted(status: ProcessExit, directory: &Path) -> KernelError {
+pub(super) fn not_hosted(status: ProcessExit, directory: &Path) -> EmulatedKernelError {
     let mut bytes = Vec::new();
     if let Ok(file) = File::open(directory.join(EARLY_OUTPUT)) {
         // The output only adds detail to the error.
         let _ = file.take(2_000).read_to_end(&mut bytes);
     }
     let output = String::from_utf8_lossy(&bytes).trim().to_owned();
-    KernelError::NotHosted { status, output }
+    EmulatedKernelError::NotHosted { status, output }
 }
 
 /// Returns how the spawned program ended, if it has, without reaping it.
@@ -84,7 +84,10 @@ pub(super) struct SandboxedServerProcess {
 }
 
 impl SandboxedServerProcess {
-    pub(super) fn attach(pid: u64, descriptors: Vec<Option<FileId>>) -> Result<Self, KernelError> {
+    pub(super) fn attach(
+        pid: u64,
+        descriptors: Vec<Option<FileId>>,
+    ) -> Result<Self, EmulatedKernelError> {
         let attach = || {
             let pid = Pid::from_raw(pid as i32).ok_or(io::ErrorKind::InvalidInput)?;
             let path = format!("/proc/{}/mem", pid.as_raw_pid());
@@ -97,7 +100,7 @@ impl SandboxedServerProcess {
                 exit: None,
             })
         };
-        attach().map_err(KernelError::Inspection)
+        attach().map_err(EmulatedKernelError::Inspection)
     }
 
     pub(super) fn real_pid(&self) -> i32 {

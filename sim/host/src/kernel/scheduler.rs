@@ -9,7 +9,7 @@ use rustix::thread::futex;
 
 use super::calls::{Syscall, SyscallOutcome};
 use super::{
-    Delays, EmulatedMachine, FileId, KernelError, KernelOutput, ProcessExit, UPTIME, process,
+    Delays, EmulatedKernel, EmulatedKernelError, FileId, KernelOutput, ProcessExit, UPTIME, process,
 };
 
 /// The deadline of a thread that has none.
@@ -42,7 +42,7 @@ pub(super) enum ThreadWait {
 
 /// A thread that is suspended in a call.
 #[derive(Debug)]
-pub(super) struct Thread {
+pub(super) struct SuspendedThread {
     /// The virtual ID of its process.
     pub(super) pid: u32,
     pub(super) wait: ThreadWait,
@@ -53,9 +53,9 @@ pub(super) struct Thread {
     yielded: bool,
 }
 
-impl Thread {
-    pub(super) fn new(pid: u32, wait: ThreadWait, deadline: u64) -> Thread {
-        Thread {
+impl SuspendedThread {
+    pub(super) fn new(pid: u32, wait: ThreadWait, deadline: u64) -> SuspendedThread {
+        SuspendedThread {
             pid,
             wait,
             deadline,
@@ -70,7 +70,7 @@ pub(super) fn failure(errno: Errno) -> i64 {
     -i64::from(errno.raw_os_error())
 }
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     pub(super) fn clock(&self) -> u64 {
         self.channel.now.load(Relaxed)
     }
@@ -108,7 +108,7 @@ impl EmulatedMachine {
 
     /// Runs one turn at `now`: each ready thread continues until it blocks, the main thread for one
     /// iteration of its event loop.
-    pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), KernelError> {
+    pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), EmulatedKernelError> {
         self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
         for thread in self.threads.iter_mut().flatten() {
             thread.yielded = false;
@@ -119,7 +119,7 @@ impl EmulatedMachine {
             while let SyscallOutcome::Return(result) = outcome {
                 calls += 1;
                 if calls > CALLS_PER_TURN {
-                    return Err(KernelError::Busy(CALLS_PER_TURN));
+                    return Err(EmulatedKernelError::Busy(CALLS_PER_TURN));
                 }
                 outcome = self.resume(slot, result, delays)?;
             }
@@ -137,17 +137,17 @@ impl EmulatedMachine {
         Ok(())
     }
 
-    pub(super) fn thread(&mut self, slot: usize) -> &mut Thread {
+    pub(super) fn thread(&mut self, slot: usize) -> &mut SuspendedThread {
         self.threads[slot].as_mut().expect("the thread is alive")
     }
 
     /// Returns a slot that no thread uses.
-    pub(super) fn free_slot(&mut self) -> Result<usize, KernelError> {
+    pub(super) fn free_slot(&mut self) -> Result<usize, EmulatedKernelError> {
         let free = self.threads.iter().position(Option::is_none);
         let slot = free.unwrap_or(self.threads.len());
         if slot == MAX_THREADS {
             let call = format!("clone for more than {MAX_THREADS} threads");
-            return Err(KernelError::Unsupported(call));
+            return Err(EmulatedKernelError::Unsupported(call));
         }
         self.threads
             .resize_with(self.threads.len().max(slot + 1), || None);
@@ -182,7 +182,7 @@ impl EmulatedMachine {
         self.ready_at_after_polling(slot, thread)
     }
 
-    fn ready_at_after_polling(&self, slot: usize, thread: &Thread) -> u64 {
+    fn ready_at_after_polling(&self, slot: usize, thread: &SuspendedThread) -> u64 {
         let ready = match &thread.wait {
             ThreadWait::Epoll(epoll) => self.files.has_events(*epoll),
             ThreadWait::Files(files) => {
@@ -199,7 +199,11 @@ impl EmulatedMachine {
     }
 
     /// Finishes the call in which a ready thread is suspended.
-    fn complete(&mut self, slot: usize, delays: Delays<'_>) -> Result<SyscallOutcome, KernelError> {
+    fn complete(
+        &mut self,
+        slot: usize,
+        delays: Delays<'_>,
+    ) -> Result<SyscallOutcome, EmulatedKernelError> {
         let now = self.clock();
         let thread = self.thread(slot);
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
@@ -236,7 +240,7 @@ impl EmulatedMachine {
         slot: usize,
         result: i64,
         delays: Delays<'_>,
-    ) -> Result<SyscallOutcome, KernelError> {
+    ) -> Result<SyscallOutcome, EmulatedKernelError> {
         let pid = self.thread(slot).pid;
         self.publish_descriptors();
         let channel = &self.channel;
@@ -255,7 +259,7 @@ impl EmulatedMachine {
         let Some(call) = call else {
             let direct = (pid == self.server_pid).then(|| process::exit_of(self.child));
             return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
-                ProcessExit::Signal(9) => Err(KernelError::Killed),
+                ProcessExit::Signal(9) => Err(EmulatedKernelError::Killed),
                 exit @ (ProcessExit::Signal(_) | ProcessExit::Code(_) | ProcessExit::Unknown) => {
                     Ok(self.exit(pid, exit))
                 }
@@ -267,7 +271,10 @@ impl EmulatedMachine {
 
     /// Waits for the next call of process `pid`, or for the first call of the spawned program.
     /// Returns `None` if the process dies instead.
-    pub(super) fn await_call(&self, pid: Option<u32>) -> Result<Option<Syscall>, KernelError> {
+    pub(super) fn await_call(
+        &self,
+        pid: Option<u32>,
+    ) -> Result<Option<Syscall>, EmulatedKernelError> {
         const CHECK: futex::Timespec = futex::Timespec {
             tv_sec: 0,
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
@@ -293,13 +300,13 @@ impl EmulatedMachine {
             }
             checks += u64::from(!self.debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
-                return Err(KernelError::Stalled(STALL_SECONDS));
+                return Err(EmulatedKernelError::Stalled(STALL_SECONDS));
             }
             if checks > 0
                 && let Some(seconds) = process::processor_seconds(real_pid)
                 && seconds > *first_seconds.get_or_insert(seconds) + SPIN_SECONDS
             {
-                return Err(KernelError::Spinning(SPIN_SECONDS));
+                return Err(EmulatedKernelError::Spinning(SPIN_SECONDS));
             }
         }
         Ok(Some(Syscall {

@@ -7,11 +7,11 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 
 use super::calls::{SUCCESS, SyscallError, SyscallOutcome, SyscallResult, unsupported};
-use super::files::{Epoll, FileKind, READABLE, WRITABLE};
+use super::files::{EmulatedEpoll, EmulatedFileKind, READABLE, WRITABLE};
 use super::guest_cache::{AF_INET, encode_address};
 use super::keepalive::{SO_KEEPALIVE, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL};
 use super::scheduler::{NEVER, ThreadWait};
-use super::{EmulatedMachine, FileId, KernelOutput};
+use super::{EmulatedKernel, FileId, KernelOutput};
 
 /// Also `SOCK_NONBLOCK`.
 const O_NONBLOCK: u64 = 0o4000;
@@ -22,7 +22,7 @@ const TRANSFER_LIMIT: usize = 4 << 20;
 /// Linux's default timer slack (`timer_slack_ns`).
 const TIMER_SLACK: u64 = 50_000;
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     /// Serves a call on descriptors. Returns `None` for any other call.
     #[expect(
         clippy::wildcard_enum_match_arm,
@@ -34,7 +34,7 @@ impl EmulatedMachine {
         number: Sysno,
         arguments: [u64; 6],
     ) -> Option<SyscallResult> {
-        type SocketCallHandler = fn(&mut EmulatedMachine, u32, FileId, [u64; 6]) -> SyscallResult;
+        type SocketCallHandler = fn(&mut EmulatedKernel, u32, FileId, [u64; 6]) -> SyscallResult;
         let [first, second, ..] = arguments;
         let handler: SocketCallHandler = match number {
             Sysno::socket => return Some(self.socket(pid, arguments)),
@@ -42,17 +42,17 @@ impl EmulatedMachine {
             Sysno::pipe2 => return Some(self.pipe(pid, first, second)),
             Sysno::poll => return Some(self.poll(pid, arguments)),
             Sysno::epoll_create | Sysno::epoll_create1 => {
-                return Some(self.open(pid, FileKind::Epoll(Epoll::default()), 0));
+                return Some(self.open(pid, EmulatedFileKind::Epoll(EmulatedEpoll::default()), 0));
             }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
-            Sysno::read | Sysno::recvfrom => EmulatedMachine::read,
+            Sysno::read | Sysno::recvfrom => EmulatedKernel::read,
             Sysno::write | Sysno::sendto => {
                 |this, pid, id, all| this.write(pid, id, Sysno::write, all)
             }
             Sysno::writev => |this, pid, id, all| this.write(pid, id, Sysno::writev, all),
-            Sysno::close => EmulatedMachine::close,
-            Sysno::fcntl => EmulatedMachine::fcntl,
-            Sysno::bind => EmulatedMachine::bind,
+            Sysno::close => EmulatedKernel::close,
+            Sysno::fcntl => EmulatedKernel::fcntl,
+            Sysno::bind => EmulatedKernel::bind,
             Sysno::listen => |this, _, id, _| {
                 this.files
                     .listen(id)
@@ -61,8 +61,8 @@ impl EmulatedMachine {
             Sysno::accept => {
                 |this, pid, id, [fd, to, size, ..]| this.accept(pid, id, [fd, to, size, 0, 0, 0])
             }
-            Sysno::accept4 => EmulatedMachine::accept,
-            Sysno::connect => EmulatedMachine::connect,
+            Sysno::accept4 => EmulatedKernel::accept,
+            Sysno::connect => EmulatedKernel::connect,
             Sysno::shutdown => |this, _, id, _| {
                 this.files.shut_down(id);
                 SUCCESS
@@ -71,10 +71,10 @@ impl EmulatedMachine {
                 let local = this.files.get(id).local;
                 this.write_address(pid, local, to, size)
             },
-            Sysno::getpeername => EmulatedMachine::peer_name,
-            Sysno::setsockopt => EmulatedMachine::set_option,
-            Sysno::getsockopt => EmulatedMachine::get_option,
-            Sysno::epoll_ctl => EmulatedMachine::epoll_ctl,
+            Sysno::getpeername => EmulatedKernel::peer_name,
+            Sysno::setsockopt => EmulatedKernel::set_option,
+            Sysno::getsockopt => EmulatedKernel::get_option,
+            Sysno::epoll_ctl => EmulatedKernel::epoll_ctl,
             Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
                 Ok(SyscallOutcome::Block(
                     ThreadWait::Epoll(id),
@@ -114,7 +114,7 @@ impl EmulatedMachine {
         Ok(fd as i64)
     }
 
-    pub(super) fn open(&mut self, pid: u32, kind: FileKind, flags: u64) -> SyscallResult {
+    pub(super) fn open(&mut self, pid: u32, kind: EmulatedFileKind, flags: u64) -> SyscallResult {
         let id = self.files.create(kind);
         Ok(SyscallOutcome::Return(self.install(pid, id, flags)?))
     }
@@ -125,7 +125,7 @@ impl EmulatedMachine {
         if family as u16 != AF_INET || kind & 0xf != SOCK_STREAM {
             return Err(Errno::AFNOSUPPORT.into());
         }
-        self.open(pid, FileKind::Socket, kind)
+        self.open(pid, EmulatedFileKind::Socket, kind)
     }
 
     fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> SyscallResult {
@@ -187,7 +187,7 @@ impl EmulatedMachine {
 
     fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> SyscallResult {
         let capacity = (capacity as usize).min(TRANSFER_LIMIT);
-        let bytes = if let FileKind::Random = self.files.get(id).kind {
+        let bytes = if let EmulatedFileKind::Random = self.files.get(id).kind {
             self.entropy.bytes(capacity)
         } else {
             match self.files.read(id, capacity) {
@@ -274,7 +274,7 @@ impl EmulatedMachine {
         id: FileId,
         [_, to, size, flags, ..]: [u64; 6],
     ) -> SyscallResult {
-        let FileKind::Listener(backlog) = &mut self.files.get(id).kind else {
+        let EmulatedFileKind::Listener(backlog) = &mut self.files.get(id).kind else {
             return Err(Errno::INVAL.into());
         };
         let Some(socket) = backlog.pop_front() else {

@@ -6,7 +6,7 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::EmulatedMachine;
+use super::EmulatedKernel;
 use super::calls::{SUCCESS, SyscallOutcome, SyscallResult, unsupported};
 
 /// The seeded source behind `/dev/urandom` and `getrandom`.
@@ -64,7 +64,7 @@ fn sysinfo() -> Vec<u8> {
     words(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
 }
 
-impl EmulatedMachine {
+impl EmulatedKernel {
     /// Serves a call that asks about the machine. Returns `None` for any other call.
     #[expect(
         clippy::wildcard_enum_match_arm,

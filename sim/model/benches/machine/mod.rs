@@ -4,7 +4,7 @@ use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::{
     AddressBook, Behaviour, Command, Config, ConnSlot, Effect, EventLoopTurn, HostClock, Input,
-    MessagePayloads, NodeId, RandomSource, Request, RequestTag, Server, StartMode,
+    MessagePayloadStore, NodeId, RandomSource, Request, RequestTag, Server, ServerStartMode,
 };
 
 pub const OLD: NodeId = NodeId(0);
@@ -27,7 +27,7 @@ impl RandomSource for First {
 pub struct Machine {
     config: Config,
     addresses: AddressBook,
-    payloads: MessagePayloads,
+    payloads: MessagePayloadStore,
     effects: Vec<Effect>,
 }
 
@@ -41,7 +41,7 @@ impl Machine {
         machine.config.maxclients = clients;
         let mut server = Server::new(OLD);
         server.reset(OLD);
-        let start = StartMode::Earlier {
+        let start = ServerStartMode::Earlier {
             phase: Duration::millis(100),
             clock: HostClock::default(),
             in_turn: false,

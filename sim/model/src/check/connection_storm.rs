@@ -15,7 +15,7 @@ use rebound_scenario::scenario::{HostSelector, Plan};
 /// storm.
 const MAX_NODES_COUNTED_TOGETHER: usize = 16;
 
-pub(super) struct ConnectionStorm {
+pub(super) struct ConnectionStormCheck {
     plan: Arc<Plan>,
     hosts: Vec<RateWindow>,
     /// The windows by initiator and destination, if there are many nodes.
@@ -24,12 +24,12 @@ pub(super) struct ConnectionStorm {
     reported: BTreeSet<HostId>,
 }
 
-impl Check for ConnectionStorm {
+impl Check for ConnectionStormCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Dialled]);
 
-    fn new(plan: &Arc<Plan>) -> ConnectionStorm {
+    fn new(plan: &Arc<Plan>) -> ConnectionStormCheck {
         let hosts = plan.hosts() as usize;
-        ConnectionStorm {
+        ConnectionStormCheck {
             plan: plan.clone(),
             hosts: vec![RateWindow::default(); hosts],
             paths: BTreeMap::new(),

@@ -10,16 +10,16 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::Command;
 
-pub(super) struct DivergedReplica {
+pub(super) struct DivergedReplicaCheck {
     plan: Arc<Plan>,
 }
 
-impl Check for DivergedReplica {
+impl Check for DivergedReplicaCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
 
-    fn new(plan: &Arc<Plan>) -> DivergedReplica {
+    fn new(plan: &Arc<Plan>) -> DivergedReplicaCheck {
         let plan = Arc::clone(plan);
-        DivergedReplica { plan }
+        DivergedReplicaCheck { plan }
     }
 
     /// A writable replica diverges by design, and passes its data on when it is promoted.
@@ -78,11 +78,11 @@ mod tests {
     use super::*;
     use crate::check::Checks;
     use crate::check::testing::{findings_at, shards};
-    use crate::inspection::{DataComparison, KeyDifference};
+    use crate::inspection::{KeyDifference, ReplicaDataDiff};
 
     fn judged(timeline: &str, differences: Vec<KeyDifference>) -> Vec<String> {
         let mut checks = Checks::new(&shards(timeline), |check| check == CheckId::DivergedReplica);
-        checks.inspection(NodeId(3)).data = Some(DataComparison::new(NodeId(0), 70, differences));
+        checks.inspection(NodeId(3)).data = Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
         findings_at(checks, Time(1))
     }
 

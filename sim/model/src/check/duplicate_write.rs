@@ -37,7 +37,7 @@ fn in_order(
     all.into_iter().map(|(_, one)| one).collect()
 }
 
-pub(super) struct DuplicateWrite {
+pub(super) struct DuplicateWriteCheck {
     plan: Arc<Plan>,
     /// The repetitions of open commands.
     repeated: BTreeMap<DuplicateWriteKey, RepeatedExecution>,
@@ -45,11 +45,11 @@ pub(super) struct DuplicateWrite {
     count: u64,
 }
 
-impl Check for DuplicateWrite {
+impl Check for DuplicateWriteCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Repeated, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> DuplicateWrite {
-        DuplicateWrite {
+    fn new(plan: &Arc<Plan>) -> DuplicateWriteCheck {
+        DuplicateWriteCheck {
             plan: plan.clone(),
             repeated: BTreeMap::new(),
             count: 0,
@@ -128,7 +128,7 @@ fn cause(all: &[RepeatedExecution]) -> Cause {
     }
 }
 
-impl DuplicateWrite {
+impl DuplicateWriteCheck {
     /// Reports the repetitions, if any, of a command that has ended.
     #[cold]
     fn judge(

@@ -19,17 +19,17 @@ struct PrimaryTerm {
     until: Option<Time>,
 }
 
-pub(super) struct EarlyUnblock {
+pub(super) struct EarlyUnblockCheck {
     plan: Arc<Plan>,
     /// All terms of the run. A reply is judged by its send time, so past terms are needed too.
     terms: Vec<PrimaryTerm>,
 }
 
-impl Check for EarlyUnblock {
+impl Check for EarlyUnblockCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Delivered, EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> EarlyUnblock {
-        EarlyUnblock {
+    fn new(plan: &Arc<Plan>) -> EarlyUnblockCheck {
+        EarlyUnblockCheck {
             plan: plan.clone(),
             terms: Vec::new(),
         }
@@ -52,7 +52,7 @@ impl Check for EarlyUnblock {
     }
 }
 
-impl EarlyUnblock {
+impl EarlyUnblockCheck {
     /// Ends and begins terms to match the current `primaries`.
     fn change(&mut self, now: Time, primaries: &[NodeId]) {
         let lasting = |term: &PrimaryTerm, node| term.until.is_none() && term.node == node;

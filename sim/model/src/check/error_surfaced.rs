@@ -22,16 +22,16 @@ struct ErrorCount {
     last_at: Time,
 }
 
-pub(super) struct ErrorSurfaced {
+pub(super) struct ErrorSurfacedCheck {
     plan: Arc<Plan>,
     kinds: Vec<ErrorCount>,
 }
 
-impl Check for ErrorSurfaced {
+impl Check for ErrorSurfacedCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> ErrorSurfaced {
-        ErrorSurfaced {
+    fn new(plan: &Arc<Plan>) -> ErrorSurfacedCheck {
+        ErrorSurfacedCheck {
             plan: Arc::clone(plan),
             kinds: Vec::new(),
         }
@@ -80,7 +80,7 @@ impl Check for ErrorSurfaced {
     }
 }
 
-impl ErrorSurfaced {
+impl ErrorSurfacedCheck {
     #[cold]
     fn add(
         &mut self,

@@ -7,14 +7,14 @@
 use rebound_engine::{Duration, Time, memory};
 
 use crate::check::RawFinding;
-use crate::check::primaries::{NodeAvailability, PrimaryTracker};
+use crate::check::primaries::{NodeRoleOrDown, PrimaryTracker};
 use crate::check::shards::Shard;
 use crate::trace::Event;
 use rebound_scenario::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{InstanceId, SentinelEvent};
 use rebound_server::valkey::{
-    ClusterEvent, CommandKind, FailoverEnd, ManualFailoverEnd, NodeId, Reply, Role, ServerEvent,
+    ClusterEvent, CommandKind, FailoverEnd, ManualFailoverOutcome, NodeId, Reply, Role, ServerEvent,
 };
 
 /// The most events that one finding names.
@@ -23,12 +23,12 @@ const MAX_EVENTS: usize = 7;
 /// The time after a completed failover during which a finding without a node is attributed to it.
 const AFTERMATH: Duration = Duration::secs(10);
 
-struct FailoverEpisode {
+struct ShardFailoverEvents {
     shard: Shard,
     events: Vec<FailoverEvent>,
 }
 
-impl FailoverEpisode {
+impl ShardFailoverEvents {
     fn start(&self) -> Time {
         self.events[0].at
     }
@@ -76,7 +76,7 @@ impl FailoverEpisode {
 
 /// The failovers of one run.
 pub(super) struct FailoverLog {
-    episodes: Vec<FailoverEpisode>,
+    episodes: Vec<ShardFailoverEvents>,
     /// The role that each node reported last, even if it has died since.
     roles: Vec<Option<Role>>,
     /// The primary that Sentinel monitors.
@@ -112,14 +112,14 @@ impl FailoverLog {
         // Sentinel marks a demoted primary down. That continues the episode that demoted it.
         let is_trigger = is_trigger(kind)
             && !(matches!(kind, Kind::Sentinel(..))
-                && primaries.of(node) == NodeAvailability::Replica);
+                && primaries.of(node) == NodeRoleOrDown::Replica);
         let shard = primaries.shards().of(node);
         let event = FailoverEvent::new(at, node, kind);
         match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
             Some(last) if !(is_trigger && last.promoted_before(at)) => last.add(event),
             // A late report of a failure that has been handled explains nothing.
             Some(last) if is_late_report(last, event) => {}
-            Some(_) | None => self.episodes.push(FailoverEpisode {
+            Some(_) | None => self.episodes.push(ShardFailoverEvents {
                 shard,
                 events: vec![event],
             }),
@@ -131,7 +131,7 @@ impl FailoverLog {
     }
 
     fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
-        if let Some((node, NodeAvailability::Gone)) = NodeAvailability::after(event) {
+        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::after(event) {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
         match *event {
@@ -197,7 +197,7 @@ impl FailoverLog {
                 Some((node, Kind::ManualFailover))
             }
             ClusterEvent::ManualFailoverEnded {
-                how: ManualFailoverEnd::TimedOut,
+                how: ManualFailoverOutcome::TimedOut,
             } if is_replica => Some((node, Kind::ManualFailoverTimedOut)),
             ClusterEvent::ElectionWon { epoch } => Some((node, Kind::ElectionWon(epoch))),
             ClusterEvent::EpochTaken { epoch, .. } if is_replica => {
@@ -306,7 +306,7 @@ fn is_trigger(kind: Kind) -> bool {
 }
 
 /// Returns whether `event` is about a former primary, which `episode` has replaced.
-fn is_late_report(episode: &FailoverEpisode, event: FailoverEvent) -> bool {
+fn is_late_report(episode: &ShardFailoverEvents, event: FailoverEvent) -> bool {
     let promoted = episode.events.iter().rfind(|it| it.kind == Kind::Promoted);
     let is_report = matches!(
         event.kind,

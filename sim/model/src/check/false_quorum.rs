@@ -17,7 +17,7 @@ use rebound_server::valkey::NodeId;
 /// The time for which Sentinel means to count a peer's report: five times `sentinel_ask_period`.
 const REPORT_LIFETIME: Duration = Duration::secs(5);
 
-pub(super) struct FalseQuorum {
+pub(super) struct FalseQuorumCheck {
     plan: Arc<Plan>,
     quorum: usize,
     /// The nodes that are subjectively down, each with a Sentinel that considers it so.
@@ -30,11 +30,11 @@ pub(super) struct FalseQuorum {
     failovers: BTreeMap<SentinelId, Option<(NodeId, Time)>>,
 }
 
-impl Check for FalseQuorum {
+impl Check for FalseQuorumCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Control]);
 
-    fn new(plan: &Arc<Plan>) -> FalseQuorum {
-        FalseQuorum {
+    fn new(plan: &Arc<Plan>) -> FalseQuorumCheck {
+        FalseQuorumCheck {
             plan: plan.clone(),
             quorum: (plan.sentinel.as_ref()).map_or(0, |all| all.config.quorum as usize),
             down: BTreeSet::new(),
@@ -91,7 +91,7 @@ impl Check for FalseQuorum {
     }
 }
 
-impl FalseQuorum {
+impl FalseQuorumCheck {
     fn update_last_quorum(&mut self, now: Time) {
         for (node, _) in &self.down {
             let reporters = self.down.iter().filter(|(other, _)| other == node);

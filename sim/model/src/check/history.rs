@@ -118,16 +118,16 @@ impl HistoryEvent {
 
 /// The readers and keys that a history check covers.
 #[derive(Clone, Debug)]
-pub(super) struct CheckedReadersAndKeys {
+pub(super) struct HistoryCheckScope {
     /// Indexed by client: `true` if its reads count.
     readers: Vec<bool>,
     /// The keys that the operator writes, sorted. The clients' history of them is incomplete.
     foreign: Vec<u32>,
 }
 
-impl CheckedReadersAndKeys {
+impl HistoryCheckScope {
     /// Covers all clients. Those that sent `READONLY` count only with `readonly_clients`.
-    pub(super) fn new(plan: &Plan, readonly_clients: bool) -> CheckedReadersAndKeys {
+    pub(super) fn new(plan: &Plan, readonly_clients: bool) -> HistoryCheckScope {
         let readers = plan.groups.iter().flat_map(|group| {
             let counts = readonly_clients || !group.policy.readonly;
             std::iter::repeat_n(counts, group.count as usize)
@@ -137,7 +137,7 @@ impl CheckedReadersAndKeys {
         let mut foreign: Vec<u32> = written.filter_map(|command| command.key()).collect();
         foreign.sort_unstable();
         foreign.dedup();
-        CheckedReadersAndKeys {
+        HistoryCheckScope {
             readers: readers.collect(),
             foreign,
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
-use crate::inspection::{SlotListing, SlotView};
+use crate::inspection::{NodeSlotMapView, SlotListing};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::results::Cause;
@@ -15,17 +15,17 @@ use rebound_server::valkey::{
     ClusterEvent, CommandKind, HASH_SLOTS, HashSlot, NodeId, ServerEvent, SlotRange,
 };
 
-pub(super) struct InconsistentSlots {
+pub(super) struct InconsistentSlotsCheck {
     plan: Arc<Plan>,
     /// The time of the last fault, operator command, or change of a node's table.
     last_change: Time,
 }
 
-impl Check for InconsistentSlots {
+impl Check for InconsistentSlotsCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Control]);
 
-    fn new(plan: &Arc<Plan>) -> InconsistentSlots {
-        InconsistentSlots {
+    fn new(plan: &Arc<Plan>) -> InconsistentSlotsCheck {
+        InconsistentSlotsCheck {
             plan: Arc::clone(plan),
             last_change: Time::ZERO,
         }
@@ -91,7 +91,7 @@ type SlotInconsistency = (Cause, Option<NodeId>, String);
 /// The views of the running nodes.
 struct FinalClusterViews<'a> {
     plan: &'a Plan,
-    views: Vec<(NodeId, &'a SlotView)>,
+    views: Vec<(NodeId, &'a NodeSlotMapView)>,
     /// All slots, split so that no view or listing changes within a range.
     ranges: Vec<SlotRange>,
 }
@@ -113,7 +113,7 @@ fn describe(SlotRange { first, last }: SlotRange) -> String {
 }
 
 impl<'a> FinalClusterViews<'a> {
-    fn new(plan: &'a Plan, views: Vec<(NodeId, &'a SlotView)>) -> FinalClusterViews<'a> {
+    fn new(plan: &'a Plan, views: Vec<(NodeId, &'a NodeSlotMapView)>) -> FinalClusterViews<'a> {
         let listings = views.iter().flat_map(|(_, view)| {
             let replies = view.listings.iter().map(|(_, listing)| listing);
             replies.chain([&view.owners]).flatten()
@@ -262,11 +262,11 @@ mod tests {
     fn judged(
         owners: [Option<u16>; 2],
         seconds: u64,
-        change: impl Fn(&mut SlotView),
+        change: impl Fn(&mut NodeSlotMapView),
     ) -> Vec<String> {
         let mut checks = Checks::new(&shards("[]"), |check| check == CheckId::InconsistentSlots);
         for (node, owner) in (0..).map(NodeId).zip(owners) {
-            let mut view = SlotView {
+            let mut view = NodeSlotMapView {
                 known: (0..6).map(NodeId).collect(),
                 owners: table(owner),
                 listings: Vec::new(),
@@ -294,14 +294,14 @@ mod tests {
             judged([Some(2), Some(0)], 20, |_| {}).is_empty(),
             "c is dead"
         );
-        let forget_b = |view: &mut SlotView| view.known.retain(|node| *node != NodeId(1));
+        let forget_b = |view: &mut NodeSlotMapView| view.known.retain(|node| *node != NodeId(1));
         assert!(judged([Some(0), Some(1)], 20, forget_b).is_empty());
     }
 
     #[test]
     fn a_slot_must_keep_an_owner_and_be_reported() {
         assert!(judged([None, None], 20, |_| {})[0].starts_with("No node has an owner for slot 0"));
-        let replies = |view: &mut SlotView| {
+        let replies = |view: &mut NodeSlotMapView| {
             view.listings = vec![
                 (CommandKind::ClusterSlots, table(Some(0))),
                 (CommandKind::ClusterShards, table(None)),

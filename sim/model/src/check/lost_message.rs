@@ -27,7 +27,7 @@ struct PublishedMessage {
 
 /// A subscription, as the application sees it.
 #[derive(Clone, Debug)]
-struct SubscriberView {
+struct TrackedSubscription {
     client: ClientId,
     channel: u32,
     /// The number of the command that first subscribed.
@@ -41,7 +41,7 @@ struct SubscriberView {
     heard: Vec<u32>,
 }
 
-pub(super) struct LostMessage {
+pub(super) struct LostMessageCheck {
     plan: Arc<Plan>,
     within: Duration,
     /// By channel, in the order in which nodes accepted them.
@@ -51,16 +51,16 @@ pub(super) struct LostMessage {
     /// The number of messages that all subscribers have received.
     heard: usize,
     /// The active subscriptions, by client and channel.
-    listening: BTreeMap<(ClientId, u32), SubscriberView>,
+    listening: BTreeMap<(ClientId, u32), TrackedSubscription>,
     /// The subscriptions that were reported lost.
-    ended: Vec<SubscriberView>,
+    ended: Vec<TrackedSubscription>,
 }
 
-impl Check for LostMessage {
+impl Check for LostMessageCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::PubSub, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> LostMessage {
-        LostMessage {
+    fn new(plan: &Arc<Plan>) -> LostMessageCheck {
+        LostMessageCheck {
             plan: plan.clone(),
             within: plan.checks.lost_message.within,
             published: BTreeMap::new(),
@@ -79,7 +79,7 @@ impl Check for LostMessage {
     fn memory(&self) -> u64 {
         let subscribers = self.listening.len() + self.ended.len();
         memory::of_list::<(PublishedMessage, MessageId, (u32, u32))>(self.indices.len())
-            + memory::of_list::<SubscriberView>(subscribers)
+            + memory::of_list::<TrackedSubscription>(subscribers)
             + memory::of_list::<u32>(self.heard)
     }
 
@@ -156,7 +156,7 @@ impl Check for LostMessage {
     }
 }
 
-impl LostMessage {
+impl LostMessageCheck {
     fn heard(&mut self, client: ClientId, message: MessageId) {
         if let Some(&(channel, index)) = self.indices.get(&message)
             && let Some(subscriber) = self.listening.get_mut(&(client, channel))
@@ -168,18 +168,18 @@ impl LostMessage {
 
     fn subscribed(&mut self, now: Time, subscription: (ClientId, u32), command: u32, at: Addr) {
         let (client, channel) = subscription;
-        let subscriber = self
-            .listening
-            .entry(subscription)
-            .or_insert_with(|| SubscriberView {
-                client,
-                channel,
-                command,
-                since: now,
-                until: None,
-                servers: Vec::new(),
-                heard: Vec::new(),
-            });
+        let subscriber =
+            self.listening
+                .entry(subscription)
+                .or_insert_with(|| TrackedSubscription {
+                    client,
+                    channel,
+                    command,
+                    since: now,
+                    until: None,
+                    servers: Vec::new(),
+                    heard: Vec::new(),
+                });
         subscriber.servers.push((now, Some(at)));
     }
 
@@ -196,7 +196,7 @@ impl LostMessage {
 
     fn describe(
         &self,
-        subscriber: &SubscriberView,
+        subscriber: &TrackedSubscription,
         (missed, all): (usize, usize),
         first: &PublishedMessage,
     ) -> String {
@@ -224,7 +224,7 @@ impl LostMessage {
     }
 }
 
-impl SubscriberView {
+impl TrackedSubscription {
     /// Returns the entry of `servers` that was in effect at `at`.
     fn server_at(&self, at: Time) -> Option<&(Time, Option<Addr>)> {
         self.servers.iter().rfind(|(since, _)| *since < at)

@@ -19,17 +19,17 @@ use rebound_server::valkey::{
 /// The error of `processCommand`. A script that fails with it appends its own position.
 const READONLY: &str = "READONLY You can't write against a read only replica.";
 
-pub(super) struct MissingRedirect {
+pub(super) struct MissingRedirectCheck {
     plan: Arc<Plan>,
 }
 
-impl Check for MissingRedirect {
+impl Check for MissingRedirectCheck {
     const SUBSCRIPTIONS: EventKinds =
         EventKinds::of(&[EventKind::ReadOnlyGate, EventKind::Control]);
 
-    fn new(plan: &Arc<Plan>) -> MissingRedirect {
+    fn new(plan: &Arc<Plan>) -> MissingRedirectCheck {
         let plan = Arc::clone(plan);
-        MissingRedirect { plan }
+        MissingRedirectCheck { plan }
     }
 
     fn applies_to(plan: &Plan) -> bool {
@@ -73,7 +73,7 @@ impl Check for MissingRedirect {
     }
 }
 
-impl MissingRedirect {
+impl MissingRedirectCheck {
     #[cold]
     fn report(&self, at: Time, node: NodeId, command: &str, findings: &mut Findings) {
         findings.add(Cause::ReadonlyError, || {
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
     use crate::check::Checks;
     use crate::check::testing::{findings_at, shards};
-    use crate::inspection::RawReply;
+    use crate::inspection::SendStepReply;
 
     fn checks(run: &str) -> Checks {
         let timeline =
@@ -125,7 +125,7 @@ mod tests {
             ("HSET k f v", "MOVED 7629 b:6379", 0),
         ] {
             let mut checks = checks(run);
-            let reply = RawReply::new(Time(1), 0, Some(error.to_owned()));
+            let reply = SendStepReply::new(Time(1), 0, Some(error.to_owned()));
             checks.inspection(NodeId(3)).replies.push(reply);
             assert_eq!(
                 findings_at(checks, Time(2)).len(),

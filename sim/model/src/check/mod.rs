@@ -45,42 +45,42 @@ mod write_provenance;
 #[doc(hidden)]
 pub use crate::compat::check::*;
 pub(crate) use event_kind::EventKind;
-pub use linearizability::RunHistory;
+pub use linearizability::OperationHistorySink;
 pub use primaries::PrimaryTracker;
 pub use shards::Shard;
-pub use stale_values::{StaleReadDetector, StaleValue};
+pub use stale_values::{DetectedStaleRead, StaleReadDetector};
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use self::bounce::Bounce;
 use self::chains::{RedirectChain, RedirectChains};
-use self::connection_storm::ConnectionStorm;
-use self::diverged_replica::DivergedReplica;
-use self::duplicate_write::DuplicateWrite;
-use self::early_unblock::EarlyUnblock;
-use self::error_surfaced::ErrorSurfaced;
+use self::connection_storm::ConnectionStormCheck;
+use self::diverged_replica::DivergedReplicaCheck;
+use self::duplicate_write::DuplicateWriteCheck;
+use self::early_unblock::EarlyUnblockCheck;
+use self::error_surfaced::ErrorSurfacedCheck;
 use self::event_kind::EventKinds;
 use self::failover_log::FailoverLog;
-use self::false_quorum::FalseQuorum;
-use self::inconsistent_slots::InconsistentSlots;
-use self::linearizability::Linearizability;
-use self::lost_message::LostMessage;
+use self::false_quorum::FalseQuorumCheck;
+use self::inconsistent_slots::InconsistentSlotsCheck;
+use self::linearizability::LinearizabilityCheck;
+use self::lost_message::LostMessageCheck;
 use self::lost_write::LostWrite;
-use self::missing_redirect::MissingRedirect;
-use self::no_primary::NoPrimary;
-use self::orphaned_replica::OrphanedReplica;
-use self::overstated_wait::OverstatedWait;
+use self::missing_redirect::MissingRedirectCheck;
+use self::no_primary::NoPrimaryCheck;
+use self::orphaned_replica::OrphanedReplicaCheck;
+use self::overstated_wait::OverstatedWaitCheck;
 use self::role_log::RoleLog;
-use self::stale_read::StaleRead;
-use self::stale_redirect::StaleRedirect;
-use self::stuck_client::StuckClient;
-use self::thundering_herd::ThunderingHerd;
-use self::two_in_one_epoch::TwoInOneEpoch;
-use self::two_primaries::TwoPrimaries;
-use self::undone_migration::UndoneMigration;
-use self::unvoted_election::UnvotedElection;
-use crate::inspection::NodeInspection;
+use self::stale_read::StaleReadCheck;
+use self::stale_redirect::StaleRedirectCheck;
+use self::stuck_client::StuckClientCheck;
+use self::thundering_herd::ThunderingHerdCheck;
+use self::two_in_one_epoch::TwoInOneEpochCheck;
+use self::two_primaries::TwoPrimariesCheck;
+use self::undone_migration::UndoneMigrationCheck;
+use self::unvoted_election::UnvotedElectionCheck;
+use crate::inspection::InspectedNodeState;
 use crate::trace::Event;
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
@@ -342,7 +342,7 @@ struct CheckState {
     chains: RedirectChains,
     failovers: FailoverLog,
     /// By node. The entries stay empty if the source of the events cannot inspect its nodes.
-    inspections: Vec<NodeInspection>,
+    inspections: Vec<InspectedNodeState>,
 }
 
 impl CheckState {
@@ -359,11 +359,11 @@ impl CheckState {
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
             failovers: FailoverLog::new(plan),
-            inspections: vec![NodeInspection::default(); plan.nodes.len()],
+            inspections: vec![InspectedNodeState::default(); plan.nodes.len()],
         }
     }
 
-    fn inspections(&self) -> impl Iterator<Item = (NodeId, &NodeInspection)> {
+    fn inspections(&self) -> impl Iterator<Item = (NodeId, &InspectedNodeState)> {
         (0..).map(NodeId).zip(&self.inspections)
     }
 
@@ -393,12 +393,12 @@ impl CheckState {
         self.primaries = PrimaryTracker::new(plan);
         self.role_log = RoleLog::default();
         self.chains.reset();
-        self.inspections.fill_with(NodeInspection::default);
+        self.inspections.fill_with(InspectedNodeState::default);
         self.failovers = FailoverLog::new(plan);
     }
 }
 
-/// Generates [`Checks`] from pairs of a `CheckConfig` field and a type named like its `CheckId`.
+/// Generates [`Checks`] from pairs of a `AllChecksConfig` field and a type named like its `CheckId`.
 /// The dispatch is static, so each call site compiles only the checks that subscribe to its kind of
 /// event.
 macro_rules! checks {
@@ -488,27 +488,27 @@ macro_rules! checks {
 checks! {
     bounce: Bounce;
     lost_write: LostWrite;
-    duplicate_write: DuplicateWrite;
-    two_primaries: TwoPrimaries;
-    no_primary: NoPrimary;
-    stuck_client: StuckClient;
-    lost_message: LostMessage;
-    undone_migration: UndoneMigration;
-    two_in_one_epoch: TwoInOneEpoch;
-    unvoted_election: UnvotedElection;
-    error_surfaced: ErrorSurfaced;
-    connection_storm: ConnectionStorm;
-    stale_redirect: StaleRedirect;
-    thundering_herd: ThunderingHerd;
-    early_unblock: EarlyUnblock;
-    stale_read: StaleRead;
-    linearizability: Linearizability;
-    orphaned_replica: OrphanedReplica;
-    false_quorum: FalseQuorum;
-    diverged_replica: DivergedReplica;
-    overstated_wait: OverstatedWait;
-    inconsistent_slots: InconsistentSlots;
-    missing_redirect: MissingRedirect;
+    duplicate_write: DuplicateWriteCheck;
+    two_primaries: TwoPrimariesCheck;
+    no_primary: NoPrimaryCheck;
+    stuck_client: StuckClientCheck;
+    lost_message: LostMessageCheck;
+    undone_migration: UndoneMigrationCheck;
+    two_in_one_epoch: TwoInOneEpochCheck;
+    unvoted_election: UnvotedElectionCheck;
+    error_surfaced: ErrorSurfacedCheck;
+    connection_storm: ConnectionStormCheck;
+    stale_redirect: StaleRedirectCheck;
+    thundering_herd: ThunderingHerdCheck;
+    early_unblock: EarlyUnblockCheck;
+    stale_read: StaleReadCheck;
+    linearizability: LinearizabilityCheck;
+    orphaned_replica: OrphanedReplicaCheck;
+    false_quorum: FalseQuorumCheck;
+    diverged_replica: DivergedReplicaCheck;
+    overstated_wait: OverstatedWaitCheck;
+    inconsistent_slots: InconsistentSlotsCheck;
+    missing_redirect: MissingRedirectCheck;
 }
 
 impl Checks {
@@ -534,7 +534,7 @@ impl Checks {
     }
 
     /// Returns the facts about `node` that the checks will judge at the end of the run.
-    pub(crate) fn inspection(&mut self, node: NodeId) -> &mut NodeInspection {
+    pub(crate) fn inspection(&mut self, node: NodeId) -> &mut InspectedNodeState {
         &mut self.state.inspections[usize::from(node.0)]
     }
 

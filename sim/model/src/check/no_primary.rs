@@ -24,7 +24,7 @@ struct PrimaryOutage {
     idle: Option<NodeId>,
 }
 
-pub(super) struct NoPrimary {
+pub(super) struct NoPrimaryCheck {
     plan: Arc<Plan>,
     allowed: Duration,
     /// Indexed by shard (the numbers have gaps): the start of its current outage.
@@ -33,15 +33,15 @@ pub(super) struct NoPrimary {
     outages: Vec<PrimaryOutage>,
 }
 
-impl Check for NoPrimary {
+impl Check for NoPrimaryCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> NoPrimary {
+    fn new(plan: &Arc<Plan>) -> NoPrimaryCheck {
         let mut since = vec![None; plan.nodes.len()];
         for node in (0..plan.nodes.len() as u16).map(NodeId) {
             since[plan.shard_of(node)] = Some(Time::ZERO);
         }
-        NoPrimary {
+        NoPrimaryCheck {
             plan: plan.clone(),
             allowed: plan.checks.no_primary.allowed_for,
             since,
@@ -97,7 +97,7 @@ impl PrimaryOutage {
     }
 }
 
-impl NoPrimary {
+impl NoPrimaryCheck {
     /// Records a finished outage if it was too long. `lasts` means that the end of the run finished
     /// it.
     fn close_outage(

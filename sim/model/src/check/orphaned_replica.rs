@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 
 use crate::check::event_kind::{EventKind, EventKinds};
-use crate::check::primaries::NodeAvailability;
+use crate::check::primaries::NodeRoleOrDown;
 use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
@@ -31,7 +31,7 @@ struct UpstreamLink {
     rejected: Option<u8>,
 }
 
-pub(super) struct OrphanedReplica {
+pub(super) struct OrphanedReplicaCheck {
     plan: Arc<Plan>,
     /// By node. Primaries and dead nodes have none.
     links: Vec<Option<UpstreamLink>>,
@@ -41,11 +41,11 @@ pub(super) struct OrphanedReplica {
     moves: Vec<Option<(Addr, Time)>>,
 }
 
-impl Check for OrphanedReplica {
+impl Check for OrphanedReplicaCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> OrphanedReplica {
-        OrphanedReplica {
+    fn new(plan: &Arc<Plan>) -> OrphanedReplicaCheck {
+        OrphanedReplicaCheck {
             plan: Arc::clone(plan),
             links: vec![None; plan.nodes.len()],
             last_fault: Time::ZERO,
@@ -60,7 +60,7 @@ impl Check for OrphanedReplica {
         if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event {
             self.moves[usize::from(node.0)] = Some((to, now));
         }
-        if let Some((node, NodeAvailability::Gone)) = NodeAvailability::after(event) {
+        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::after(event) {
             self.links[usize::from(node.0)] = None;
         } else if let Event::Node(node, ServerEvent::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
@@ -103,7 +103,7 @@ impl Check for OrphanedReplica {
     }
 }
 
-impl OrphanedReplica {
+impl OrphanedReplicaCheck {
     fn judge(
         &self,
         replica: NodeId,
@@ -124,7 +124,7 @@ impl OrphanedReplica {
         let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());
         let dead_since = match upstream {
             _ if vacated.is_some() => vacated.map(|(_, at)| at),
-            Some(node) if state.primaries.of(node) == NodeAvailability::Gone => last_change(node),
+            Some(node) if state.primaries.of(node) == NodeRoleOrDown::Gone => last_change(node),
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };

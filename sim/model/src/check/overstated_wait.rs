@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::primaries::NodeAvailability;
+use super::primaries::NodeRoleOrDown;
 use super::prose::join_nodes;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::inspection::WaitReply;
@@ -13,17 +13,17 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, NodeId};
 
-pub(super) struct OverstatedWait {
+pub(super) struct OverstatedWaitCheck {
     plan: Arc<Plan>,
     /// The times at which nodes died, or changed their role or link.
     changes: Vec<(Time, NodeId)>,
 }
 
-impl Check for OverstatedWait {
+impl Check for OverstatedWaitCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> OverstatedWait {
-        OverstatedWait {
+    fn new(plan: &Arc<Plan>) -> OverstatedWaitCheck {
+        OverstatedWaitCheck {
             plan: Arc::clone(plan),
             changes: Vec::new(),
         }
@@ -39,7 +39,7 @@ impl Check for OverstatedWait {
     }
 
     fn observe(&mut self, now: Time, event: &Event, _: &CheckState, _: &mut Findings) {
-        if let Some((node, _)) = NodeAvailability::after(event) {
+        if let Some((node, _)) = NodeRoleOrDown::after(event) {
             self.changes.push((now, node));
         }
     }
@@ -55,7 +55,7 @@ impl Check for OverstatedWait {
     }
 }
 
-impl OverstatedWait {
+impl OverstatedWaitCheck {
     fn judge(&self, primary: NodeId, wait: &WaitReply, state: &CheckState) -> Option<RawFinding> {
         // A node that has changed since the write may have acknowledged it and then lost it.
         let has_changed = |node: NodeId| {

@@ -8,7 +8,7 @@ use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Role, ServerEv
 
 /// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum NodeAvailability {
+pub(super) enum NodeRoleOrDown {
     /// A primary that is up.
     Primary,
     /// A replica that is up.
@@ -17,19 +17,19 @@ pub(super) enum NodeAvailability {
     Gone,
 }
 
-impl NodeAvailability {
+impl NodeRoleOrDown {
     /// Returns the node whose status `event` reports, and that status.
-    pub(super) fn after(event: &Event) -> Option<(NodeId, NodeAvailability)> {
+    pub(super) fn after(event: &Event) -> Option<(NodeId, NodeRoleOrDown)> {
         match *event {
             Event::Node(node, ServerEvent::Role { role, .. }) => match role {
-                Role::Primary => Some((node, NodeAvailability::Primary)),
-                Role::Replica => Some((node, NodeAvailability::Replica)),
+                Role::Primary => Some((node, NodeRoleOrDown::Primary)),
+                Role::Replica => Some((node, NodeRoleOrDown::Replica)),
             },
             Event::Fault {
                 kind: FaultKind::Crash | FaultKind::HostDown,
                 from,
                 ..
-            } => Some((NodeId(from.0 as u16), NodeAvailability::Gone)),
+            } => Some((NodeId(from.0 as u16), NodeRoleOrDown::Gone)),
             Event::Fault { .. }
             | Event::Net(_)
             | Event::Node(
@@ -53,7 +53,7 @@ impl NodeAvailability {
 /// The tracked state of one node.
 #[derive(Copy, Clone, Debug)]
 struct TrackedNode {
-    standing: NodeAvailability,
+    standing: NodeRoleOrDown,
     /// In a cluster: it considers the cluster down, so it serves no commands.
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
@@ -62,13 +62,13 @@ struct TrackedNode {
 
 impl TrackedNode {
     const NOTHING: TrackedNode = TrackedNode {
-        standing: NodeAvailability::Gone,
+        standing: NodeRoleOrDown::Gone,
         down: false,
         paused: false,
     };
 
     fn serves(self) -> bool {
-        self.standing == NodeAvailability::Primary && !self.down
+        self.standing == NodeRoleOrDown::Primary && !self.down
     }
 
     fn accepts_writes(self) -> bool {
@@ -132,17 +132,17 @@ impl PrimaryTracker {
             // The node joins another shard as a replica. Its role event follows.
             let standing = &mut self.nodes[usize::from(node.0)].standing;
             // A primary can leave its shard only if that has no slots.
-            self.has_slots[left] &= *standing != NodeAvailability::Primary;
-            *standing = NodeAvailability::Replica;
+            self.has_slots[left] &= *standing != NodeRoleOrDown::Primary;
+            *standing = NodeRoleOrDown::Replica;
             self.update_serving();
             return Some(left);
         }
-        let (node, now) = if let Some((node, standing)) = NodeAvailability::after(event) {
+        let (node, now) = if let Some((node, standing)) = NodeRoleOrDown::after(event) {
             let before = match standing {
-                NodeAvailability::Primary | NodeAvailability::Replica => {
+                NodeRoleOrDown::Primary | NodeRoleOrDown::Replica => {
                     self.nodes[usize::from(node.0)]
                 }
-                NodeAvailability::Gone => TrackedNode::NOTHING,
+                NodeRoleOrDown::Gone => TrackedNode::NOTHING,
             };
             (node, TrackedNode { standing, ..before })
         } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
@@ -237,7 +237,7 @@ impl PrimaryTracker {
         &self.shards
     }
 
-    pub(super) fn of(&self, node: NodeId) -> NodeAvailability {
+    pub(super) fn of(&self, node: NodeId) -> NodeRoleOrDown {
         self.nodes[usize::from(node.0)].standing
     }
 }

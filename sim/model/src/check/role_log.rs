@@ -1,6 +1,6 @@
 //! A log of role changes and election events, from which checks derive the cause of a finding.
 
-use super::primaries::NodeAvailability;
+use super::primaries::NodeRoleOrDown;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent};
@@ -35,11 +35,11 @@ pub(super) struct RoleLog {
 
 impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
-        let (node, became) = if let Some((node, standing)) = NodeAvailability::after(event) {
+        let (node, became) = if let Some((node, standing)) = NodeRoleOrDown::after(event) {
             let became = match standing {
-                NodeAvailability::Primary => RoleTransition::Primary,
-                NodeAvailability::Replica => RoleTransition::Replica,
-                NodeAvailability::Gone => RoleTransition::Dead,
+                NodeRoleOrDown::Primary => RoleTransition::Primary,
+                NodeRoleOrDown::Replica => RoleTransition::Replica,
+                NodeRoleOrDown::Gone => RoleTransition::Dead,
             };
             (node, became)
         } else if let Event::Node(node, ServerEvent::Failover { how, .. }) = *event

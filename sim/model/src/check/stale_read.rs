@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::stale_values::{StaleReadDetector, StaleValue};
+use super::stale_values::{DetectedStaleRead, StaleReadDetector};
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
@@ -12,14 +12,14 @@ use rebound_server::valkey::{
     CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, StoredValue,
 };
 
-pub(super) struct StaleRead {
+pub(super) struct StaleReadCheck {
     plan: Arc<Plan>,
     detector: StaleReadDetector,
     /// Indexed by client: the node that admitted its last read, and that node's replication status.
     served_by: Vec<Option<(NodeId, ReplicationStatus)>>,
 }
 
-impl Check for StaleRead {
+impl Check for StaleReadCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Gate,
         EventKind::ReadOnlyGate,
@@ -28,8 +28,8 @@ impl Check for StaleRead {
         EventKind::Ended,
     ]);
 
-    fn new(plan: &Arc<Plan>) -> StaleRead {
-        StaleRead {
+    fn new(plan: &Arc<Plan>) -> StaleReadCheck {
+        StaleReadCheck {
             plan: plan.clone(),
             detector: StaleReadDetector::new(plan),
             served_by: vec![None; plan.clients() as usize],
@@ -55,7 +55,7 @@ impl Check for StaleRead {
     }
 }
 
-impl StaleRead {
+impl StaleReadCheck {
     /// Remembers the node that admits a read.
     fn gate(&mut self, event: &Event) {
         if let &Event::Node(
@@ -92,12 +92,12 @@ impl StaleRead {
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
-    fn belief(&self, stale: &StaleValue) -> Option<ReplicationStatus> {
+    fn belief(&self, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
         let (served_by, belief) = self.served_by[stale.command.0.0 as usize]?;
         (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(belief)
     }
 
-    fn describe(&self, stale: &StaleValue) -> String {
+    fn describe(&self, stale: &DetectedStaleRead) -> String {
         let names = |write| {
             let (client, number, kind) = self.detector.written(write)?.command;
             let client = self.plan.client_name(client);

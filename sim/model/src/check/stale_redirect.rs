@@ -3,26 +3,26 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::primaries::NodeAvailability;
+use super::primaries::NodeRoleOrDown;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_client::ClientEvent;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 
-pub(super) struct StaleRedirect {
+pub(super) struct StaleRedirectCheck {
     plan: Arc<Plan>,
     most: u64,
     /// The number of stale redirects so far.
     stale_count: u64,
 }
 
-impl Check for StaleRedirect {
+impl Check for StaleRedirectCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Hop]);
 
-    fn new(plan: &Arc<Plan>) -> StaleRedirect {
+    fn new(plan: &Arc<Plan>) -> StaleRedirectCheck {
         let config = &plan.checks.stale_redirect;
-        StaleRedirect {
+        StaleRedirectCheck {
             plan: plan.clone(),
             most: config.most,
             stale_count: 0,
@@ -53,9 +53,9 @@ impl Check for StaleRedirect {
         }
         let target = self.plan.addresses.node(to);
         let (cause, was) = match target.map(|node| primaries.of(node)) {
-            Some(NodeAvailability::Primary) => return,
-            Some(NodeAvailability::Replica) => (Cause::ToReplica, "which was a replica"),
-            Some(NodeAvailability::Gone) => (Cause::ToDeadNode, "which was not running"),
+            Some(NodeRoleOrDown::Primary) => return,
+            Some(NodeRoleOrDown::Replica) => (Cause::ToReplica, "which was a replica"),
+            Some(NodeRoleOrDown::Gone) => (Cause::ToDeadNode, "which was not running"),
             None => (Cause::ToNobody, "where no server of the scenario listens"),
         };
         self.stale_count += 1;

@@ -5,7 +5,7 @@
 //! write whose value was returned. So a read that two overlapping writes could explain is never
 //! stale.
 
-use super::history::{CheckedReadersAndKeys, CommandRef, CompletedRead, HistoryEvent};
+use super::history::{CommandRef, CompletedRead, HistoryCheckScope, HistoryEvent};
 use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -56,7 +56,7 @@ const UNTOUCHED: KeyVersions = KeyVersions {
 
 /// A read that returned an overwritten value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct StaleValue {
+pub struct DetectedStaleRead {
     /// The client, the command's number and its kind.
     pub command: CommandRef,
     /// The address of the node that replied.
@@ -74,7 +74,7 @@ pub struct StaleValue {
 /// Finds stale reads in a stream of trace events.
 #[derive(Debug)]
 pub struct StaleReadDetector {
-    scope: CheckedReadersAndKeys,
+    scope: HistoryCheckScope,
     writes: Vec<WriteRecord>,
     keys: Vec<KeyVersions>,
     acknowledged: Vec<AcknowledgedWrite>,
@@ -87,7 +87,7 @@ impl StaleReadDetector {
     /// so.
     pub fn new(plan: &Plan) -> StaleReadDetector {
         StaleReadDetector {
-            scope: CheckedReadersAndKeys::new(plan, plan.checks.stale_read.readonly_clients),
+            scope: HistoryCheckScope::new(plan, plan.checks.stale_read.readonly_clients),
             writes: Vec::new(),
             keys: Vec::new(),
             acknowledged: Vec::new(),
@@ -113,7 +113,7 @@ impl StaleReadDetector {
 
     /// Processes an event, and returns the stale read that it completes, if any.
     #[inline]
-    pub fn observe(&mut self, now: Time, event: &Event) -> Option<StaleValue> {
+    pub fn observe(&mut self, now: Time, event: &Event) -> Option<DetectedStaleRead> {
         match HistoryEvent::of(now, event)? {
             HistoryEvent::Issued {
                 command,
@@ -190,7 +190,7 @@ impl StaleReadDetector {
     }
 
     #[inline]
-    fn read(&self, read: CompletedRead) -> Option<StaleValue> {
+    fn read(&self, read: CompletedRead) -> Option<DetectedStaleRead> {
         let (key, value, issued) = (read.key, read.value, read.issued);
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
@@ -226,7 +226,7 @@ impl StaleReadDetector {
             }
             older = self.acknowledged.get(acknowledged.before as usize);
         }
-        Some(StaleValue {
+        Some(DetectedStaleRead {
             command: read.command,
             from: read.from,
             key,

@@ -12,13 +12,13 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
 use rebound_server::valkey::NodeId;
 
-pub(super) struct StuckClient {
+pub(super) struct StuckClientCheck {
     plan: Arc<Plan>,
     within: Duration,
     healed_at: Time,
 }
 
-impl StuckClient {
+impl StuckClientCheck {
     /// Reports a finished command that took too long after the faults had healed.
     #[cold]
     fn judge(
@@ -47,12 +47,12 @@ format!("It took {took}; {within} is allowed.")
     }
 }
 
-impl Check for StuckClient {
+impl Check for StuckClientCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> StuckClient {
+    fn new(plan: &Arc<Plan>) -> StuckClientCheck {
         let config = &plan.checks.stuck_client;
-        StuckClient {
+        StuckClientCheck {
             plan: plan.clone(),
             within: config.within,
             healed_at: plan.limits.heal_at,
@@ -106,7 +106,7 @@ fn cause(waits: Option<WaitReason>) -> Cause {
     }
 }
 
-impl StuckClient {
+impl StuckClientCheck {
     /// Describes the nodes that died and have not restarted.
     fn describe_dead_nodes(&self, state: &CheckState) -> String {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);

@@ -10,16 +10,16 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::ServerEvent;
 
-pub(super) struct ThunderingHerd {
+pub(super) struct ThunderingHerdCheck {
     plan: Arc<Plan>,
     nodes: Vec<RateWindow>,
 }
 
-impl Check for ThunderingHerd {
+impl Check for ThunderingHerdCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Gate, EventKind::ReadOnlyGate]);
 
-    fn new(plan: &Arc<Plan>) -> ThunderingHerd {
-        ThunderingHerd {
+    fn new(plan: &Arc<Plan>) -> ThunderingHerdCheck {
+        ThunderingHerdCheck {
             plan: plan.clone(),
             nodes: vec![RateWindow::default(); plan.nodes.len()],
         }

@@ -27,16 +27,16 @@ struct EpochClaim {
     how: ConfigEpochSource,
 }
 
-pub(super) struct TwoInOneEpoch {
+pub(super) struct TwoInOneEpochCheck {
     plan: Arc<Plan>,
     claims: Vec<EpochClaim>,
 }
 
-impl Check for TwoInOneEpoch {
+impl Check for TwoInOneEpochCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> TwoInOneEpoch {
-        TwoInOneEpoch {
+    fn new(plan: &Arc<Plan>) -> TwoInOneEpochCheck {
+        TwoInOneEpochCheck {
             plan: plan.clone(),
             claims: Vec::new(),
         }
@@ -82,7 +82,7 @@ impl Check for TwoInOneEpoch {
     }
 }
 
-impl TwoInOneEpoch {
+impl TwoInOneEpochCheck {
     fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
         let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
         let votes = |claim: &EpochClaim| match state.role_log.votes(claim.node, claim.epoch) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::primaries::NodeAvailability;
+use super::primaries::NodeRoleOrDown;
 use super::prose::{join_nodes, join_with_and};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -26,7 +26,7 @@ struct PrimaryOverlap {
     newcomer: Option<NodeId>,
 }
 
-pub(super) struct TwoPrimaries {
+pub(super) struct TwoPrimariesCheck {
     plan: Arc<Plan>,
     allowed: Duration,
     /// Indexed by shard. There are no more shards than nodes.
@@ -37,11 +37,11 @@ pub(super) struct TwoPrimaries {
     acknowledged: Vec<u64>,
 }
 
-impl Check for TwoPrimaries {
+impl Check for TwoPrimariesCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> TwoPrimaries {
-        TwoPrimaries {
+    fn new(plan: &Arc<Plan>) -> TwoPrimariesCheck {
+        TwoPrimariesCheck {
             plan: plan.clone(),
             allowed: plan.checks.two_primaries.allowed_for,
             overlap: vec![None; plan.nodes.len()],
@@ -68,7 +68,7 @@ impl Check for TwoPrimaries {
     }
 }
 
-impl TwoPrimaries {
+impl TwoPrimariesCheck {
     /// Counts the acknowledged writes of a command that ended.
     #[cold]
     fn acknowledge(&mut self, event: &Event) {
@@ -109,9 +109,9 @@ impl TwoPrimaries {
         let until = gone.map_or(String::new(), |node| {
             let name = self.plan.node_name(*node);
             match state.primaries.of(*node) {
-                NodeAvailability::Replica => format!("{name} became a replica"),
-                NodeAvailability::Gone => format!("{name} was down"),
-                NodeAvailability::Primary => format!("{name} stopped accepting writes"),
+                NodeRoleOrDown::Replica => format!("{name} became a replica"),
+                NodeRoleOrDown::Gone => format!("{name} was down"),
+                NodeRoleOrDown::Primary => format!("{name} stopped accepting writes"),
             }
         });
         self.judge(now, &overlap, &until, findings);

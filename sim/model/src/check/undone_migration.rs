@@ -20,16 +20,16 @@ struct CompletedMigration {
     slots: SlotRange,
 }
 
-pub(super) struct UndoneMigration {
+pub(super) struct UndoneMigrationCheck {
     plan: Arc<Plan>,
     taken: Vec<CompletedMigration>,
 }
 
-impl Check for UndoneMigration {
+impl Check for UndoneMigrationCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> UndoneMigration {
-        UndoneMigration {
+    fn new(plan: &Arc<Plan>) -> UndoneMigrationCheck {
+        UndoneMigrationCheck {
             plan: plan.clone(),
             taken: Vec::new(),
         }
@@ -81,7 +81,7 @@ impl Check for UndoneMigration {
     }
 }
 
-impl UndoneMigration {
+impl UndoneMigrationCheck {
     /// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
     fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
         self.plan.operators_commands().any(|command| {

@@ -10,17 +10,17 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ServerEvent};
 
-pub(super) struct UnvotedElection {
+pub(super) struct UnvotedElectionCheck {
     plan: Arc<Plan>,
     /// The number of voting shards. It is unknown if the scenario moves slots.
     shards: Option<usize>,
 }
 
-impl Check for UnvotedElection {
+impl Check for UnvotedElectionCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> UnvotedElection {
-        UnvotedElection {
+    fn new(plan: &Arc<Plan>) -> UnvotedElectionCheck {
+        UnvotedElectionCheck {
             plan: plan.clone(),
             shards: voting_shards(plan),
         }

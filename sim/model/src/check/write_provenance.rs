@@ -5,7 +5,7 @@ use super::role_log::RoleTransition;
 use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{DropCause, DroppedWrites, NodeId, WriteId};
+use rebound_server::valkey::{DroppedWrites, NodeId, WriteId, WriteLossCause};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
 pub(super) struct WriteProvenance<'a> {
@@ -19,7 +19,7 @@ pub(super) struct WriteProvenance<'a> {
 }
 
 /// The fate of the write on one node.
-enum WriteFate<'a> {
+enum WriteFateOnNode<'a> {
     /// The node discarded the dataset that contained it.
     Dropped(&'a DroppedWrites),
     /// The node died with it, and has not restarted.
@@ -36,22 +36,22 @@ impl WriteProvenance<'_> {
     /// Derives the cause from the earliest fact.
     pub(super) fn cause(&self) -> Cause {
         match self.facts().min_by_key(|(at, _, _)| *at) {
-            Some((_, _, WriteFate::Dropped(dropped))) => match dropped.how {
-                DropCause::BySnapshot { .. } => Cause::Snapshot,
-                DropCause::ByRestart => Cause::Restart,
-                DropCause::WithSlots => Cause::OtherShard,
+            Some((_, _, WriteFateOnNode::Dropped(dropped))) => match dropped.how {
+                WriteLossCause::BySnapshot { .. } => Cause::Snapshot,
+                WriteLossCause::ByRestart => Cause::Restart,
+                WriteLossCause::WithSlots => Cause::OtherShard,
             },
-            Some((_, _, WriteFate::Died)) => Cause::Crash,
-            Some((_, _, WriteFate::NeverHad)) => Cause::TwoHistories,
-            Some((_, _, WriteFate::Promoted { by_force: Some(_) })) => Cause::Force,
-            Some((at, _, WriteFate::Promoted { by_force: None })) => {
+            Some((_, _, WriteFateOnNode::Died)) => Cause::Crash,
+            Some((_, _, WriteFateOnNode::NeverHad)) => Cause::TwoHistories,
+            Some((_, _, WriteFateOnNode::Promoted { by_force: Some(_) })) => Cause::Force,
+            Some((at, _, WriteFateOnNode::Promoted { by_force: None })) => {
                 if self.died_before(at) {
                     Cause::Crash
                 } else {
                     Cause::Promotion
                 }
             }
-            Some((_, _, WriteFate::Keeps)) | None => Cause::Unseen,
+            Some((_, _, WriteFateOnNode::Keeps)) | None => Cause::Unseen,
         }
     }
 
@@ -75,7 +75,7 @@ impl WriteProvenance<'_> {
     }
 
     /// Returns the facts of all nodes in the write's shard, with their times.
-    fn facts(&self) -> impl Iterator<Item = (Time, NodeId, WriteFate<'_>)> {
+    fn facts(&self) -> impl Iterator<Item = (Time, NodeId, WriteFateOnNode<'_>)> {
         let nodes = (0..).map(NodeId).zip(&self.ending.nodes);
         let shards = self.state.primaries.shards();
         let its = nodes.filter(move |(id, _)| {
@@ -86,7 +86,7 @@ impl WriteProvenance<'_> {
         });
         its.flat_map(|(id, node)| {
             let dropped = node.dropped.iter().filter(|d| d.has(self.write));
-            let dropped = dropped.map(|dropped| (dropped.at, WriteFate::Dropped(dropped)));
+            let dropped = dropped.map(|dropped| (dropped.at, WriteFateOnNode::Dropped(dropped)));
             let others = self
                 .remaining_copy(id, node)
                 .into_iter()
@@ -95,14 +95,16 @@ impl WriteProvenance<'_> {
         })
     }
 
-    fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFate<'_>) -> String {
+    fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFateOnNode<'_>) -> String {
         let name = self.plan.node_name(node);
         match fact {
-            WriteFate::Dropped(dropped) => self.dropped(name, dropped),
-            WriteFate::Died => format!("{name} had it when it died at {at}, and is still down"),
-            WriteFate::Keeps => format!("{name} has it at the end, and is a replica"),
-            WriteFate::NeverHad => format!("{name}, a primary since {at}, never had it"),
-            WriteFate::Promoted { by_force } => {
+            WriteFateOnNode::Dropped(dropped) => self.dropped(name, dropped),
+            WriteFateOnNode::Died => {
+                format!("{name} had it when it died at {at}, and is still down")
+            }
+            WriteFateOnNode::Keeps => format!("{name} has it at the end, and is a replica"),
+            WriteFateOnNode::NeverHad => format!("{name}, a primary since {at}, never had it"),
+            WriteFateOnNode::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
                     format!(": {} had forced the failover", self.plan.node_name(by))
                 });
@@ -120,12 +122,12 @@ impl WriteProvenance<'_> {
             ..
         } = dropped;
         let how = match how {
-            DropCause::BySnapshot { of } => {
+            WriteLossCause::BySnapshot { of } => {
                 let of = self.plan.names().listener(*of);
                 format!("in a full resync from {of}")
             }
-            DropCause::ByRestart => "when it restarted from disk".to_owned(),
-            DropCause::WithSlots => {
+            WriteLossCause::ByRestart => "when it restarted from disk".to_owned(),
+            WriteLossCause::WithSlots => {
                 return format!(
                     "{name} deleted it at {at}, because the slot belonged to another shard"
                 );
@@ -135,28 +137,32 @@ impl WriteProvenance<'_> {
     }
 
     /// Returns the fact for a node that still has the write.
-    fn remaining_copy(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFate<'_>)> {
+    fn remaining_copy(
+        &self,
+        id: NodeId,
+        node: &NodeAtEnd<'_>,
+    ) -> Option<(Time, WriteFateOnNode<'_>)> {
         if !node.data.has(self.write) {
             return None;
         }
         if node.is_alive {
-            return Some((self.ending.at, WriteFate::Keeps));
+            return Some((self.ending.at, WriteFateOnNode::Keeps));
         }
         let died = self.state.role_log.of(id).next_back()?;
-        Some((died.at, WriteFate::Died))
+        Some((died.at, WriteFateOnNode::Died))
     }
 
     /// Returns the fact for a final primary that never had the write.
-    fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFate<'_>)> {
+    fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFateOnNode<'_>)> {
         let had = node.dropped.iter().any(|dropped| dropped.has(self.write));
         if had || !node.is_primary || !node.is_alive {
             return None;
         }
         let at = self.state.role_log.of(id).next_back()?.at;
         let fact = if at <= self.at {
-            WriteFate::NeverHad
+            WriteFateOnNode::NeverHad
         } else {
-            WriteFate::Promoted {
+            WriteFateOnNode::Promoted {
                 by_force: self.became(RoleTransition::Forced, at),
             }
         };

@@ -16,12 +16,12 @@ use std::net::Ipv4Addr;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
-use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
+use rebound_server::valkey::{Behaviour, ServerBinaries, binaries_missing};
 
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
-use crate::inspection::{NodeInspection, RawReply};
+use crate::inspection::{InspectedNodeState, SendStepReply};
 use crate::trace::Event;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
@@ -42,7 +42,7 @@ pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
 }
 
 /// Server binaries that can be started.
-pub trait ServerLauncher: Binaries {
+pub trait ServerLauncher: ServerBinaries {
     /// Prepares the runs of `plan` and registers their random streams. Starts no process.
     fn prepare(
         &self,
@@ -55,7 +55,7 @@ pub trait ServerLauncher: Binaries {
 #[derive(Debug)]
 struct LaunchableBinaries(Box<dyn ServerLauncher>);
 
-impl Binaries for LaunchableBinaries {
+impl ServerBinaries for LaunchableBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         self.0.builds()
     }
@@ -239,7 +239,7 @@ pub enum Effect {
     /// Turn TCP keepalive on or off.
     Keepalive(SocketId, Option<TcpKeepalive>),
     /// The process has answered an [`Input::RawCommand`].
-    Replied(RawReply),
+    Replied(SendStepReply),
     /// Set or clear `TCP_NODELAY`. A new connection has it at both ends.
     NoDelay(SocketId, bool),
 }
@@ -255,7 +255,7 @@ pub struct FinalNodeState {
     /// `true` if it is a primary.
     pub is_primary: bool,
     /// The facts that it was asked for.
-    pub inspection: NodeInspection,
+    pub inspection: InspectedNodeState,
 }
 
 /// A reason why a run on real servers has no result.

@@ -1,6 +1,6 @@
 //! The trace hash: a streaming XXH3-128 over the bytes of all records.
 
-use rebound_engine::{Hashed, MAX_RECORD_BYTES, Time};
+use rebound_engine::{MAX_RECORD_BYTES, Time, TraceHashable};
 use rebound_net::HostId;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
@@ -14,17 +14,17 @@ const BUFFER_BYTES: usize = 2_048;
 
 /// A running hash of a trace.
 ///
-/// Each event type defines its bytes through [`Hashed`]. Different sequences of records have
+/// Each event type defines its bytes through [`TraceHashable`]. Different sequences of records have
 /// different bytes.
-pub struct TraceHash {
+pub struct TraceHasher {
     state: Xxh3,
     buffer: [u8; BUFFER_BYTES + MAX_RECORD_BYTES],
     used: usize,
 }
 
-impl Default for TraceHash {
+impl Default for TraceHasher {
     fn default() -> Self {
-        TraceHash {
+        TraceHasher {
             state: Xxh3::new(),
             buffer: [0; BUFFER_BYTES + MAX_RECORD_BYTES],
             used: 0,
@@ -32,7 +32,7 @@ impl Default for TraceHash {
     }
 }
 
-impl TraceHash {
+impl TraceHasher {
     /// Restarts the hash.
     pub fn reset(&mut self) {
         self.state.reset();
@@ -71,9 +71,9 @@ impl TraceHash {
     fn absorb_parts(
         &mut self,
         at: Time,
-        variant: &impl Hashed,
-        source: &impl Hashed,
-        what: &impl Hashed,
+        variant: &impl TraceHashable,
+        source: &impl TraceHashable,
+        what: &impl TraceHashable,
     ) {
         // `used` is always below `BUFFER_BYTES`. The remainder proves that to the compiler, which
         // drops the bounds checks.
@@ -131,7 +131,7 @@ mod tests {
     }
 
     fn hash(records: &[Record]) -> u128 {
-        let mut hash = TraceHash::default();
+        let mut hash = TraceHasher::default();
         for record in records {
             hash.absorb(record.at, &record.event);
         }
@@ -162,7 +162,7 @@ mod tests {
         let mut chooser = RandomChooser::default();
         let stream = chooser.stream("records");
         chooser.reset(1);
-        let [mut whole, mut parts] = [TraceHash::default(), TraceHash::default()];
+        let [mut whole, mut parts] = [TraceHasher::default(), TraceHasher::default()];
         for at in (0..1_000).map(Time) {
             let event = Event::any(&mut |bound| chooser.below(stream, "value", bound));
             whole.absorb(at, &event);

@@ -11,7 +11,7 @@ use rebound_server::valkey::Message;
 #[doc(hidden)]
 pub use crate::compat::trace::*;
 pub use event::{Event, FaultKind, Record};
-pub use hash::TraceHash;
+pub use hash::TraceHasher;
 
 /// A message at the moment when it is sent.
 pub type OutgoingMessage = rebound_net::OutgoingMessage<Message>;
@@ -54,15 +54,15 @@ pub trait Sink {
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
-pub(crate) struct ActiveSink<'a> {
+pub(crate) struct SinkWithTraceLevel<'a> {
     sink: &'a mut dyn Sink,
     wants: TraceLevel,
 }
 
-impl<'a> ActiveSink<'a> {
-    pub(crate) fn new(sink: &'a mut dyn Sink) -> ActiveSink<'a> {
+impl<'a> SinkWithTraceLevel<'a> {
+    pub(crate) fn new(sink: &'a mut dyn Sink) -> SinkWithTraceLevel<'a> {
         let wants = sink.wants();
-        ActiveSink { sink, wants }
+        SinkWithTraceLevel { sink, wants }
     }
 
     #[inline]

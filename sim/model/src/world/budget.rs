@@ -2,13 +2,13 @@
 
 use super::{ActiveRun, Scheduler, WorldState};
 use rebound_engine::{StopReason, Time};
-use rebound_scenario::scenario::EventAllowance;
+use rebound_scenario::scenario::EventBudgetRates;
 
 /// A leaky bucket that events fill and the load's allowance drains.
 ///
 /// Unused allowance is not saved up, so a runaway is stopped equally soon at any time of a run.
-pub(super) struct LoadBudget {
-    allowance: EventAllowance,
+pub(super) struct EventBudgetBucket {
+    allowance: EventBudgetRates,
     /// The larger of the events and the work at the last update.
     spent: u64,
     /// The allowance up to the last update.
@@ -17,9 +17,9 @@ pub(super) struct LoadBudget {
     excess: u64,
 }
 
-impl LoadBudget {
-    pub(super) fn new(allowance: EventAllowance) -> LoadBudget {
-        LoadBudget {
+impl EventBudgetBucket {
+    pub(super) fn new(allowance: EventBudgetRates) -> EventBudgetBucket {
+        EventBudgetBucket {
             allowance,
             spent: 0,
             allowed: 0,
@@ -29,7 +29,7 @@ impl LoadBudget {
 
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
-        *self = LoadBudget::new(self.allowance);
+        *self = EventBudgetBucket::new(self.allowance);
     }
 
     /// Accounts for the run up to `now`. Both counts are totals since its start.
@@ -127,7 +127,7 @@ mod tests {
             r#"{PAIR}, "clients": [{{"name": "app", "count": 400}}], "phases": {{"load_until": "50m"}}"#
         ));
         for seconds in [1, 2_900] {
-            let mut budget = LoadBudget::new(plan.event_allowance().expect("the default"));
+            let mut budget = EventBudgetBucket::new(plan.event_allowance().expect("the default"));
             let (now, commands) = (Time::ZERO + Duration::secs(seconds), seconds * 39_000);
             let ordinary = 5 * commands;
             budget.update(now, ordinary, commands);

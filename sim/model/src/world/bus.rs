@@ -8,7 +8,7 @@ use super::{ActiveRun, Scheduler};
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
 use rebound_server::valkey::{
-    BusDirection, BusInput, BusMessage, Input, Message, NodeId, RandomSource,
+    BusDirection, BusLinkEvent, BusMessage, Input, Message, NodeId, RandomSource,
 };
 
 /// A node's cluster bus connections.
@@ -45,22 +45,22 @@ impl BusLinks {
 }
 
 /// A node's random choices, drawn from its own stream.
-pub(super) struct NodeRandom<'a> {
+pub(super) struct NodeRandomSource<'a> {
     chooser: &'a mut RandomChooser,
     stream: StreamId,
 }
 
-impl<'a> NodeRandom<'a> {
+impl<'a> NodeRandomSource<'a> {
     #[inline]
-    pub(super) fn of(node: &NodeProcess, chooser: &'a mut RandomChooser) -> NodeRandom<'a> {
-        NodeRandom {
+    pub(super) fn of(node: &NodeProcess, chooser: &'a mut RandomChooser) -> NodeRandomSource<'a> {
+        NodeRandomSource {
             chooser,
             stream: node.bus.as_ref().map_or(node.run_ids, |bus| bus.stream),
         }
     }
 }
 
-impl RandomSource for NodeRandom<'_> {
+impl RandomSource for NodeRandomSource<'_> {
     fn below(&mut self, topic: &'static str, n: u64, default: DefaultChoice) -> u64 {
         self.chooser.one_of(self.stream, topic, n, default)
     }
@@ -176,15 +176,15 @@ impl ActiveRun<'_> {
             return;
         }
         let input = match event {
-            BusEvent::Connected => BusInput::Connected,
+            BusEvent::Connected => BusLinkEvent::Connected,
             BusEvent::Failed => {
                 *link = None;
-                BusInput::Failed
+                BusLinkEvent::Failed
             }
-            BusEvent::Message(message) => BusInput::Message(way, message),
+            BusEvent::Message(message) => BusLinkEvent::Message(way, message),
             BusEvent::Closed => {
                 *link = None;
-                BusInput::Closed(way)
+                BusLinkEvent::Closed(way)
             }
         };
         self.state.nodes[usize::from(id.0)]

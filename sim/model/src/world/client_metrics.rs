@@ -15,7 +15,7 @@ use super::Time;
 use super::blocking_pops::BlockingPops;
 use super::outages::{ClientOutageTracker, OutageScope};
 use crate::trace::FaultKind;
-use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommand};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{ClientGroupTally, ReadOrWrite};
@@ -35,12 +35,12 @@ pub(super) struct ClientMetrics {
     prompt: Vec<Duration>,
     pub(super) clients: Vec<ClientOutages>,
     /// Parallel to `clients`.
-    summaries: Vec<ClientTotals>,
+    summaries: Vec<ClientGroupAndHealth>,
 }
 
 /// The per-client state that the fast path reads. Sixteen fit in a cache line.
 #[derive(Copy, Clone, Debug)]
-struct ClientTotals {
+struct ClientGroupAndHealth {
     group: u16,
     /// `true` if it has no outage, and none of its open commands was postponed or queued.
     is_healthy: bool,
@@ -67,7 +67,7 @@ impl ClientMetrics {
             ..ClientGroupTally::default()
         };
         let group_of = |(group, plan): (u16, &ClientGroup)| {
-            (0..plan.count).map(move |_| ClientTotals {
+            (0..plan.count).map(move |_| ClientGroupAndHealth {
                 group,
                 is_healthy: true,
             })
@@ -307,7 +307,7 @@ impl ClientMetrics {
         &mut self,
         client: ClientId,
         now: Time,
-        unfinished: impl Iterator<Item = PendingCommand>,
+        unfinished: impl Iterator<Item = PendingCommandInfo>,
     ) {
         let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];

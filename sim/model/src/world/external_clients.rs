@@ -5,7 +5,7 @@ use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
 use rebound_net::{ConnId, ConnectFailure, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
-use rebound_server::valkey::{Addr, Message, Module};
+use rebound_server::valkey::{Addr, ExternalCommandHandler, Message};
 
 /// The external clients of a run, with their connections.
 pub(super) struct ExternalClientConnections<'a> {
@@ -24,7 +24,7 @@ impl<'a> ExternalClientConnections<'a> {
 
     /// Returns the module through which servers execute these clients' commands.
     #[inline]
-    pub(super) fn module(&mut self) -> &mut dyn Module {
+    pub(super) fn module(&mut self) -> &mut dyn ExternalCommandHandler {
         self.external
     }
 }

@@ -3,7 +3,7 @@
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
-use rebound_engine::{Duration, RandomChooser, StreamId, StreamName, Time};
+use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{ConnectionSide, Direction, HostId};
 use rebound_scenario::scenario::{PathFault, Paths, Plan, TimelineAction, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
@@ -11,7 +11,7 @@ use rebound_server::valkey::{BusDirection, NodeId};
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
-pub(super) struct ActivePathFault {
+pub(super) struct InjectedFault {
     undo: FaultUndo,
     has_ended: bool,
 }
@@ -47,7 +47,7 @@ fn kind_of(fault: PathFault) -> FaultKind {
 
 /// One seed's draws for one of the plan's random faults.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct RandomFault {
+pub struct SampledFault {
     /// `true` if the fault occurs in this run.
     pub happens: bool,
     /// Its start time, if it occurs.
@@ -62,7 +62,7 @@ fn draw(
     plan: &Plan,
     chooser: &mut RandomChooser,
     streams: &[StreamId],
-    drawn: &mut Vec<RandomFault>,
+    drawn: &mut Vec<SampledFault>,
 ) {
     let mut left = plan.faults.budget;
     drawn.clear();
@@ -74,7 +74,7 @@ fn draw(
         let lasts = chooser.between(*stream, "lasts", shortest, longest);
         let happens = happens && left > 0;
         left -= u32::from(happens);
-        drawn.push(RandomFault {
+        drawn.push(SampledFault {
             happens,
             begins,
             lasts,
@@ -85,12 +85,12 @@ fn draw(
 /// Registers one random stream per fault.
 pub(super) fn fault_streams(plan: &Plan, chooser: &mut RandomChooser) -> Vec<StreamId> {
     let names = fault_names(plan).into_iter().enumerate();
-    let names = names.map(|(n, name)| StreamName::from(format!("fault/{n}")).called(&name));
+    let names = names.map(|(n, name)| RandomStreamName::from(format!("fault/{n}")).called(&name));
     names.map(|name| chooser.stream(name)).collect()
 }
 
 /// Returns the draws of `seed` for the plan's random faults, in the plan's order.
-pub fn random_faults(plan: &Plan, seed: u64) -> Vec<RandomFault> {
+pub fn random_faults(plan: &Plan, seed: u64) -> Vec<SampledFault> {
     let mut chooser = RandomChooser::default();
     let streams = fault_streams(plan, &mut chooser);
     chooser.reset(seed);
@@ -322,7 +322,7 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let index = self.state.active.len() as u16;
-        self.state.active.push(ActivePathFault {
+        self.state.active.push(InjectedFault {
             undo,
             has_ended: false,
         });

@@ -6,7 +6,7 @@ use rebound_server::valkey::{Command, Dataset, LinkState, NodeId, Reply, Server,
 
 use super::nodes::NodeProcess;
 use super::{ActiveRun, WorldState};
-use crate::inspection::{DataComparison, KeyDifference, SlotView, WaitReply};
+use crate::inspection::{KeyDifference, NodeSlotMapView, ReplicaDataDiff, WaitReply};
 
 impl ActiveRun<'_> {
     /// Remembers an acknowledged `SET`, and looks for it on all nodes when `WAIT` is answered.
@@ -56,7 +56,7 @@ impl WorldState {
                 inspection.data = compare_with_primary(plan, &node.server, &self.nodes);
             }
             if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
-                inspection.slots = Some(SlotView {
+                inspection.slots = Some(NodeSlotMapView {
                     known: (plan.buses())
                         .filter(|other| *other == id || node.server.knows_node(*other))
                         .collect(),
@@ -72,7 +72,7 @@ fn compare_with_primary(
     plan: &Plan,
     replica: &Server,
     nodes: &[NodeProcess],
-) -> Option<DataComparison> {
+) -> Option<ReplicaDataDiff> {
     if replica.replication_status().link != LinkState::Up {
         return None;
     }
@@ -91,7 +91,7 @@ fn compare_with_primary(
                 both.map(|data| describe(value(data, key))),
             )
         });
-    Some(DataComparison::new(
+    Some(ReplicaDataDiff::new(
         id,
         replica.offset(),
         differences.collect(),

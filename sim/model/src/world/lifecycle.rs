@@ -5,7 +5,7 @@ use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::Duration;
 use rebound_net::ConnId;
-use rebound_scenario::scenario::{RestartChanges, VacatedAddress};
+use rebound_scenario::scenario::{RestartChanges, VacatedAddressMode};
 use rebound_server::sentinel::{InstanceId, SentinelRelease};
 use rebound_server::valkey::{Addr, AddressBook, Input, NodeId, ProcessEvent, Remedy, ServerEvent};
 
@@ -128,9 +128,9 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn move_node(&mut self, id: NodeId, to: Addr, old: VacatedAddress, sched: &mut Scheduler) {
+    fn move_node(&mut self, id: NodeId, to: Addr, old: VacatedAddressMode, sched: &mut Scheduler) {
         let state = &mut *self.state;
-        if old == VacatedAddress::Refuses {
+        if old == VacatedAddressMode::Refuses {
             state.refusing_addresses.push(state.addresses.current(id));
         }
         state.refusing_addresses.retain(|address| *address != to);

@@ -33,31 +33,31 @@ mod warm_up;
 
 #[doc(hidden)]
 pub use crate::compat::world::*;
-pub use faults::{RandomFault, random_faults};
+pub use faults::{SampledFault, random_faults};
 pub use progress::RunProgress;
 pub use runner::ScenarioRunner;
 pub use setup::client_specs;
 
 use std::sync::Arc;
 
-use self::budget::LoadBudget;
+use self::budget::EventBudgetBucket;
 use self::clients::SimulatedClient;
 use self::event::{PackedEvent, ScheduledEvent};
 use self::external_clients::ExternalClientConnections;
-use self::faults::ActivePathFault;
+use self::faults::InjectedFault;
 use self::nodes::NodeProcess;
-use self::real::RealServers;
+use self::real::RealServerDriver;
 use self::recorder::TraceRecorder;
 use self::sentinel::SimulatedSentinel;
 use self::timeline::PendingTimelineStep;
-use crate::trace::{ActiveSink, Event as TraceEvent, OutgoingMessage};
+use crate::trace::{Event as TraceEvent, OutgoingMessage, SinkWithTraceLevel};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
-use rebound_engine::{Phase, RandomChooser, StreamId, Time};
+use rebound_engine::{RandomChooser, RunEndPhase, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, HostId, NetEvent, Network, TcpEvent};
 use rebound_scenario::scenario::Plan;
-use rebound_server::sentinel::{self as sentinel_model, HelloLog, SentinelId};
-use rebound_server::valkey::{self, Behaviour, Message, MessagePayloads, NodeId, WriteId};
+use rebound_server::sentinel::{self as sentinel_model, SentinelHelloInterner, SentinelId};
+use rebound_server::valkey::{self, Behaviour, Message, MessagePayloadStore, NodeId, WriteId};
 
 /// The scheduler of a run.
 pub(crate) type Scheduler = rebound_engine::Scheduler<PackedEvent>;
@@ -84,19 +84,19 @@ pub(crate) struct WorldState {
     clients: Vec<SimulatedClient>,
     specs: Vec<ClientSpec>,
     sentinels: Vec<SimulatedSentinel>,
-    hellos: HelloLog,
+    hellos: SentinelHelloInterner,
     /// The Sentinel that was elected last.
     leader: Option<SentinelId>,
-    payloads: MessagePayloads,
+    payloads: MessagePayloadStore,
     next_write: WriteId,
     waiting: Vec<PendingTimelineStep>,
-    active: Vec<ActivePathFault>,
+    active: Vec<InjectedFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
     /// `None` if the plan has a fixed event budget.
-    load_budget: Option<LoadBudget>,
+    load_budget: Option<EventBudgetBucket>,
     /// This seed's draws for each of the plan's random faults.
-    drawn: Vec<RandomFault>,
+    drawn: Vec<SampledFault>,
     fault_streams: Vec<StreamId>,
     healed: bool,
     recorder: TraceRecorder,
@@ -106,13 +106,13 @@ pub(crate) struct WorldState {
     /// The slots for which the current client dialled an address that does not resolve.
     unresolved: Vec<client::ConnSlot>,
     /// The processes that run in place of `NodeProcess::server` and the modelled Sentinels, if any.
-    real: Option<Box<RealServers>>,
+    real: Option<Box<RealServerDriver>>,
 }
 
 /// A run in progress: the world's state, the trace sink and any external clients.
 pub(crate) struct ActiveRun<'a> {
     state: &'a mut WorldState,
-    sink: ActiveSink<'a>,
+    sink: SinkWithTraceLevel<'a>,
     external: Option<ExternalClientConnections<'a>>,
     progress: Option<&'a RunProgress>,
 }
@@ -121,7 +121,7 @@ pub(crate) struct ActiveRun<'a> {
 #[inline(always)]
 fn transmit(
     net: &mut Network<Message>,
-    sink: &mut ActiveSink<'_>,
+    sink: &mut SinkWithTraceLevel<'_>,
     at: Time,
     (conn, side): (ConnId, ConnectionSide),
     message: &Message,
@@ -213,7 +213,7 @@ enum HostProcess {
     Sentinel(SentinelId),
 }
 
-impl rebound_engine::World for ActiveRun<'_> {
+impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     type Event = PackedEvent;
 
     #[inline]
@@ -247,10 +247,10 @@ impl rebound_engine::World for ActiveRun<'_> {
         }
     }
 
-    fn enter(&mut self, phase: Phase, sched: &mut Scheduler) {
+    fn enter(&mut self, phase: RunEndPhase, sched: &mut Scheduler) {
         match phase {
-            Phase::Healing => self.heal(sched),
-            Phase::Draining => {
+            RunEndPhase::Healing => self.heal(sched),
+            RunEndPhase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
                     self.client_input(ClientId(client), client::Input::Drain, sched);
                 }

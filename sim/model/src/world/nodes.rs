@@ -10,7 +10,7 @@
 //! All nodes therefore use `node_effects` as a stack: a turn appends its effects, applies only
 //! those, and truncates the vector to its previous length.
 
-use super::bus::{BusLinks, NodeRandom};
+use super::bus::{BusLinks, NodeRandomSource};
 use super::external_clients::ExternalClientConnections;
 use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
@@ -25,7 +25,7 @@ use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, Config, ConnSlot, Effect, EventLoopTurn, FailoverState,
     HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag, Role, Server,
-    ServerEvent, StartMode,
+    ServerEvent, ServerStartMode,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -202,7 +202,7 @@ impl ActiveRun<'_> {
             return;
         }
         let start = if restarted || self.is_real() {
-            StartMode::Now
+            ServerStartMode::Now
         } else {
             self.random_start(id, sched)
         };
@@ -240,7 +240,7 @@ impl ActiveRun<'_> {
     /// Randomizes a process that is already running at time zero: the phases of its cron and of its
     /// PINGs to replicas, its clock offset and its cron drift. On idle machines, ten cron ticks were
     /// measured to take 1.004 to 1.006 s.
-    fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> StartMode {
+    fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> ServerStartMode {
         let NodeProcess { phase, clock, .. } = *self.node(id);
         let ping_period = u64::from(self.node(id).config.repl_ping_replica_period);
         let cron = (sched.chooser).between(
@@ -253,7 +253,7 @@ impl ActiveRun<'_> {
         let mut below = |stream, topic, bound: Duration| {
             (sched.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
-        StartMode::Earlier {
+        ServerStartMode::Earlier {
             phase: cron + Duration::secs(cron_runs),
             clock: HostClock {
                 ahead: below(clock, "clock-ahead", Duration::secs(1)),
@@ -328,7 +328,7 @@ impl ActiveRun<'_> {
         let now = sched.now();
         let state = &mut *self.state;
         let node = &mut state.nodes[usize::from(id.0)];
-        let mut chance = NodeRandom::of(node, &mut sched.chooser);
+        let mut chance = NodeRandomSource::of(node, &mut sched.chooser);
         let mut turn = state.payloads.turn(
             now,
             &mut node.config,

@@ -42,7 +42,7 @@ impl ProcessTimers {
 }
 
 /// The world's side of a run's real servers.
-pub(super) struct RealServers {
+pub(super) struct RealServerDriver {
     /// Never locked. The mutex only keeps `ScenarioRunner` `Sync`.
     servers: Mutex<Box<dyn RealServerProcesses>>,
     /// By the host of the process.
@@ -53,13 +53,13 @@ pub(super) struct RealServers {
     pub(super) finals: Vec<FinalNodeState>,
 }
 
-impl RealServers {
+impl RealServerDriver {
     pub(super) fn new(
         launcher: &dyn ServerLauncher,
         plan: &Arc<Plan>,
         chooser: &mut RandomChooser,
     ) -> Self {
-        RealServers {
+        RealServerDriver {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
             timers: vec![ProcessTimers::IDLE; plan.servers() as usize],
             ends: BTreeMap::new(),
@@ -87,7 +87,7 @@ impl ActiveRun<'_> {
         self.state.real.is_some()
     }
 
-    fn real(&mut self) -> &mut RealServers {
+    fn real(&mut self) -> &mut RealServerDriver {
         self.state.real.as_mut().expect("the servers are real")
     }
 

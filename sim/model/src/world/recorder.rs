@@ -8,9 +8,9 @@ use std::sync::Arc;
 use super::client_metrics::ClientMetrics;
 use super::counters::RunCounters;
 use super::steps::TimelineStepTracker;
-use super::warm_up::WarmUp;
+use super::warm_up::ClientStartBarrier;
 use crate::check::{Checks, EventKind};
-use crate::trace::{ActiveSink, Event, TraceHash};
+use crate::trace::{Event, SinkWithTraceLevel, TraceHasher};
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
@@ -19,23 +19,23 @@ use rebound_server::valkey::{Message, MgetValueTable, NodeId, ServerEvent};
 
 /// The consumers of a run's trace.
 pub(super) struct TraceRecorder {
-    pub(super) hash: TraceHash,
+    pub(super) hash: TraceHasher,
     pub(super) counters: RunCounters,
     pub(super) metrics: ClientMetrics,
     pub(super) checks: Checks,
     pub(super) steps: TimelineStepTracker,
-    pub(super) warm_up: WarmUp,
+    pub(super) warm_up: ClientStartBarrier,
 }
 
 impl TraceRecorder {
     pub(super) fn new(plan: &Arc<Plan>, checks: Checks) -> TraceRecorder {
         TraceRecorder {
-            hash: TraceHash::default(),
+            hash: TraceHasher::default(),
             counters: RunCounters::default(),
             metrics: ClientMetrics::new(plan),
             checks,
             steps: TimelineStepTracker::new(plan),
-            warm_up: WarmUp::new(plan),
+            warm_up: ClientStartBarrier::new(plan),
         }
     }
 
@@ -46,7 +46,7 @@ impl TraceRecorder {
         self.metrics.reset();
         self.checks.reset(plan);
         self.steps.reset();
-        self.warm_up = WarmUp::new(plan);
+        self.warm_up = ClientStartBarrier::new(plan);
     }
 
     /// Emits one `Element` event per value if `note` ends a served `MGET`.
@@ -55,7 +55,7 @@ impl TraceRecorder {
     #[inline]
     pub(super) fn record_elements(
         &mut self,
-        sink: &mut ActiveSink<'_>,
+        sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         (client, note): (ClientId, &ClientEvent),
         log: &MgetValueTable,
@@ -85,7 +85,7 @@ impl TraceRecorder {
 
     /// Records any event.
     #[inline(never)]
-    pub(super) fn record(&mut self, sink: &mut ActiveSink<'_>, now: Time, event: &Event) {
+    pub(super) fn record(&mut self, sink: &mut SinkWithTraceLevel<'_>, now: Time, event: &Event) {
         if !matches!(event, Event::Net(_) | Event::Client(..)) {
             self.steps.observe(event);
             self.warm_up.observe(event);
@@ -108,7 +108,7 @@ impl TraceRecorder {
     #[inline(always)]
     pub(super) fn record_net(
         &mut self,
-        sink: &mut ActiveSink<'_>,
+        sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         note: &TcpEvent<Message>,
     ) {
@@ -124,7 +124,7 @@ impl TraceRecorder {
     #[inline(always)]
     pub(super) fn record_node(
         &mut self,
-        sink: &mut ActiveSink<'_>,
+        sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         id: NodeId,
         note: &ServerEvent,
@@ -141,7 +141,7 @@ impl TraceRecorder {
     #[inline(always)]
     pub(super) fn record_client(
         &mut self,
-        sink: &mut ActiveSink<'_>,
+        sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         id: ClientId,
         note: &ClientEvent,
@@ -159,7 +159,7 @@ impl TraceRecorder {
 
     /// Passes an event to the sink and the checks.
     #[inline(never)]
-    fn publish(&mut self, sink: &mut ActiveSink<'_>, now: Time, event: &Event) {
+    fn publish(&mut self, sink: &mut SinkWithTraceLevel<'_>, now: Time, event: &Event) {
         sink.record(now, event);
         self.checks.observe(now, event);
     }

@@ -7,15 +7,16 @@ use super::external_clients::ExternalClientConnections;
 use super::{ActiveRun, RunProgress, Scheduler, WorldState};
 use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
-use crate::trace::{ActiveSink, Sink};
+use crate::trace::{Sink, SinkWithTraceLevel};
 use rebound_client::ClientId;
 use rebound_engine::{
     RandomStreamValues, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
 };
 use rebound_net::{ConnectionSide, HostId};
 use rebound_scenario::results::{
-    BudgetStop, Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingData, MODEL,
-    ReadOrWrite, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
+    BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupTally, Finding,
+    FindingCauseAndSubjects, MODEL, ReadOrWrite, ResyncCounts, RunReport, StepReport, Verdict,
+    WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::{ExternalClients, RecordedClients};
 use rebound_scenario::scenario::{Plan, replay_command};
@@ -178,7 +179,7 @@ impl ScenarioRunner {
         let limits = self.plan.limits;
         let mut run = ActiveRun {
             state: &mut self.state,
-            sink: ActiveSink::new(sink),
+            sink: SinkWithTraceLevel::new(sink),
             external,
             progress: self.progress.as_deref(),
         };
@@ -347,7 +348,7 @@ impl ScenarioRunner {
     }
 
     /// Returns where a budget stopped the run, if one did.
-    fn budget_stop(&self, stop: StopReason) -> Option<BudgetStop> {
+    fn budget_stop(&self, stop: StopReason) -> Option<BudgetExhaustion> {
         let limits = &self.plan.limits;
         let (setting, limit) = match stop {
             StopReason::Settled | StopReason::Deadline => return None,
@@ -357,7 +358,8 @@ impl ScenarioRunner {
             StopReason::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
             StopReason::MemoryBudget => ("budget.max_memory", limits.max_memory),
         };
-        let mut stopped = BudgetStop::new(self.sched.now(), limits.load_until, setting, limit);
+        let mut stopped =
+            BudgetExhaustion::new(self.sched.now(), limits.load_until, setting, limit);
         if stop == StopReason::EventBudget
             && let Some((reserve, spent)) = self.state.exceeded_load()
         {
@@ -450,7 +452,7 @@ fn resyncs(
 
 /// Formats a finding for the report.
 fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFinding) -> Finding {
-    let mut data = FindingData::new(found.cause);
+    let mut data = FindingCauseAndSubjects::new(found.cause);
     data.node = found.node;
     data.client = found.command.map(|(client, _, _)| client).or(found.client);
     data.command = found.command.map(|(_, number, kind)| (number, kind));

@@ -8,7 +8,7 @@ use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
-use rebound_engine::{Duration, RandomChooser, StreamId, StreamName, Time};
+use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, SentinelTarget};
 use rebound_server::sentinel::{
@@ -53,7 +53,7 @@ impl SimulatedSentinel {
     ) -> SimulatedSentinel {
         let subject = format!("{SENTINEL}/{}", id.0);
         let mut stream = |what: &str| {
-            let name = StreamName::from(format!("{subject}/{what}"));
+            let name = RandomStreamName::from(format!("{subject}/{what}"));
             chooser.stream(name.called(&subject))
         };
         SimulatedSentinel {

@@ -2,26 +2,26 @@
 
 use std::sync::Arc;
 
-use super::budget::LoadBudget;
+use super::budget::EventBudgetBucket;
 use super::bus::BusLinks;
 use super::clients::SimulatedClient;
 use super::faults::fault_streams;
 use super::names::DnsTargets;
 use super::nodes::NodeProcess;
-use super::real::RealServers;
+use super::real::RealServerDriver;
 use super::sentinel::SimulatedSentinel;
 use super::sequence::NodeReadiness;
 use super::{ActiveRun, ScheduledEvent, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
 use rebound_client::{Backoff, Client, ClientId, ClientRandomStreams, ClientSpec, Input};
-use rebound_engine::{RandomChooser, StreamName, Time};
+use rebound_engine::{RandomChooser, RandomStreamName, Time};
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
-use rebound_scenario::scenario::{PathPlan, Plan};
-use rebound_server::sentinel::{HelloLog, InstanceId, SentinelId};
+use rebound_scenario::scenario::{NetworkPathPlan, Plan};
+use rebound_server::sentinel::{InstanceId, SentinelHelloInterner, SentinelId};
 use rebound_server::valkey::{
-    AddressBook, Behaviour, ClusterSpec, Message, MessagePayloads, NodeId, RedirectLoopGuard,
-    Server, WriteId,
+    AddressBook, Behaviour, InitialClusterLayout, Message, MessagePayloadStore, NodeId,
+    RedirectLoopGuard, Server, WriteId,
 };
 
 /// In a larger cluster, the bus connections that a node opens share their random streams.
@@ -56,9 +56,9 @@ pub fn client_specs(plan: &Plan, guard: RedirectLoopGuard) -> Vec<ClientSpec> {
 }
 
 /// Returns the cluster configuration on which all nodes agree at the start.
-fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
+fn cluster_spec(plan: &Plan) -> Option<Arc<InitialClusterLayout>> {
     let cluster = plan.cluster.as_ref()?;
-    Some(Arc::new(ClusterSpec {
+    Some(Arc::new(InitialClusterLayout {
         slots: cluster.slots.clone(),
         alone: cluster.alone.clone(),
         loaded: cluster.loaded,
@@ -130,7 +130,7 @@ fn host_names(plan: &Plan) -> Vec<String> {
 fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     let paths = &plan.network.paths;
     for (index, path) in paths.iter().enumerate() {
-        let same = |later: &PathPlan| (later.from, later.to) == (path.from, path.to);
+        let same = |later: &NetworkPathPlan| (later.from, later.to) == (path.from, path.to);
         // Every path starts with the first profile.
         let is_initial = (index, path.forward, path.backward) == (0, 0, 0);
         if is_initial || paths[index + 1..].iter().any(same) {
@@ -195,12 +195,13 @@ impl WorldState {
                 slots: Vec::new(),
                 links: Vec::new(),
                 bus: plan.cluster.as_ref().map(|_| {
-                    let stream = chooser.stream(StreamName::new("node", &node.name, "cluster"));
+                    let stream =
+                        chooser.stream(RandomStreamName::new("node", &node.name, "cluster"));
                     BusLinks::new(plan.nodes.len(), stream)
                 }),
-                run_ids: chooser.stream(StreamName::new("node", &node.name, "run-id")),
-                phase: chooser.stream(StreamName::new("node", &node.name, "phase")),
-                clock: chooser.stream(StreamName::new("node", &node.name, "clock")),
+                run_ids: chooser.stream(RandomStreamName::new("node", &node.name, "run-id")),
+                phase: chooser.stream(RandomStreamName::new("node", &node.name, "phase")),
+                clock: chooser.stream(RandomStreamName::new("node", &node.name, "clock")),
                 handover: None,
                 operator: Vec::new(),
                 last_set: None,
@@ -215,7 +216,8 @@ impl WorldState {
             .collect();
         let fault_streams = fault_streams(&plan, chooser);
         let launcher = crate::real::launcher(behaviour);
-        let real = launcher.map(|launcher| Box::new(RealServers::new(launcher, &plan, chooser)));
+        let real =
+            launcher.map(|launcher| Box::new(RealServerDriver::new(launcher, &plan, chooser)));
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
         WorldState {
             behaviour,
@@ -230,14 +232,14 @@ impl WorldState {
             clients,
             specs,
             sentinels: sentinels(&plan, behaviour, chooser),
-            hellos: HelloLog::default(),
+            hellos: SentinelHelloInterner::default(),
             leader: None,
-            payloads: MessagePayloads::default(),
+            payloads: MessagePayloadStore::default(),
             next_write: WriteId(0),
             waiting: Vec::new(),
             active: Vec::new(),
             paths_changed: 0,
-            load_budget: plan.event_allowance().map(LoadBudget::new),
+            load_budget: plan.event_allowance().map(EventBudgetBucket::new),
             drawn: Vec::new(),
             fault_streams,
             healed: false,
@@ -312,7 +314,7 @@ impl WorldState {
         waiting.clear();
         active.clear();
         *paths_changed = 0;
-        load_budget.iter_mut().for_each(LoadBudget::reset);
+        load_budget.iter_mut().for_each(EventBudgetBucket::reset);
         drawn.clear();
         *healed = false;
         recorder.reset(plan);

@@ -16,14 +16,14 @@ const MAX_WAIT: Duration = Duration::secs(5);
 /// The shortest interval at which a waiting client checks again.
 const MIN_RETRY: Duration = Duration::micros(500);
 
-pub(super) struct WarmUp {
+pub(super) struct ClientStartBarrier {
     /// The replicas that have not connected yet.
     connecting: Vec<NodeId>,
     deadline: Time,
 }
 
-impl WarmUp {
-    pub(super) fn new(plan: &Plan) -> WarmUp {
+impl ClientStartBarrier {
+    pub(super) fn new(plan: &Plan) -> ClientStartBarrier {
         let needs_links = |node: &NodePlan| {
             node.config.min_replicas_to_write > 0 || !node.config.replica_serve_stale_data
         };
@@ -33,7 +33,7 @@ impl WarmUp {
             .filter(|(_, node)| is_needed && node.replica_of.is_some())
             .map(|(id, _)| id)
             .collect();
-        WarmUp {
+        ClientStartBarrier {
             connecting,
             deadline: Time(plan.limits.load_until.nanos() / 2).min(Time::ZERO + MAX_WAIT),
         }

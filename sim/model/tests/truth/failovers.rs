@@ -4,7 +4,8 @@ use rebound_sim::results::CheckId;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, FailoverEnd, LinkState, ManualFailoverEnd, ProcessEvent, Reply, Role, ServerEvent,
+    ClusterEvent, FailoverEnd, LinkState, ManualFailoverOutcome, ProcessEvent, Reply, Role,
+    ServerEvent,
 };
 
 use crate::truth::claims::Claim;
@@ -64,7 +65,7 @@ pub const SENTENCES: &[Sentence] = &[
     }),
     (ANY, r"The manual failover of {a} timed out at {t}\.", |c| {
         c.in_cluster(ClusterEvent::ManualFailoverEnded {
-            how: ManualFailoverEnd::TimedOut,
+            how: ManualFailoverOutcome::TimedOut,
         })
     }),
     (ANY, r"{a} won the election of epoch {n} at {t}\.", |c| {

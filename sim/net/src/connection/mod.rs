@@ -8,13 +8,13 @@ mod recovery;
 
 pub(super) use self::nagle::{NagleDecision, NagleState};
 
-use crate::path::{NONE, PathProperties, SegmentRandomDraws};
+use crate::path::{CachedPathParameters, NONE, SegmentRandomDraws};
 use crate::types::{HostId, TcpKeepalive, TcpTimers};
 use rebound_engine::{Duration, ListArena, ListIndex, Time};
 
 /// The payload of a pipe item.
 #[derive(Copy, Clone)]
-pub(super) enum PipePayload<M> {
+pub(super) enum TcpItemPayload<M> {
     Message(M),
     /// An orderly close.
     Fin,
@@ -84,7 +84,7 @@ impl SegmentTiming {
 #[derive(Copy, Clone)]
 #[repr(C)] // What is written first is copied straight from the sender.
 pub(super) struct InFlightTcpItem<M> {
-    pub content: PipePayload<M>,
+    pub content: TcpItemPayload<M>,
     /// The time of in-order delivery. [`Time::NEVER`] while a cut blocks it or an earlier item.
     pub deliver_at: Time,
     pub timing: SegmentTiming,
@@ -94,12 +94,12 @@ pub(super) struct InFlightTcpItem<M> {
 pub(super) type PipeItems<M> = ListArena<InFlightTcpItem<M>>;
 
 /// One direction of a connection.
-pub(super) struct TcpPipe {
+pub(super) struct TcpHalfConnection {
     /// The ends of the list of items in flight, oldest first.
     pub first: ListIndex,
     last: ListIndex,
     /// The stream and profile for its segments. It is set by the handshake.
-    pub route: Option<PathProperties>,
+    pub route: Option<CachedPathParameters>,
     /// The time of the pending arrival event, or [`Time::NEVER`].
     pub armed_at: Time,
     /// The time of the latest write.
@@ -118,9 +118,9 @@ pub(super) struct TcpPipe {
     pub clogged: bool,
 }
 
-impl Default for TcpPipe {
+impl Default for TcpHalfConnection {
     fn default() -> Self {
-        TcpPipe {
+        TcpHalfConnection {
             first: ListIndex::END,
             last: ListIndex::END,
             route: None,
@@ -136,9 +136,9 @@ impl Default for TcpPipe {
     }
 }
 
-impl TcpPipe {
+impl TcpHalfConnection {
     #[inline]
-    pub fn route(&self) -> PathProperties {
+    pub fn route(&self) -> CachedPathParameters {
         self.route
             .expect("a connection has routes from its first SYN on")
     }
@@ -184,12 +184,12 @@ impl TcpPipe {
     /// Drops all items and returns their number.
     pub fn drop_all<M>(&mut self, items: &mut PipeItems<M>) -> usize {
         let count = self.drop_after(items, None);
-        *self = TcpPipe {
+        *self = TcpHalfConnection {
             route: self.route,
             cut: self.cut,
             clogged: self.clogged,
             retries_armed: self.retries_armed,
-            ..TcpPipe::default()
+            ..TcpHalfConnection::default()
         };
         count
     }
@@ -203,7 +203,7 @@ impl TcpPipe {
         &mut self,
         items: &mut PipeItems<M>,
         timing: SegmentTiming,
-        content: impl FnOnce() -> PipePayload<M>,
+        content: impl FnOnce() -> TcpItemPayload<M>,
     ) -> Option<Time> {
         self.last_sent_at = timing.sent_at;
         if timing.losses > 0 {
@@ -269,7 +269,7 @@ impl TcpPipe {
         let next_at = items
             .get(head.next)
             .map_or(Time::NEVER, |next| next.value.deliver_at);
-        (is_due && matches!(head.value.content, PipePayload::Message(_)) && next_at > now)
+        (is_due && matches!(head.value.content, TcpItemPayload::Message(_)) && next_at > now)
             .then_some(next_at)
     }
 
@@ -446,7 +446,7 @@ pub(super) enum HandshakeWait {
 
 /// The timing of a TCP handshake.
 #[derive(Copy, Clone)]
-pub(super) struct Handshake {
+pub(super) struct TcpHandshakeTiming {
     /// The time of the first SYN.
     pub opened_at: Time,
     /// The transmission of the SYN that gets through.
@@ -475,10 +475,10 @@ pub(super) struct Connection {
     /// Indexed by side.
     pub ends: [TcpEndpointState; 2],
     /// Indexed by direction.
-    pub pipes: [TcpPipe; 2],
+    pub pipes: [TcpHalfConnection; 2],
     /// `Some` if an end has not set `TCP_NODELAY`.
     pub nagle: Option<NagleState>,
-    pub handshake: Handshake,
+    pub handshake: TcpHandshakeTiming,
     /// Indexed by side.
     pub keepalive: [KeepaliveTimer; 2],
     /// The next older connection of the path.
@@ -497,8 +497,8 @@ impl Default for Connection {
             next: NONE,
             hosts: [HostId(NONE); 2],
             ends: [TcpEndpointState::default(); 2],
-            pipes: [TcpPipe::default(), TcpPipe::default()],
-            handshake: Handshake {
+            pipes: [TcpHalfConnection::default(), TcpHalfConnection::default()],
+            handshake: TcpHandshakeTiming {
                 opened_at: Time::ZERO,
                 transmitted_at: Time::ZERO,
                 arrives_at: Time::ZERO,

@@ -7,7 +7,7 @@
 //! (`inet_csk_in_pingpong_mode`). So the second of two unanswered messages can be late by that
 //! delay. Measured on Linux 6.18.
 
-use super::{Connection, PipeItems, SegmentTiming, TcpPipe};
+use super::{Connection, PipeItems, SegmentTiming, TcpHalfConnection};
 use crate::types::{ConnectionSide, TcpTimers};
 use rebound_engine::{Duration, Time};
 
@@ -52,7 +52,7 @@ impl NagleState {
     /// Returns the segment for a message that is written at `at`.
     pub fn place_message<M>(
         &self,
-        pipe: &TcpPipe,
+        pipe: &TcpHalfConnection,
         items: &PipeItems<M>,
         at: Time,
     ) -> NagleDecision {
@@ -69,7 +69,7 @@ impl NagleState {
     /// Returns the segment for a FIN or reset, which is never held back and flushes earlier writes.
     pub fn place_close<M>(
         &mut self,
-        pipe: &mut TcpPipe,
+        pipe: &mut TcpHalfConnection,
         items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
@@ -81,7 +81,7 @@ impl NagleState {
     /// Transmits the held-back segments at `at`, and returns whether there were any.
     pub fn release<M>(
         &mut self,
-        pipe: &mut TcpPipe,
+        pipe: &mut TcpHalfConnection,
         items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
@@ -116,7 +116,7 @@ impl NagleState {
     /// Returns whether it releases held-back segments.
     fn answered<M>(
         &mut self,
-        pipe: &mut TcpPipe,
+        pipe: &mut TcpHalfConnection,
         items: &mut PipeItems<M>,
         at: Time,
         back_at: Time,

@@ -9,8 +9,8 @@ mod recovery;
 
 use super::*;
 use rebound_engine::{
-    ChoiceValue, Distribution, Duration, Phase, Probability, ReplayFallback, RunLimits, Schedule,
-    Scheduler, TieBreak, Time, World,
+    ChoiceValue, Distribution, Duration, Probability, ReplayFallback, RunEndPhase, RunLimits,
+    Schedule, Scheduler, SimulatedSystem, TieBreak, Time,
 };
 
 /// One-way delay in most tests; a round trip is 10 ms and R is 210 ms.
@@ -54,7 +54,7 @@ struct Wire {
     fast_paths: bool,
 }
 
-impl World for Wire {
+impl SimulatedSystem for Wire {
     type Event = Event;
 
     fn handle(&mut self, event: Event, sched: &mut Scheduler<Event>) {
@@ -93,7 +93,7 @@ impl World for Wire {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false
@@ -112,7 +112,7 @@ struct Bench {
 impl Bench {
     fn with(latency: Distribution, loss: Probability) -> Bench {
         let names = ["a", "b", "c0", "c1"].map(String::from);
-        let profiles = vec![PathProfile { latency, loss }];
+        let profiles = vec![LatencyLossProfile { latency, loss }];
         let mut sched = Scheduler::new(TieBreak::Fifo);
         let tcp = TcpTimers::default();
         let network = Network::new(&names, 2, profiles, tcp, &mut sched.chooser);

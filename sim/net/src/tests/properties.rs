@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::connection::PipePayload;
+use crate::connection::TcpItemPayload;
 
 /// Returns the log of messages that are sent with these gaps, in microseconds, over a lossy path.
 /// Odd seeds enable Nagle's algorithm.
@@ -171,7 +171,7 @@ fn perform(
                 if wire.fast_paths {
                     wire.network.send(sched, at, conn, side, &message);
                 } else if wire.network.can_send(conn, side) {
-                    let (index, content) = (conn.index as usize, PipePayload::Message(message));
+                    let (index, content) = (conn.index as usize, TcpItemPayload::Message(message));
                     wire.network.transmit(sched, at, index, side, content);
                 }
             }

@@ -6,7 +6,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use super::scheduling::{exhausted, request};
 use super::{clock, is_virtual};
 use crate::abi::{FIRST_VIRTUAL_FD, SharedMemoryLayout, request::*};
-use crate::paths::{FilePathClass, locate};
+use crate::paths::{SandboxPathKind, locate};
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The virtual duration of `fsync`, in nanoseconds.
@@ -64,7 +64,7 @@ pub(super) unsafe fn dispatch(
 
 /// # Safety
 /// `path` must be the address of a C string.
-unsafe fn location(path: u64) -> FilePathClass {
+unsafe fn location(path: u64) -> SandboxPathKind {
     // SAFETY: The caller guarantees it.
     locate(unsafe { CStr::from_ptr(path as *const _) }.to_bytes())
 }
@@ -77,12 +77,12 @@ unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i6
     for &index in paths {
         // SAFETY: The argument is a path.
         match unsafe { location(arguments[index]) } {
-            FilePathClass::Private(offset) => arguments[index] += offset as u64,
-            FilePathClass::PrivateRoot => arguments[index] = c".".as_ptr() as u64,
-            FilePathClass::Null
-            | FilePathClass::Random
-            | FilePathClass::Library
-            | FilePathClass::Hidden => {
+            SandboxPathKind::Private(offset) => arguments[index] += offset as u64,
+            SandboxPathKind::PrivateRoot => arguments[index] = c".".as_ptr() as u64,
+            SandboxPathKind::Null
+            | SandboxPathKind::Random
+            | SandboxPathKind::Library
+            | SandboxPathKind::Hidden => {
                 return -sys::ENOENT;
             }
         }
@@ -101,12 +101,12 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
     // SAFETY: The caller guarantees it.
     let fd = unsafe {
         match location(arguments[path]) {
-            FilePathClass::Random => return request(shared, OPEN_RANDOM, []),
-            FilePathClass::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
-            FilePathClass::Library | FilePathClass::Null => syscall(number, arguments),
-            FilePathClass::Private(_) | FilePathClass::PrivateRoot | FilePathClass::Hidden => {
-                confined(number, arguments, &[path])
-            }
+            SandboxPathKind::Random => return request(shared, OPEN_RANDOM, []),
+            SandboxPathKind::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
+            SandboxPathKind::Library | SandboxPathKind::Null => syscall(number, arguments),
+            SandboxPathKind::Private(_)
+            | SandboxPathKind::PrivateRoot
+            | SandboxPathKind::Hidden => confined(number, arguments, &[path]),
         }
     };
     if fd >= FIRST_VIRTUAL_FD as i64 {

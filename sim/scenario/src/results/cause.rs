@@ -288,7 +288,8 @@ pub struct RedirectPatternSummary {
 /// The findings of several runs by cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(super) struct CausesTally(Causes<CauseTally>);
+#[serde(rename = "CausesTally")]
+pub(super) struct TalliesByCause(Causes<CauseTally>);
 
 /// The findings of one cause in several runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -303,7 +304,7 @@ struct CauseTally {
     hops: BTreeMap<String, (u64, u64)>,
 }
 
-impl CausesTally {
+impl TalliesByCause {
     /// Adds the findings of the run with `seed`.
     pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
         for (check, causes) in &run.causes {
@@ -320,7 +321,7 @@ impl CausesTally {
         }
     }
 
-    pub(super) fn merge(&mut self, other: CausesTally) {
+    pub(super) fn merge(&mut self, other: TalliesByCause) {
         for (check, causes) in other.0 {
             for (cause, more) in causes {
                 self.add_one(&check, &cause, more);

@@ -9,28 +9,30 @@ use super::run::{RunReport, Verdict};
 /// The report of all checks: `rebound check --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CheckReport {
+#[serde(rename = "CheckReport")]
+pub struct ScenarioTestReport {
     /// Always `rebound.check/1`.
     pub schema: String,
     /// The model's version.
     pub model: String,
     /// Regression seeds first, then the scenarios' expectations, each in the files' order.
-    pub items: Vec<CheckItem>,
+    pub items: Vec<ScenarioTestResult>,
     /// The number of items with each outcome.
-    pub totals: CheckTotals,
+    pub totals: ScenarioTestTotals,
 }
 
-impl CheckReport {
-    /// The value of [`CheckReport::schema`].
+impl ScenarioTestReport {
+    /// The value of [`ScenarioTestReport::schema`].
     pub const SCHEMA: &str = "rebound.check/1";
 }
 
 /// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CheckItem {
+#[serde(rename = "CheckItem")]
+pub struct ScenarioTestResult {
     /// A regression seed or an expectation.
-    pub kind: CheckKind,
+    pub kind: ScenarioTestKind,
     /// The scenario's path.
     pub scenario: String,
     /// The behaviour that nodes followed.
@@ -53,7 +55,8 @@ pub struct CheckItem {
 /// The kind of a checked item.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum CheckKind {
+#[serde(rename = "CheckKind")]
+pub enum ScenarioTestKind {
     /// A seed of the regression file.
     Regression,
     /// An entry of a scenario's `expect`.
@@ -77,7 +80,8 @@ pub enum CheckOutcome {
 /// The number of items with each outcome.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CheckTotals {
+#[serde(rename = "CheckTotals")]
+pub struct ScenarioTestTotals {
     /// As expected.
     pub passed: u64,
     /// As expected, but with another trace hash.
@@ -93,10 +97,10 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-impl CheckTotals {
+impl ScenarioTestTotals {
     /// Counts the outcomes of `items`.
-    pub fn of(items: &[CheckItem]) -> CheckTotals {
-        let mut totals = CheckTotals::default();
+    pub fn of(items: &[ScenarioTestResult]) -> ScenarioTestTotals {
+        let mut totals = ScenarioTestTotals::default();
         for item in items {
             match item.outcome {
                 CheckOutcome::Passed => totals.passed += 1,
@@ -112,22 +116,24 @@ impl CheckTotals {
 /// The file of regression seeds, `regressions.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Regressions {
+#[serde(rename = "Regressions")]
+pub struct RegressionSeedFile {
     /// Always `rebound.regressions/1`.
     pub schema: String,
     /// The seeds.
-    pub regressions: Vec<Regression>,
+    pub regressions: Vec<RegressionSeed>,
 }
 
-impl Regressions {
-    /// The value of [`Regressions::schema`].
+impl RegressionSeedFile {
+    /// The value of [`RegressionSeedFile::schema`].
     pub const SCHEMA: &str = "rebound.regressions/1";
 }
 
 /// A seed that once exposed a problem, with its expected result. An entry of the file may also have
 /// a model version and a schedule, which this type ignores.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Regression {
+#[serde(rename = "Regression")]
+pub struct RegressionSeed {
     /// The scenario's path, relative to the regression file.
     pub scenario: String,
     /// The behaviour that nodes follow.
@@ -145,7 +151,7 @@ pub struct Regression {
     pub note: String,
 }
 
-impl Regression {
+impl RegressionSeed {
     /// Compares `run` with the expected result.
     pub fn judge(&self, run: &RunReport) -> CheckOutcome {
         if self.verdict != run.verdict || self.sorted_findings() != checks_found(run) {
@@ -158,8 +164,8 @@ impl Regression {
     }
 
     /// Returns this entry with the result of `run` as the expected one.
-    pub fn blessed(&self, run: &RunReport) -> Regression {
-        Regression {
+    pub fn blessed(&self, run: &RunReport) -> RegressionSeed {
+        RegressionSeed {
             verdict: run.verdict,
             findings: checks_found(run),
             trace_hash: run.trace_hash.clone(),
@@ -180,7 +186,7 @@ impl Regression {
     }
 }
 
-/// Describes the result of `run` in the format of [`Regression::expected`].
+/// Describes the result of `run` in the format of [`RegressionSeed::expected`].
 pub fn describe_outcome(run: &RunReport) -> String {
     format_outcome(run.verdict, &checks_found(run), &run.trace_hash)
 }

@@ -12,7 +12,8 @@ use rebound_engine::Schedule;
     deny_unknown_fields,
     expecting = "recorded choices, which are an object"
 )]
-pub struct RecordedChoices {
+#[serde(rename = "RecordedChoices")]
+pub struct RecordedRandomChoices {
     /// Always `rebound.choices/1`.
     pub schema: String,
     /// The scenario's name.
@@ -25,14 +26,14 @@ pub struct RecordedChoices {
     pub choices: Schedule,
 }
 
-impl RecordedChoices {
-    /// The value of [`RecordedChoices::schema`].
+impl RecordedRandomChoices {
+    /// The value of [`RecordedRandomChoices::schema`].
     pub const SCHEMA: &str = "rebound.choices/1";
 
     /// Combines `choices` with the identity of the run in `report`.
-    pub fn of(report: &RunReport, choices: Schedule) -> RecordedChoices {
-        RecordedChoices {
-            schema: RecordedChoices::SCHEMA.to_owned(),
+    pub fn of(report: &RunReport, choices: Schedule) -> RecordedRandomChoices {
+        RecordedRandomChoices {
+            schema: RecordedRandomChoices::SCHEMA.to_owned(),
             scenario: report.scenario.clone(),
             behaviour: report.behaviour.clone(),
             seed: report.seed.clone(),

@@ -11,7 +11,7 @@ use rebound_server::valkey::{Addr, CommandKind, NodeId};
 /// The cause and subjects of a finding, as identifiers within the run's plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct FindingData {
+pub struct FindingCauseAndSubjects {
     /// The cause.
     pub cause: Cause,
     /// The node that the finding is about.
@@ -24,10 +24,10 @@ pub struct FindingData {
     pub events: Vec<FailoverEvent>,
 }
 
-impl FindingData {
+impl FindingCauseAndSubjects {
     /// Creates the data of a finding that is about no particular node, client or event.
-    pub fn new(cause: Cause) -> FindingData {
-        FindingData {
+    pub fn new(cause: Cause) -> FindingCauseAndSubjects {
+        FindingCauseAndSubjects {
             cause,
             node: None,
             client: None,

@@ -18,7 +18,7 @@ mod tally;
 #[doc(hidden)]
 pub use crate::compat::results::*;
 pub use crate::scenario::check_config::{
-    BounceConfig, CheckConfig, CheckToggle, ConnectionStormConfig, EarlyUnblockConfig,
+    AllChecksConfig, BounceConfig, CheckToggle, ConnectionStormConfig, EarlyUnblockConfig,
     ErrorSurfacedConfig, InconsistentSlotsConfig, LinearizabilityConfig, LostMessageConfig,
     NoPrimaryConfig, OrphanedReplicaConfig, StaleReadConfig, StaleRedirectConfig,
     StuckClientConfig, ThunderingHerdConfig, TwoPrimariesConfig,
@@ -26,26 +26,30 @@ pub use crate::scenario::check_config::{
 pub use crate::scenario::check_id::CheckId;
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{
-    CheckItem, CheckKind, CheckOutcome, CheckReport, CheckTotals, Regression, Regressions,
-    describe_outcome,
+    CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestReport,
+    ScenarioTestResult, ScenarioTestTotals, describe_outcome,
 };
-pub use choices::RecordedChoices;
+pub use choices::RecordedRandomChoices;
 pub use detail::{
-    FlaggedCleanContrast, FlaggedVsClean, HeatMap, HeatMapRow, HistogramBucket, LogHistogram,
-    RedirectHeatMapTally, RunBins, SweepDetailReport, SweepDetailTally, TimeBins,
+    FlaggedCleanContrast, FlaggedVsClean, HeatMapRow, HistogramBucket, LogScaleHistogram,
+    RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport, SweepDetailTally, TimeBins,
 };
-pub use finding_data::{FailoverEvent, FailoverEventKind, FindingData};
+pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use latencies::{LatencyHistogram, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};
 pub use resyncs::ResyncCounts;
 pub use run::{
-    BounceCounts, CauseGroup, ClientCounts, CommandCounts, Finding, MODEL, RedirectChainHop,
+    BounceCounts, ClientCounts, CommandCounts, Finding, FindingsOfCause, MODEL, RedirectChainHop,
     RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
 };
 pub use service::{
     ClientGroupReport, ClientGroupTally, LatencyOutageReport, LatencyOutageTally, ReadOrWrite,
 };
 pub use signature::FindingSignature;
-pub use steps::{BudgetStop, IneffectiveStepExample, StepOutcome, StepReport, StepSummary};
-pub use sweep::{RedirectChainLengths, SeedList, SeedSpan, SweepReport, VerdictCounts, WorstSeed};
-pub use tally::{RankedSeed, SeedTraceHash, SweepIdentity, SweepTally};
+pub use steps::{
+    BudgetExhaustion, IneffectiveStepExample, StepOutcome, StepReport, StepSweepSummary,
+};
+pub use sweep::{
+    ChainLengthBucket, SweepReport, SweepSeedCoverage, TruncatedSeedList, VerdictCounts, WorstSeed,
+};
+pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use super::CheckId;
 use super::cause::{CauseCount, Causes};
-use super::finding_data::FindingData;
+use super::finding_data::FindingCauseAndSubjects;
 use super::resyncs::ResyncCounts;
 use super::service::ClientGroupReport;
-use super::steps::{BudgetStop, StepReport};
+use super::steps::{BudgetExhaustion, StepReport};
 use rebound_client::ClientId;
 use strum::IntoStaticStr;
 
@@ -84,7 +84,7 @@ pub struct RunReport {
     pub steps: Vec<StepReport>,
     /// The point at which a budget stopped the run. Missing if the run reached its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<BudgetStop>,
+    pub stopped: Option<BudgetExhaustion>,
     /// The checks that are on by default and that the scenario turns off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks_off: Vec<CheckId>,
@@ -223,7 +223,7 @@ pub struct Finding {
     /// The typed data from which the fields above were rendered. A report that was read from JSON
     /// has none.
     #[serde(skip)]
-    pub data: Option<FindingData>,
+    pub data: Option<FindingCauseAndSubjects>,
 }
 
 impl RunReport {
@@ -239,10 +239,10 @@ impl RunReport {
     }
 
     /// Groups the reported findings by check and cause, the most important cause first.
-    pub fn by_cause(&self) -> Vec<CauseGroup<'_>> {
-        let mut causes: Vec<CauseGroup<'_>> = Vec::new();
+    pub fn by_cause(&self) -> Vec<FindingsOfCause<'_>> {
+        let mut causes: Vec<FindingsOfCause<'_>> = Vec::new();
         for finding in &self.findings {
-            let of = |group: &&mut CauseGroup<'_>| {
+            let of = |group: &&mut FindingsOfCause<'_>| {
                 let first = group.findings[0];
                 (first.check, &first.cause) == (finding.check, &finding.cause)
             };
@@ -251,7 +251,7 @@ impl RunReport {
                 continue;
             }
             let counts = self.causes.get(finding.check.name());
-            causes.push(CauseGroup {
+            causes.push(FindingsOfCause {
                 findings: vec![finding],
                 count: counts.and_then(|counts| counts.get(&finding.cause)),
             });
@@ -264,20 +264,23 @@ impl RunReport {
     /// first within a cause.
     pub fn worst_first(&self) -> Vec<&Finding> {
         let causes = self.by_cause();
-        causes.iter().flat_map(CauseGroup::worst_first).collect()
+        causes
+            .iter()
+            .flat_map(FindingsOfCause::worst_first)
+            .collect()
     }
 }
 
 /// The findings of one cause.
 #[derive(Clone, Debug)]
-pub struct CauseGroup<'r> {
+pub struct FindingsOfCause<'r> {
     /// The reported findings, in order. There is at least one.
     pub findings: Vec<&'r Finding>,
     /// The totals, which include omitted findings. Older reports lack them.
     pub count: Option<&'r CauseCount>,
 }
 
-impl<'r> CauseGroup<'r> {
+impl<'r> FindingsOfCause<'r> {
     /// Returns the findings, those with the most redirects first.
     pub fn worst_first(&self) -> Vec<&'r Finding> {
         let mut findings = self.findings.clone();
@@ -320,7 +323,7 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "struct ChainHop")]
         #[serde(rename = "Flat")]
-        struct FlatChainHop {
+        struct SerializedRedirectHop {
             at_ns: u64,
             node: String,
             to: String,
@@ -328,7 +331,7 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
             bounce: bool,
             belief: String,
         }
-        let flat = FlatChainHop::deserialize(deserializer)?;
+        let flat = SerializedRedirectHop::deserialize(deserializer)?;
         Ok(RedirectChainHop {
             at_ns: flat.at_ns,
             what: Arc::new(RedirectEndpoints {

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::EnumCount;
 
-use super::detail::LogHistogram;
+use super::detail::LogScaleHistogram;
 use super::latencies::{LatencyHistogram, LatencyReport};
 use super::run::CommandCounts;
 use rebound_server::valkey::{CommandKind, Flags};
@@ -61,7 +61,7 @@ pub struct LatencyOutageTally {
     /// The time from a command's issue to its completion, or to the end of the run.
     pub latencies: LatencyHistogram,
     /// Clients by their longest outage, in nanoseconds; zero for those without one.
-    pub outages: LogHistogram,
+    pub outages: LogScaleHistogram,
     /// The longest outage, in nanoseconds.
     pub longest_outage: u64,
 }
@@ -73,7 +73,7 @@ impl ClientGroupTally {
         self.errors.clear();
         for service in &mut self.service {
             service.latencies.clear();
-            service.outages = LogHistogram::default();
+            service.outages = LogScaleHistogram::default();
             service.longest_outage = 0;
         }
     }

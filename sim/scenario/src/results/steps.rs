@@ -73,7 +73,8 @@ impl StepReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct StepSummary {
+#[serde(rename = "StepSummary")]
+pub struct StepSweepSummary {
     /// The step's index in `timeline`.
     pub index: usize,
     /// The step's action, such as `FAILOVER TO new 6379 on old`.
@@ -101,10 +102,10 @@ pub struct IneffectiveStepExample {
     pub reason: String,
 }
 
-impl StepSummary {
+impl StepSweepSummary {
     /// Adds the steps of the run with `seed` to `sums`.
-    pub fn add_run(sums: &mut Vec<StepSummary>, seed: u64, steps: &[StepReport]) {
-        let summaries = steps.iter().map(|step| StepSummary {
+    pub fn add_run(sums: &mut Vec<StepSweepSummary>, seed: u64, steps: &[StepReport]) {
+        let summaries = steps.iter().map(|step| StepSweepSummary {
             index: step.index,
             action: Arc::clone(&step.action),
             runs: 1,
@@ -115,11 +116,14 @@ impl StepSummary {
                 reason,
             }),
         });
-        StepSummary::merge_all(sums, summaries);
+        StepSweepSummary::merge_all(sums, summaries);
     }
 
     /// Adds summaries of other seeds to `sums`. The result does not depend on the order of merging.
-    pub fn merge_all(sums: &mut Vec<StepSummary>, more: impl IntoIterator<Item = StepSummary>) {
+    pub fn merge_all(
+        sums: &mut Vec<StepSweepSummary>,
+        more: impl IntoIterator<Item = StepSweepSummary>,
+    ) {
         for (index, other) in more.into_iter().enumerate() {
             match sums.get_mut(index) {
                 Some(sum) => sum.merge(other),
@@ -128,7 +132,7 @@ impl StepSummary {
         }
     }
 
-    fn merge(&mut self, other: StepSummary) {
+    fn merge(&mut self, other: StepSweepSummary) {
         let theirs = other.example_rank();
         if theirs.is_some() && (self.example.is_none() || theirs < self.example_rank()) {
             self.example = other.example;
@@ -149,7 +153,8 @@ impl StepSummary {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct BudgetStop {
+#[serde(rename = "BudgetStop")]
+pub struct BudgetExhaustion {
     /// The virtual time at which the run stopped, in nanoseconds.
     pub at_ns: u64,
     /// The scenario's `phases.load_until`, in nanoseconds.
@@ -163,10 +168,10 @@ pub struct BudgetStop {
     pub unexplained_events: Option<u64>,
 }
 
-impl BudgetStop {
+impl BudgetExhaustion {
     /// Records that `setting` stopped a run at `at`, when its load was planned until `planned`.
-    pub fn new(at: Time, planned: Time, setting: &str, limit: u64) -> BudgetStop {
-        BudgetStop {
+    pub fn new(at: Time, planned: Time, setting: &str, limit: u64) -> BudgetExhaustion {
+        BudgetExhaustion {
             at_ns: at.nanos(),
             planned_ns: planned.nanos(),
             setting: setting.to_owned(),
@@ -198,7 +203,7 @@ mod tests {
                     outcome,
                     reason: (outcome != StepOutcome::Applied).then(|| format!("{outcome:?}")),
                 };
-                StepSummary::add_run(&mut sums, seed, &[step]);
+                StepSweepSummary::add_run(&mut sums, seed, &[step]);
             }
             let sum = &sums[0];
             assert_eq!((sum.runs, sum.applied, sum.failed), (4, 1, 2));

@@ -11,7 +11,7 @@ use super::detail::SweepDetailReport;
 use super::resyncs::ResyncCounts;
 use super::run::{BounceCounts, ClientCounts, CommandCounts, RedirectCounts, WriteCounts};
 use super::service::ClientGroupReport;
-use super::steps::{BudgetStop, StepSummary};
+use super::steps::{BudgetExhaustion, StepSweepSummary};
 
 /// The report of a sweep: `rebound sweep --format json`.
 ///
@@ -43,29 +43,29 @@ pub struct SweepReport {
     /// The model's version.
     pub model: String,
     /// The seeds.
-    pub seeds: SeedSpan,
+    pub seeds: SweepSeedCoverage,
     /// Runs by verdict.
     pub verdicts: VerdictCounts,
     /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<StepSummary>,
+    pub steps: Vec<StepSweepSummary>,
     /// The earliest point at which a budget stopped a run. Missing if every run reached its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<BudgetStop>,
+    pub stopped: Option<BudgetExhaustion>,
     /// The checks that are on by default and that the scenario turns off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks_off: Vec<CheckId>,
     /// Seeds whose run was flagged.
-    pub flagged_seeds: SeedList,
+    pub flagged_seeds: TruncatedSeedList,
     /// Seeds whose run was inconclusive.
-    pub inconclusive_seeds: SeedList,
+    pub inconclusive_seeds: TruncatedSeedList,
     /// The seeds with the longest chains of redirects, longest first, then lowest seed; at most
     /// ten, none without a redirect.
     pub worst_seeds: Vec<WorstSeed>,
     /// Runs by their longest chain of redirects, shortest first; lengths that no run has are left
     /// out.
     #[serde(default)]
-    pub longest_chains: Vec<RedirectChainLengths>,
+    pub longest_chains: Vec<ChainLengthBucket>,
     /// Findings of each check in all runs.
     pub findings: BTreeMap<String, u64>,
     /// Runs in which each check has a finding.
@@ -113,7 +113,8 @@ impl SweepReport {
 /// The seeds of a sweep.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SeedSpan {
+#[serde(rename = "SeedSpan")]
+pub struct SweepSeedCoverage {
     /// The first, as a decimal string.
     pub from: String,
     /// One more than the last, as a decimal string.
@@ -122,7 +123,7 @@ pub struct SeedSpan {
     pub done: u64,
 }
 
-impl std::fmt::Display for SeedSpan {
+impl std::fmt::Display for SweepSeedCoverage {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}..{}", self.from, self.to)
     }
@@ -158,7 +159,8 @@ impl VerdictCounts {
 /// The size and the first members of a set of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SeedList {
+#[serde(rename = "SeedList")]
+pub struct TruncatedSeedList {
     /// The number of seeds.
     pub count: u64,
     /// The lowest of them, at most ten, as decimal strings.
@@ -179,7 +181,7 @@ pub struct WorstSeed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "ChainLengths")]
-pub struct RedirectChainLengths {
+pub struct ChainLengthBucket {
     /// The minimum length.
     pub from: u64,
     /// The maximum length, inclusive.

@@ -9,17 +9,17 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::CheckId;
-use super::cause::CausesTally;
-use super::detail::{LogHistogram, SweepDetailTally};
+use super::cause::TalliesByCause;
+use super::detail::{LogScaleHistogram, SweepDetailTally};
 use super::resyncs::ResyncCounts;
 use super::run::{
     BounceCounts, ClientCounts, CommandCounts, MODEL, RedirectCounts, RunReport, Verdict,
     WriteCounts,
 };
 use super::service::{ClientGroupTally, ReadOrWrite};
-use super::steps::{BudgetStop, StepSummary};
+use super::steps::{BudgetExhaustion, StepSweepSummary};
 use super::sweep::{
-    RedirectChainLengths, SeedList, SeedSpan, SweepReport, VerdictCounts, WorstSeed,
+    ChainLengthBucket, SweepReport, SweepSeedCoverage, TruncatedSeedList, VerdictCounts, WorstSeed,
 };
 
 /// The maximum length of each list of seeds.
@@ -32,12 +32,12 @@ pub struct SweepTally {
     verdicts: VerdictCounts,
     flagged: Vec<SeedTraceHash>,
     inconclusive: Vec<SeedTraceHash>,
-    worst: Vec<RankedSeed>,
+    worst: Vec<SeedByChainLength>,
     findings: BTreeMap<String, u64>,
     finding_seeds: BTreeMap<String, u64>,
     finding_first: BTreeMap<String, u64>,
     #[serde(default)]
-    causes: CausesTally,
+    causes: TalliesByCause,
     hops: RedirectCounts,
     bounces: BounceCounts,
     commands: CommandCounts,
@@ -57,9 +57,9 @@ pub struct SweepTally {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     detail: Option<SweepDetailTally>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    steps: Vec<StepSummary>,
+    steps: Vec<StepSweepSummary>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    stopped: Option<BudgetStop>,
+    stopped: Option<BudgetExhaustion>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     checks_off: Vec<CheckId>,
 }
@@ -78,7 +78,8 @@ pub struct SeedTraceHash {
 /// A seed with the longest chain of its run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RankedSeed {
+#[serde(rename = "RankedSeed")]
+pub struct SeedByChainLength {
     /// The longest chain.
     pub max_chain: u64,
     /// The seed and its trace.
@@ -104,7 +105,7 @@ impl SweepTally {
             }
         }
         if run.hops.max_chain > 0 && self.is_among_worst(seed, run.hops.max_chain) {
-            let entry = RankedSeed {
+            let entry = SeedByChainLength {
                 max_chain: run.hops.max_chain,
                 mark: mark(),
             };
@@ -116,7 +117,7 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
-        StepSummary::add_run(&mut self.steps, seed, &run.steps);
+        StepSweepSummary::add_run(&mut self.steps, seed, &run.steps);
         self.add_limits(run.stopped.clone(), &run.checks_off);
         self.add_hops(&run.hops, &run.bounces);
         self.commands.add(&run.commands);
@@ -146,7 +147,7 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, *seed);
         }
         self.causes.merge(other.causes);
-        StepSummary::merge_all(&mut self.steps, other.steps);
+        StepSweepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
         self.add_hops(&other.hops, &other.bounces);
         self.commands.add(&other.commands);
@@ -172,9 +173,9 @@ impl SweepTally {
     }
 
     /// Returns the read and write outages of all groups.
-    fn outages(&self) -> [LogHistogram; 2] {
+    fn outages(&self) -> [LogScaleHistogram; 2] {
         ReadOrWrite::ALL.map(|kind| {
-            let mut all = LogHistogram::default();
+            let mut all = LogScaleHistogram::default();
             for group in &self.groups {
                 all.merge(&group.service[kind as usize].outages);
             }
@@ -183,7 +184,7 @@ impl SweepTally {
     }
 
     /// Records what the runs did not cover.
-    fn add_limits(&mut self, stopped: Option<BudgetStop>, checks_off: &[CheckId]) {
+    fn add_limits(&mut self, stopped: Option<BudgetExhaustion>, checks_off: &[CheckId]) {
         self.stopped = self.stopped.take().into_iter().chain(stopped).min();
         if self.checks_off.is_empty() {
             self.checks_off = checks_off.to_vec();
@@ -241,13 +242,13 @@ impl SweepTally {
     }
 
     /// Returns the seeds with the longest chains.
-    pub fn worst(&self) -> &[RankedSeed] {
+    pub fn worst(&self) -> &[SeedByChainLength] {
         &self.worst
     }
 
     /// Builds the report, which does not depend on the order of the runs.
     pub fn report(&self, of: SweepIdentity<'_>) -> SweepReport {
-        let list = |count, marks: &[SeedTraceHash]| SeedList {
+        let list = |count, marks: &[SeedTraceHash]| TruncatedSeedList {
             count,
             first: marks.iter().map(|mark| mark.seed.to_string()).collect(),
         };
@@ -262,7 +263,7 @@ impl SweepTally {
             not_compared: of.not_compared,
             real_servers: None,
             model: MODEL.to_owned(),
-            seeds: SeedSpan {
+            seeds: SweepSeedCoverage {
                 from: of.seeds.start.to_string(),
                 to: of.seeds.end.to_string(),
                 done,
@@ -354,7 +355,7 @@ fn add_buckets(sums: &mut Vec<u64>, more: impl IntoIterator<Item = (usize, u64)>
 }
 
 /// Returns the non-empty buckets with their ranges.
-fn longest_chains(chains: &[u64]) -> Vec<RedirectChainLengths> {
+fn longest_chains(chains: &[u64]) -> Vec<ChainLengthBucket> {
     let lengths = |(index, seeds): (usize, &u64)| {
         let (from, to) = match index {
             0 => (0, 0),
@@ -364,7 +365,7 @@ fn longest_chains(chains: &[u64]) -> Vec<RedirectChainLengths> {
             }
         };
         let seeds = *seeds;
-        RedirectChainLengths { from, to, seeds }
+        ChainLengthBucket { from, to, seeds }
     };
     let all = chains.iter().enumerate().map(lengths);
     all.filter(|lengths| lengths.seeds > 0).collect()
@@ -376,7 +377,10 @@ fn keep_lowest(kept: &mut Vec<SeedTraceHash>, more: impl IntoIterator<Item = See
     kept.truncate(MAX_LISTED);
 }
 
-fn keep_worst(kept: &mut Vec<RankedSeed>, more: impl IntoIterator<Item = RankedSeed>) {
+fn keep_worst(
+    kept: &mut Vec<SeedByChainLength>,
+    more: impl IntoIterator<Item = SeedByChainLength>,
+) {
     kept.extend(more);
     kept.sort_unstable_by(|a, b| {
         let chain = b.max_chain.cmp(&a.max_chain);

@@ -28,7 +28,7 @@ const SHORTEST_ROUND_TRIP: Duration = Duration::micros(20);
 
 /// The events that a scenario's load explains, which replace a fixed `budget.max_events`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct EventAllowance {
+pub struct EventBudgetRates {
     reserve: u64,
     /// The events of timers and of the cluster bus in one second.
     timers_per_second: u64,
@@ -38,7 +38,7 @@ pub struct EventAllowance {
     per_command: u64,
 }
 
-impl EventAllowance {
+impl EventBudgetRates {
     /// Returns the number of events by which any period of a run may exceed its allowance.
     pub fn reserve(&self) -> u64 {
         self.reserve
@@ -62,13 +62,13 @@ impl Plan {
     pub const DEFAULT_MAX_EVENTS: u64 = 4_100_000_000;
 
     /// Returns the events that the load explains, or `None` if the plan has a fixed event budget.
-    pub fn event_allowance(&self) -> Option<EventAllowance> {
+    pub fn event_allowance(&self) -> Option<EventBudgetRates> {
         if self.limits.max_events != Plan::DEFAULT_MAX_EVENTS {
             return None;
         }
         // Every link of the bus is opened at the start, and again after a partition.
         let reserve = RESERVE + round_down(MARGIN * 8 * self.bus_links(), 1_000_000);
-        let mut allowance = EventAllowance {
+        let mut allowance = EventBudgetRates {
             reserve,
             timers_per_second: MARGIN * self.server_events_per_second(),
             commands_per_second: 0,

@@ -10,7 +10,8 @@ use rebound_engine::Duration;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 #[derive(Default)]
-pub struct CheckConfig {
+#[serde(rename = "CheckConfig")]
+pub struct AllChecksConfig {
     /// `bounce`
     pub bounce: BounceConfig,
     /// `lost-write`
@@ -59,7 +60,7 @@ pub struct CheckConfig {
     pub missing_redirect: CheckToggle,
 }
 
-impl CheckConfig {
+impl AllChecksConfig {
     /// Returns `true` if `check` is on.
     pub const fn enabled(&self, check: CheckId) -> bool {
         match check {
@@ -92,7 +93,7 @@ impl CheckConfig {
 
     /// Returns the checks that are on by default and off here.
     pub fn turned_off(&self) -> Vec<CheckId> {
-        let default = CheckConfig::default();
+        let default = AllChecksConfig::default();
         let is_turned_off = |check: &CheckId| default.enabled(*check) && !self.enabled(*check);
         CheckId::ALL.into_iter().filter(is_turned_off).collect()
     }

@@ -9,17 +9,19 @@ use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
-use rebound_client::{self as client, ClientId, ConnSlot, PendingCommand, Policy, Workload};
+use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Policy, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
-use rebound_server::valkey::{Addr, ExternalRequestId, Module, NodeId, Reply, Request, WriteId};
+use rebound_server::valkey::{
+    Addr, ExternalCommandHandler, ExternalRequestId, NodeId, Reply, Request, WriteId,
+};
 
 /// The effects of external clients, each with the client that caused it. Connection slots are
 /// numbered across all clients in dial order and are never reused.
 pub type Effects = Vec<(ClientId, client::Effect)>;
 
 /// The external clients of one run.
-pub trait ExternalClients: Module {
+pub trait ExternalClients: ExternalCommandHandler {
     /// Returns the time of the clients' next spontaneous action, if it is before `until`.
     /// `listening` holds, for each server host, whether it accepts connections.
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time>;
@@ -47,7 +49,7 @@ pub trait ExternalClients: Module {
         &mut self,
         _on: ConnSlot,
         _bytes: &[u8],
-        _server: &RealServer<'_>,
+        _server: &RealReplySource<'_>,
     ) -> Vec<RealReply> {
         Vec::new()
     }
@@ -63,17 +65,17 @@ pub type RealReply = (Option<Request>, Reply);
 
 /// A real server that has written to an external client.
 #[non_exhaustive]
-pub struct RealServer<'a> {
+pub struct RealReplySource<'a> {
     /// The node, or `None` for a Sentinel.
     pub node: Option<NodeId>,
     /// Translates the text of an error reply, if it is a redirect or an error that the model has.
     pub read_error: &'a dyn Fn(&str) -> Option<Reply>,
 }
 
-impl<'a> RealServer<'a> {
+impl<'a> RealReplySource<'a> {
     /// Describes a server.
     pub fn new(node: Option<NodeId>, read_error: &'a dyn Fn(&str) -> Option<Reply>) -> Self {
-        RealServer { node, read_error }
+        RealReplySource { node, read_error }
     }
 }
 
@@ -103,7 +105,7 @@ pub trait RecordedClients: Debug + Send + Sync {
     fn channel(&self, channel: u32) -> Option<&str>;
 
     /// Returns the exit of each client, in client order.
-    fn departures(&self) -> &[ClientExit];
+    fn departures(&self) -> &[ClientExitState];
 
     /// Returns the reason why a run without findings is inconclusive, if there is one.
     fn cut_short(&self) -> Option<&str>;
@@ -120,11 +122,11 @@ pub struct ExternalClient {
 
 /// The state of an external client when it left.
 #[derive(Clone, Debug, Default)]
-pub struct ClientExit {
+pub struct ClientExitState {
     /// The last time at which the client was present. Later time does not count as an outage.
     pub at: Time,
     /// The unfinished commands, oldest first.
-    pub unfinished: Vec<PendingCommand>,
+    pub unfinished: Vec<PendingCommandInfo>,
 }
 
 impl Plan {

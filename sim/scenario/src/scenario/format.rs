@@ -7,12 +7,12 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::check_config::CheckConfig;
+use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
-use super::lifecycle::{AwaitedState, VacatedAddress};
+use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::string_or_object::{
-    BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, Latency, NameList,
+    BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, LatencySpec, NameList,
     PathEndHosts,
 };
 use rebound_client::Workload;
@@ -77,7 +77,7 @@ pub struct ScenarioFile {
     pub timeline: Vec<StepSpec>,
     /// Random faults. Each seed selects its own subset.
     #[serde(default)]
-    pub faults: RandomFaults,
+    pub faults: RandomFaultsSection,
     /// The times at which faults and load end.
     #[serde(default)]
     pub phases: RunPhasesSection,
@@ -92,7 +92,7 @@ pub struct ScenarioFile {
     pub choices: Option<Schedule>,
     /// The checks. Most are on unless turned off.
     #[serde(default)]
-    pub checks: CheckConfig,
+    pub checks: AllChecksConfig,
     /// The expected results of a sweep.
     #[serde(default)]
     pub expect: Vec<ExpectationSpec>,
@@ -183,11 +183,11 @@ pub struct DnsName {
 pub struct NetworkSection {
     /// One-way delay of a segment on every path. Default: log-normal, median 120us, p99 400us
     /// (round trips of 0.2 to 0.5 ms, as within an availability zone).
-    pub latency: Option<Latency>,
+    pub latency: Option<LatencySpec>,
     /// Segments lost on every path, in parts per million. Default 0.
     pub loss_ppm: u32,
     /// Paths with other settings. Later entries override earlier ones.
-    pub paths: Vec<PathSpec>,
+    pub paths: Vec<NetworkPathSpec>,
     /// The kernel's TCP timers. Defaults are Linux's.
     pub tcp: TcpTimersSection,
 }
@@ -195,7 +195,8 @@ pub struct NetworkSection {
 /// The connections that some hosts open to others, in both directions.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a path, which is an object")]
-pub struct PathSpec {
+#[serde(rename = "PathSpec")]
+pub struct NetworkPathSpec {
     /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node, a group,
     /// `zone/ZONE` or `outside/ZONE`. A cluster also has `bus`, and `NODE@bus` for a node's end of
     /// the cluster bus.
@@ -204,7 +205,7 @@ pub struct PathSpec {
     /// has `bus` and `NODE@bus`.
     pub to: PathEndHosts,
     /// One-way delay from `from` to `to`. Default: the network's.
-    pub latency: Option<Latency>,
+    pub latency: Option<LatencySpec>,
     /// Segments lost, in parts per million. Default: the network's.
     pub loss_ppm: Option<u32>,
     /// The opposite direction, if it differs.
@@ -221,7 +222,7 @@ pub struct PathSpec {
 #[serde(rename = "Backward")]
 pub struct ReversePathSpec {
     /// One-way delay. Default: the path's.
-    pub latency: Option<Latency>,
+    pub latency: Option<LatencySpec>,
     /// Segments lost, in parts per million. Default: the path's.
     pub loss_ppm: Option<u32>,
 }
@@ -317,7 +318,7 @@ pub struct SentinelSection {
     pub reboot_down_after: Option<Duration>,
     /// The time that a Sentinel takes to write its configuration file, which it does first after
     /// every change. Default: log-normal, median 2ms, p99 20ms.
-    pub config_write: Option<Latency>,
+    pub config_write: Option<LatencySpec>,
     /// Further sentinel.conf settings for real Sentinels, such as
     /// `{"sentinel resolve-hostnames": "no"}`.
     #[serde(default)]
@@ -442,9 +443,9 @@ pub enum ActionSpec {
     },
     /// A network partition: every segment on the paths is lost for a while. Retransmissions
     /// continue.
-    Cut(PathOutage),
+    Cut(PathOutageSpec),
     /// Everything on the paths is held for a while, then released in order, at once.
-    Clog(PathOutage),
+    Clog(PathOutageSpec),
     /// A latency spike on the paths.
     Spike {
         /// The hosts that connect.
@@ -530,7 +531,7 @@ pub enum ActionSpec {
         /// A node's new host name or IP address. Default: unchanged.
         address: Option<String>,
         /// With `address`: the fate of connections to the old one. Default `silent`.
-        old_address: Option<VacatedAddress>,
+        old_address: Option<VacatedAddressMode>,
     },
     /// A process receives SIGTERM, and SIGKILL if it outlives the grace period.
     Terminate {
@@ -578,7 +579,7 @@ pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
 #[serde(rename = "Between")]
-pub struct PathOutage {
+pub struct PathOutageSpec {
     /// The hosts that connect.
     pub from: PathEndHosts,
     /// The hosts that accept.
@@ -610,7 +611,7 @@ pub enum PathDirection {
     expecting = "the faults, which are an object"
 )]
 #[serde(rename = "MayHappen")]
-pub struct RandomFaults {
+pub struct RandomFaultsSection {
     /// The maximum number of faults in one run. Default: all.
     pub budget: Option<u32>,
     /// The faults; each is drawn once per run.

@@ -58,7 +58,8 @@ pub struct StepWait {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
-pub enum VacatedAddress {
+#[serde(rename = "VacatedAddress")]
+pub enum VacatedAddressMode {
     /// Nothing answers, so they time out.
     #[default]
     Silent,
@@ -83,7 +84,7 @@ pub struct RestartChanges {
     /// The new version.
     pub version: Option<RestartVersion>,
     /// A node's new address, and the fate of the old one.
-    pub address: Option<(Addr, VacatedAddress)>,
+    pub address: Option<(Addr, VacatedAddressMode)>,
 }
 
 impl Plan {

@@ -25,7 +25,7 @@ const MAX_SPELLING_ERRORS: usize = 50;
 
 /// The errors to report for an invalid scenario.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum ErrorsToReport {
+enum ErrorReportingMode {
     First,
     All,
 }
@@ -44,7 +44,7 @@ pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
 /// The mistakes that do not depend on each other, in the file's order. There is at least one.
 pub fn load_with_all_errors(path: &Path) -> Result<Plan, Vec<ScenarioError>> {
     let text = read_text(path).map_err(|error| vec![error])?;
-    parse_text(&text, &path.display().to_string(), ErrorsToReport::All)
+    parse_text(&text, &path.display().to_string(), ErrorReportingMode::All)
 }
 
 /// Like [`load_with_all_errors`], but reads from `input`. `path_for_messages` names it in errors
@@ -57,7 +57,7 @@ pub fn read_with_all_errors(
     path_for_messages: &str,
 ) -> Result<Plan, Vec<ScenarioError>> {
     let text = decode(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
-    parse_text(&text, path_for_messages, ErrorsToReport::All)
+    parse_text(&text, path_for_messages, ErrorReportingMode::All)
 }
 
 /// Returns the text of a scenario file in UTF-8 or UTF-16.
@@ -78,7 +78,8 @@ pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
 /// # Errors
 /// The first mistake, if the scenario is invalid.
 pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError> {
-    parse_text(text, path_for_messages, ErrorsToReport::First).map_err(|mut all| all.swap_remove(0))
+    parse_text(text, path_for_messages, ErrorReportingMode::First)
+        .map_err(|mut all| all.swap_remove(0))
 }
 
 fn unreadable(error: std::io::Error) -> String {
@@ -101,7 +102,11 @@ fn file_error(file: &str, message: String) -> ScenarioError {
     }
 }
 
-fn parse_text(whole: &str, file: &str, extent: ErrorsToReport) -> Result<Plan, Vec<ScenarioError>> {
+fn parse_text(
+    whole: &str,
+    file: &str,
+    extent: ErrorReportingMode,
+) -> Result<Plan, Vec<ScenarioError>> {
     check_size(whole.len()).map_err(|why| vec![file_error(file, why)])?;
     let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
     if text.trim().is_empty() {
@@ -129,9 +134,9 @@ fn parse_text(whole: &str, file: &str, extent: ErrorsToReport) -> Result<Plan, V
         (Ok(plan), _) if errors.is_empty() => return Ok(plan),
         (Ok(_), _) => Vec::new(),
         (Err(_), _) if spelling.lacks_nodes => Vec::new(),
-        (Err(_), ErrorsToReport::First) if !errors.is_empty() => Vec::new(),
-        (Err(error), ErrorsToReport::First) => vec![error.into_inner()],
-        (Err(_), ErrorsToReport::All) => {
+        (Err(_), ErrorReportingMode::First) if !errors.is_empty() => Vec::new(),
+        (Err(error), ErrorReportingMode::First) => vec![error.into_inner()],
+        (Err(_), ErrorReportingMode::All) => {
             independent_errors(document, |document| validate(document, file, hash).err())
         }
     };

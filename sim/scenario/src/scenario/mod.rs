@@ -34,25 +34,25 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
-pub use budget::EventAllowance;
+pub use budget::EventBudgetRates;
 pub use error::{ScenarioError, reword_serde_error};
 pub use fault_names::fault_names;
-pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddress};
+pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
 pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
 pub use plan::{
-    ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, HostSelector,
-    NetworkPlan, NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL, SentinelAction,
-    SentinelPlan, SentinelTarget, StepTiming, TimelineAction, TimelineItem, Trigger,
-    TriggerMessage,
+    ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, HostSelector, NetworkPathPlan,
+    NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, SENTINEL,
+    SentinelAction, SentinelPlan, SentinelTarget, StepTiming, TimelineAction, TimelineStep,
+    Trigger, TriggerMessage,
 };
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
-pub use real::{RawArgument, RawCommand, RealServerCondition, RealServerPlan, ServerSetting};
+pub use real::{RawArgument, RawCommand, RealServerPlan, RealServerTrigger, ServerSetting};
 pub use rebound_server::text::{
     escape, hint, is_unprintable, nearest, no_such, portable_file_name, quoted, shell_path,
     shell_word, truncate,

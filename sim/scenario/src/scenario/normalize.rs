@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use super::error::FieldError;
 use super::json_path::{join, strip_key};
-use super::shards::{self, NodeOrigins};
+use super::shards::{self, NodeSourceIndices};
 use rebound_server::sentinel::SentinelRelease;
 use rebound_server::text::quoted;
 use rebound_server::valkey::{
@@ -35,7 +35,7 @@ pub(super) const SENTINEL_SETTINGS: [(&str, &str, bool); 5] = [
 
 /// The outcome of [`normalize`].
 #[derive(Default)]
-pub(super) struct NormalizedScenario {
+pub(super) struct NormalizationResult {
     /// The canonical and the written path of each renamed field.
     renamed: Vec<(String, String)>,
     /// The errors, at written paths.
@@ -44,12 +44,12 @@ pub(super) struct NormalizedScenario {
     /// `true` if the nodes could not be generated, so that validation would only report their
     /// absence.
     pub lacks_nodes: bool,
-    node_origins: NodeOrigins,
+    node_origins: NodeSourceIndices,
 }
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
-pub(super) fn normalize(document: &mut Value) -> NormalizedScenario {
-    let mut state = NormalizedScenario::default();
+pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
+    let mut state = NormalizationResult::default();
     let Some(root) = document.as_object_mut() else {
         return state;
     };
@@ -101,7 +101,7 @@ fn entries<'d>(
         .filter_map(move |(index, item)| Some((format!("{key}[{index}]"), item.as_object_mut()?)))
 }
 
-impl NormalizedScenario {
+impl NormalizationResult {
     /// Returns `path` with the keys that the author wrote.
     pub fn written_path(&self, path: &str) -> String {
         let unexpanded = self.node_origins.written_path(path);

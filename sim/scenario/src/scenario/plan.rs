@@ -1,6 +1,6 @@
 //! The plan: a validated scenario with every name resolved, which is the simulator's input.
 
-use super::check_config::CheckConfig;
+use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
 use super::lifecycle::{RestartChanges, StepWait};
@@ -9,7 +9,7 @@ use super::real::RealServerPlan;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
-use rebound_net::{Direction, HostId, PathProfile, TcpTimers};
+use rebound_net::{Direction, HostId, LatencyLossProfile, TcpTimers};
 use rebound_server::sentinel::{
     InstanceId, SentinelCommand, SentinelConfig, SentinelEvent, SentinelId,
 };
@@ -59,9 +59,9 @@ pub struct Plan {
     /// The Sentinels, if there are any.
     pub sentinel: Option<SentinelPlan>,
     /// The steps of every run, in the file's order.
-    pub timeline: Vec<TimelineItem>,
+    pub timeline: Vec<TimelineStep>,
     /// The random faults.
-    pub faults: Faults,
+    pub faults: RandomFaultsPlan,
     /// Phases and budgets.
     pub limits: RunLimits,
     /// The order of simultaneous events.
@@ -71,7 +71,7 @@ pub struct Plan {
     /// The fallback for choices that [`Plan::choices`] does not name.
     pub unnamed: ReplayFallback,
     /// The checks.
-    pub checks: CheckConfig,
+    pub checks: AllChecksConfig,
     /// The expected results of a sweep, by behaviour.
     pub expect: Vec<Expectation>,
     /// The settings and trigger conditions that only real servers use.
@@ -148,14 +148,14 @@ pub struct NetworkPlan {
     /// The kernel's timers.
     pub tcp: TcpTimers,
     /// Profiles that paths refer to.
-    pub profiles: Vec<PathProfile>,
+    pub profiles: Vec<LatencyLossProfile>,
     /// The profiles of paths. Later entries override earlier ones.
-    pub paths: Vec<PathPlan>,
+    pub paths: Vec<NetworkPathPlan>,
 }
 
 /// The latency and loss profiles of a set of paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PathPlan {
+pub struct NetworkPathPlan {
     /// The hosts that connect.
     pub from: HostSelector,
     /// The hosts that accept. Clients never do.
@@ -212,7 +212,7 @@ pub struct ClientGroup {
 
 /// A step of the timeline.
 #[derive(Clone, Debug)]
-pub struct TimelineItem {
+pub struct TimelineStep {
     /// The time or trigger.
     pub occasion: StepTiming,
     /// The delay between the time or trigger and the action.
@@ -393,16 +393,16 @@ pub enum SentinelAction {
 
 /// The random faults, of which each seed selects a subset.
 #[derive(Clone, Debug, Default)]
-pub struct Faults {
+pub struct RandomFaultsPlan {
     /// The maximum number of faults in one run.
     pub budget: u32,
     /// Each is drawn once per run.
-    pub specs: Vec<FaultSpec>,
+    pub specs: Vec<RandomFaultPlan>,
 }
 
 /// A random fault.
 #[derive(Clone, Debug)]
-pub struct FaultSpec {
+pub struct RandomFaultPlan {
     /// The probability that a run has it.
     pub odds: Probability,
     /// The interval from which its start is drawn uniformly.

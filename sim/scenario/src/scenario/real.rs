@@ -1,6 +1,6 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
-use super::{Plan, StepTiming, TimelineAction, TimelineItem, Trigger};
+use super::{Plan, StepTiming, TimelineAction, TimelineStep, Trigger};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::NodeId;
 
@@ -16,7 +16,7 @@ pub struct RealServerPlan {
     /// The `server_config` of the Sentinels.
     pub sentinel_settings: Vec<ServerSetting>,
     /// The conditions that [`Trigger::Real`] refers to, each with its process.
-    pub conditions: Vec<(InstanceId, RealServerCondition)>,
+    pub conditions: Vec<(InstanceId, RealServerTrigger)>,
     /// The commands that [`TimelineAction::Send`] refers to.
     pub commands: Vec<RawCommand>,
 }
@@ -79,7 +79,7 @@ impl std::fmt::Display for RawCommand {
 /// An event that a step can wait for only on a real server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum RealServerCondition {
+pub enum RealServerTrigger {
     /// It has logged a line that contains this text.
     Logs(String),
     /// It is about to write a file whose name contains this text.
@@ -89,19 +89,19 @@ pub enum RealServerCondition {
 }
 
 /// Formats the condition in the past tense, such as `logged "Ready"`.
-impl std::fmt::Display for RealServerCondition {
+impl std::fmt::Display for RealServerTrigger {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            RealServerCondition::Logs(text) => write!(f, "logged {}", super::quoted(text)),
-            RealServerCondition::Writes(file) | RealServerCondition::Wrote(file) => {
+            RealServerTrigger::Logs(text) => write!(f, "logged {}", super::quoted(text)),
+            RealServerTrigger::Writes(file) | RealServerTrigger::Wrote(file) => {
                 write!(f, "wrote {}", super::quoted(file))
             }
         }
     }
 }
 
-impl TimelineItem {
-    /// Returns `true` if the step's trigger is a [`RealServerCondition`].
+impl TimelineStep {
+    /// Returns `true` if the step's trigger is a [`RealServerTrigger`].
     pub(super) fn waits_for_real_server(&self) -> bool {
         let StepTiming::When { trigger, .. } = self.occasion else {
             return false;

@@ -1,6 +1,6 @@
 //! Encoding of scenario commands as RESP arguments for a real server.
 
-use rebound_server::valkey::codec::{self, EncodeError};
+use rebound_server::valkey::codec::{self, CommandEncodeError};
 use rebound_server::valkey::{Addr, Command, WriteId};
 
 use super::ClusterPlan;
@@ -32,7 +32,7 @@ pub fn request(
     command: Command,
     cluster: Option<&ClusterPlan>,
     address: impl Fn(Addr) -> (String, u16),
-) -> Result<Vec<String>, EncodeError> {
+) -> Result<Vec<String>, CommandEncodeError> {
     codec::encode(command, |number| key(number, cluster), address)
 }
 

@@ -13,9 +13,9 @@ const ZONE_LETTERS: &str = "abcdefghijklmnopqrstuvwxyz";
 
 /// For each node of an expanded document, its index in the author's `nodes`, if it is there.
 #[derive(Default)]
-pub(super) struct NodeOrigins(Vec<Option<usize>>);
+pub(super) struct NodeSourceIndices(Vec<Option<usize>>);
 
-impl NodeOrigins {
+impl NodeSourceIndices {
     /// Converts a path in the expanded document to one in the author's.
     pub fn written_path(&self, path: &str) -> Option<String> {
         let (index, rest) = split_index(path.strip_prefix("nodes")?)?;
@@ -30,15 +30,15 @@ impl NodeOrigins {
 ///
 /// Node `shard-S-0` is the primary of shard `S`, and `shard-S-1` its first replica. An entry of
 /// `nodes` with such a name adds its fields to that node. Other entries follow the generated ones.
-pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeOrigins, FieldError> {
+pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices, FieldError> {
     let Some(Value::Object(cluster)) = root.get_mut("cluster") else {
-        return Ok(NodeOrigins::default());
+        return Ok(NodeSourceIndices::default());
     };
     let [shards, replicas, zones] =
         ["shards", "replicas", "zones"].map(|key| cluster.remove(key).filter(|it| !it.is_null()));
     let Some(shards) = shards else {
         let field = replicas.map(|_| "replicas").or(zones.map(|_| "zones"));
-        return field.map_or(Ok(NodeOrigins::default()), |field| {
+        return field.map_or(Ok(NodeSourceIndices::default()), |field| {
             Err(FieldError::new(
                 format!("cluster.{field}"),
                 format!("\"{field}\" applies to generated nodes: expected \"shards\" as well"),
@@ -129,7 +129,7 @@ fn generate(shards: usize, replicas: usize, zones: &[String]) -> Vec<Value> {
 
 /// Merges the author's entries into the generated nodes. A second entry for a node is appended, so
 /// that validation reports the duplicate.
-fn merge(nodes: &mut Vec<Value>, written: Vec<Value>) -> NodeOrigins {
+fn merge(nodes: &mut Vec<Value>, written: Vec<Value>) -> NodeSourceIndices {
     let names = nodes.iter().filter_map(|node| node["name"].as_str());
     let mut generated: BTreeMap<String, usize> = names.map(str::to_owned).zip(0..).collect();
     let mut origins = vec![None; nodes.len()];
@@ -148,5 +148,5 @@ fn merge(nodes: &mut Vec<Value>, written: Vec<Value>) -> NodeOrigins {
             }
         }
     }
-    NodeOrigins(origins)
+    NodeSourceIndices(origins)
 }

@@ -17,7 +17,7 @@ use rebound_server::valkey::{BEHAVIOURS, Config, InjectedDefect, Remedy};
 
 /// A distribution of delays: a duration, or an object that names a shape.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Latency {
+pub enum LatencySpec {
     /// A constant delay.
     Constant(Duration),
     /// A random delay.
@@ -60,39 +60,39 @@ pub struct Quantile {
     pub is: Duration,
 }
 
-impl<'de> Deserialize<'de> for Latency {
+impl<'de> Deserialize<'de> for LatencySpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct LatencyVisitor;
         impl<'de> Visitor<'de> for LatencyVisitor {
-            type Value = Latency;
+            type Value = LatencySpec;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a duration such as \"150us\", or an object with one of \"uniform\", \"log_normal\", \"empirical\"")
             }
 
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<Latency, E> {
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<LatencySpec, E> {
                 Duration::parse(text)
-                    .map(Latency::Constant)
+                    .map(LatencySpec::Constant)
                     .map_err(E::custom)
             }
 
-            fn visit_u64<E: de::Error>(self, number: u64) -> Result<Latency, E> {
+            fn visit_u64<E: de::Error>(self, number: u64) -> Result<LatencySpec, E> {
                 match number {
                     0 => self.visit_str("0"),
                     _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
                 }
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Latency, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<LatencySpec, A::Error> {
                 DelayDistributionShape::deserialize(MapAccessDeserializer::new(map))
-                    .map(Latency::Shape)
+                    .map(LatencySpec::Shape)
             }
         }
         from.deserialize_any(LatencyVisitor)
     }
 }
 
-impl JsonSchema for Latency {
+impl JsonSchema for LatencySpec {
     fn schema_name() -> Cow<'static, str> {
         "Latency".into()
     }
@@ -127,8 +127,9 @@ struct TimeRange {
 
 impl<'de> Deserialize<'de> for ClientStartWindow {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct ArrivalVisitor;
-        impl<'de> Visitor<'de> for ArrivalVisitor {
+        #[serde(rename = "ArrivalVisitor")]
+        struct StartWindowVisitor;
+        impl<'de> Visitor<'de> for StartWindowVisitor {
             type Value = ClientStartWindow;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -153,7 +154,7 @@ impl<'de> Deserialize<'de> for ClientStartWindow {
                 Ok(ClientStartWindow { from, to })
             }
         }
-        from.deserialize_any(ArrivalVisitor)
+        from.deserialize_any(StartWindowVisitor)
     }
 }
 

@@ -2,14 +2,16 @@
 
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
-    CommandKind, ErrorKind, ExternalRequestId, Module, ModuleCallOutcome, ModuleContext, Reply,
+    CommandKind, ErrorKind, ExternalCommandContext, ExternalCommandHandler, ExternalCommandOutcome,
+    ExternalRequestId, Reply,
 };
 
-use super::{ClientFrontend, RealClientBridge};
+use super::{RealClientBridge, RealClientIo};
 use crate::commands::{
-    CommandCall, CommandError, ConnectionMode, HandlerResult, ServedCommand, ServerIdentity,
+    CommandCall, CommandError, CommandTableEntry, ExecutingServerInfo, HandlerResult,
+    ProtocolAndSubscriptions,
 };
-use crate::resp::{Protocol, RespFrame};
+use crate::resp::{RespFrame, RespVersion};
 
 /// The limit on distinct unknown commands that are counted by name.
 const MAX_UNKNOWN_COMMANDS: usize = 100;
@@ -19,12 +21,12 @@ const MAX_UNKNOWN_COMMANDS: usize = 100;
 pub(super) struct PreparedReply {
     pub frame: Option<RespFrame>,
     /// The connection's new mode, if the request changed it.
-    pub mode: Option<ConnectionMode>,
+    pub mode: Option<ProtocolAndSubscriptions>,
     /// For `EXEC`, the queued requests whose replies it contains.
     pub queued: Vec<ExternalRequestId>,
 }
 
-impl<O: ClientFrontend> RealClientBridge<'_, O> {
+impl<O: RealClientIo> RealClientBridge<'_, O> {
     pub(super) fn prepare(&mut self, call: ExternalRequestId, frame: RespFrame) {
         self.size += frame.size();
         self.prepared.entry(call).or_default().frame = Some(frame);
@@ -40,8 +42,8 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
     fn context_of(
         &mut self,
         call: ExternalRequestId,
-        server: ServerIdentity,
-    ) -> (CommandCall<'_>, Option<&'static ServedCommand>) {
+        server: ExecutingServerInfo,
+    ) -> (CommandCall<'_>, Option<&'static CommandTableEntry>) {
         let exchange = &self.transcript.exchanges[call.0 as usize];
         let call = CommandCall {
             args: &exchange.args,
@@ -54,7 +56,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
-    fn settle(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ModuleCallOutcome {
+    fn settle(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ExternalCommandOutcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
             Err(CommandError::Usage(text)) => (RespFrame::Error(text), Reply::Module(call)),
@@ -74,13 +76,13 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             Err(CommandError::Deferred(outcome)) => return outcome,
         };
         self.prepare(call, frame);
-        ModuleCallOutcome::Reply(reply)
+        ExternalCommandOutcome::Reply(reply)
     }
 
     fn check_admission(
         &mut self,
         id: ExternalRequestId,
-        server: ServerIdentity,
+        server: ExecutingServerInfo,
     ) -> Option<ErrorKind> {
         let (call, spec) = self.context_of(id, server);
         if call.args.is_empty() {
@@ -88,7 +90,8 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             return Some(ErrorKind::UnknownCommand);
         }
         let failure = call.admit(spec).err()?;
-        let ModuleCallOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
+        let ExternalCommandOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure))
+        else {
             unreachable!("a refusal is an error");
         };
         Some(error)
@@ -98,9 +101,9 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
     fn execute(
         &mut self,
         id: ExternalRequestId,
-        server: ServerIdentity,
-        act: impl FnOnce(&mut CommandCall, &ServedCommand) -> HandlerResult,
-    ) -> (ModuleCallOutcome, Option<ConnectionMode>) {
+        server: ExecutingServerInfo,
+        act: impl FnOnce(&mut CommandCall, &CommandTableEntry) -> HandlerResult,
+    ) -> (ExternalCommandOutcome, Option<ProtocolAndSubscriptions>) {
         let is_full = self.is_full();
         let (mut call, spec) = self.context_of(id, server);
         let before = call.client.mode.clone();
@@ -119,7 +122,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
         id: ExternalRequestId,
         sentinel: &SentinelInfo,
     ) -> bool {
-        let server = ServerIdentity {
+        let server = ExecutingServerInfo {
             behaviour: self.config.behaviour,
             role: None,
             requirepass: false,
@@ -131,29 +134,37 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
     }
 }
 
-impl<O: ClientFrontend> Module for RealClientBridge<'_, O> {
+impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
     fn keys(&self, call: ExternalRequestId) -> &[u32] {
         &self.transcript.exchange(call).keys
     }
 
-    fn refuses(&mut self, call: ExternalRequestId, node: &mut ModuleContext) -> Option<ErrorKind> {
+    fn refuses(
+        &mut self,
+        call: ExternalRequestId,
+        node: &mut ExternalCommandContext,
+    ) -> Option<ErrorKind> {
         let conn = self.transcript.exchange(call).connection;
         self.transcript.connections[conn as usize].node = Some(node.connection().0);
-        self.check_admission(call, ServerIdentity::of(node))
+        self.check_admission(call, ExecutingServerInfo::of(node))
     }
 
-    fn call(&mut self, id: ExternalRequestId, node: &mut ModuleContext) -> ModuleCallOutcome {
+    fn call(
+        &mut self,
+        id: ExternalRequestId,
+        node: &mut ExternalCommandContext,
+    ) -> ExternalCommandOutcome {
         if self.transcript.exchange(id).kind == CommandKind::Exec {
             self.prepared.entry(id).or_default().queued = node.queued();
         }
         let first = self.transcript.store.next_write();
         let changes = self.transcript.store.changes;
-        let (outcome, mode) = self.execute(id, ServerIdentity::of(node), |call, spec| {
+        let (outcome, mode) = self.execute(id, ExecutingServerInfo::of(node), |call, spec| {
             call.on_node(spec, node)
         });
         let store = &mut self.transcript.store;
         if let Some(mode) = mode {
-            node.set_mode(mode.protocol == Protocol::Resp3, mode.is_subscriber());
+            node.set_mode(mode.protocol == RespVersion::Resp3, mode.is_subscriber());
             store.subscribers.insert(node.connection(), mode);
         }
         let writes = first.0..store.next_write().0;
@@ -166,7 +177,7 @@ impl<O: ClientFrontend> Module for RealClientBridge<'_, O> {
         {
             node.repeated(repeat.known_as, store.changes > changes);
         }
-        let (mut call, _) = self.context_of(id, ServerIdentity::of(node));
+        let (mut call, _) = self.context_of(id, ExecutingServerInfo::of(node));
         let subject = call.subject(node);
         let exchange = &mut self.transcript.exchanges[id.0 as usize];
         (exchange.writes, exchange.subject) = (writes, subject);

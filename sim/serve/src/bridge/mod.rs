@@ -8,7 +8,7 @@ mod relay;
 mod replay;
 mod replies;
 
-pub(crate) use replay::{RecordedSession, ReplayFrontend};
+pub(crate) use replay::{ClientRecordingReplayer, ReplayClientIo};
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,7 +16,9 @@ use std::sync::LazyLock;
 use rebound_engine::{Duration, Time};
 use rebound_net::CloseReason;
 use rebound_sim::client::{ConnSlot, Effect, Input};
-use rebound_sim::scenario::external_clients::{Effects, ExternalClients, RealReply, RealServer};
+use rebound_sim::scenario::external_clients::{
+    Effects, ExternalClients, RealReply, RealReplySource,
+};
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::{Addr, Command, CommandKind, ExternalRequestId, Request, RequestTag};
@@ -25,15 +27,15 @@ use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::PreparedReply;
 use self::relay::RealServerRelay;
-use crate::commands::{ClientInfo, ConnectionMode, ServerKind, lookup};
+use crate::commands::{ClientInfo, ProtocolAndSubscriptions, ServerKind, lookup};
 use crate::reconstruct::ReconstructedCommands;
 use crate::resp::{Arg, RespFrame};
 
 use crate::config::SessionConfig;
 use crate::step::ClientAction;
 use crate::transcript::{
-    BridgeInputEvent, ConnectionCloseCause, RequestReplyExchange, SessionTranscript,
-    SubscriptionEvent, WireConnection,
+    ClientTrafficTranscript, ConnectionCloseCause, RequestReplyExchange, SubscriptionEvent,
+    TranscriptConnection, TranscriptPosition,
 };
 
 /// The commands whose subcommands do not read or write an application's data.
@@ -50,9 +52,9 @@ fn is_http(args: &[Arg]) -> bool {
 }
 
 /// The source of steps and the destination of bytes: live sockets or a recording.
-pub(crate) trait ClientFrontend {
+pub(crate) trait RealClientIo {
     /// Returns the time of the next step, if it is before `until`.
-    fn next_step(&mut self, now: Time, until: Time, status: &ClientBridgeStatus) -> Option<Time>;
+    fn next_step(&mut self, now: Time, until: Time, status: &SimulationStatus) -> Option<Time>;
 
     /// Takes the step that `next_step` announced.
     fn take_step(&mut self, now: Time) -> ClientAction;
@@ -64,11 +66,11 @@ pub(crate) trait ClientFrontend {
     fn hang_up(&mut self, _connection: u32, _how: CloseReason) {}
 
     /// Reports that a request has received its reply.
-    fn on_reply(&mut self, _: &WireConnection, _: &RequestReplyExchange) {}
+    fn on_reply(&mut self, _: &TranscriptConnection, _: &RequestReplyExchange) {}
 }
 
-/// The state of the simulation that a [`ClientFrontend`] needs.
-pub(crate) struct ClientBridgeStatus<'a> {
+/// The state of the simulation that a [`RealClientIo`] needs.
+pub(crate) struct SimulationStatus<'a> {
     /// For each host of the network, true if it accepts connections.
     pub listening: &'a [bool],
     /// True if a request sent before the end of the load still awaits its reply.
@@ -82,7 +84,7 @@ pub(crate) struct RealClientBridge<'a, O> {
     config: &'a SessionConfig,
     reconstruction: &'a ReconstructedCommands,
     pub frontend: O,
-    pub transcript: SessionTranscript,
+    pub transcript: ClientTrafficTranscript,
     /// Replies that are crossing the simulated network.
     prepared: BTreeMap<ExternalRequestId, PreparedReply>,
     /// The connections to real servers.
@@ -91,12 +93,12 @@ pub(crate) struct RealClientBridge<'a, O> {
     is_real: bool,
     /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
-    /// The number of requests that make the session [busy](ClientBridgeStatus::is_busy).
+    /// The number of requests that make the session [busy](SimulationStatus::is_busy).
     awaited: usize,
     digest: Xxh3,
 }
 
-impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
+impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
     pub(crate) fn new(
         config: &'a SessionConfig,
         reconstruction: &'a ReconstructedCommands,
@@ -106,7 +108,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             config,
             reconstruction,
             frontend,
-            transcript: SessionTranscript::default(),
+            transcript: ClientTrafficTranscript::default(),
             prepared: BTreeMap::new(),
             relays: BTreeMap::new(),
             is_real: config.behaviour.binaries().is_some(),
@@ -120,7 +122,10 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     pub(crate) fn run(config: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
         static EMPTY: LazyLock<ReconstructedCommands> = LazyLock::new(Default::default);
         let mut bridge = RealClientBridge::new(config, &EMPTY, frontend);
-        let mut runner = ScenarioRunner::new(RecordedSession::empty_plan(config), config.behaviour);
+        let mut runner = ScenarioRunner::new(
+            ClientRecordingReplayer::empty_plan(config),
+            config.behaviour,
+        );
         runner.run_with_external(config.seed, &mut bridge, sink);
         bridge
     }
@@ -142,7 +147,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     /// Starts a new moment, and emits the client events reconstructed for it.
     fn advance(&mut self, at: Time, effects: &mut Effects) {
         let number = self.transcript.latest.number + 1;
-        self.transcript.latest = BridgeInputEvent { number, at };
+        self.transcript.latest = TranscriptPosition { number, at };
         let events = self.reconstruction.events(number);
         effects.extend(events.map(|(client, note)| (client, Effect::Note(note))));
     }
@@ -150,9 +155,9 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {
         let conn = self.transcript.connections.len() as u32;
         let sentinel = self.config.plan.sentinel_listening(address);
-        self.transcript.connections.push(WireConnection {
+        self.transcript.connections.push(TranscriptConnection {
             client: ClientInfo::new(conn + 1, address, port),
-            mode: ConnectionMode::default(),
+            mode: ProtocolAndSubscriptions::default(),
             server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
             node: None,
             is_connected: false,
@@ -161,7 +166,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             unanswered: [].into(),
             postponed: Vec::new(),
         });
-        self.size += 2 * size_of::<WireConnection>();
+        self.size += 2 * size_of::<TranscriptConnection>();
         self.emit(conn, Effect::Dial(ConnSlot(conn), address), effects);
     }
 
@@ -174,7 +179,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     ) -> Option<ExternalRequestId> {
         self.size +=
             2 * size_of::<RequestReplyExchange>() + args.iter().map(Arg::size).sum::<usize>();
-        let SessionTranscript {
+        let ClientTrafficTranscript {
             connections,
             exchanges,
             store,
@@ -253,7 +258,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             ConnectionCloseCause::Client | ConnectionCloseCause::End => SubscriptionEvent::Left,
         };
         let before = self.transcript.connection(conn).mode.clone();
-        self.record_channel_changes(conn, (&before, &ConnectionMode::default()), gone);
+        self.record_channel_changes(conn, (&before, &ProtocolAndSubscriptions::default()), gone);
     }
 
     fn hang_up(&mut self, conn: u32, how: CloseReason, effects: &mut Effects) {
@@ -265,7 +270,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     fn record_channel_changes(
         &mut self,
         conn: u32,
-        (one, other): (&ConnectionMode, &ConnectionMode),
+        (one, other): (&ProtocolAndSubscriptions, &ProtocolAndSubscriptions),
         what: impl Fn(u32) -> SubscriptionEvent,
     ) {
         let transcript = &mut self.transcript;
@@ -281,10 +286,10 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     }
 }
 
-impl<O: ClientFrontend> ExternalClients for RealClientBridge<'_, O> {
+impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
         self.transcript.latest.at = now;
-        let status = ClientBridgeStatus {
+        let status = SimulationStatus {
             listening,
             is_busy: self.awaited > 0,
             is_full: self.is_full(),
@@ -360,7 +365,7 @@ impl<O: ClientFrontend> ExternalClients for RealClientBridge<'_, O> {
         &mut self,
         conn: ConnSlot,
         bytes: &[u8],
-        server: &RealServer<'_>,
+        server: &RealReplySource<'_>,
     ) -> Vec<RealReply> {
         self.relay_output(conn, bytes, server)
     }

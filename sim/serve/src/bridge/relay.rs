@@ -7,14 +7,14 @@ use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::simulated_ip;
-use rebound_sim::scenario::external_clients::{RealReply, RealServer};
+use rebound_sim::scenario::external_clients::{RealReply, RealReplySource};
 use rebound_sim::valkey::{Command, ExternalRequestId, Reply, Request};
 
-use super::{ClientFrontend, RealClientBridge};
+use super::{RealClientBridge, RealClientIo};
 use crate::commands::ServerKind;
 use crate::config::HOST;
 use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
-use crate::resp::{Arg, Protocol, RespFrame};
+use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// The state of one connection to a real server.
 #[derive(Debug, Default)]
@@ -44,7 +44,7 @@ fn summary(tokens: &[RespToken]) -> String {
     }
 }
 
-impl<O: ClientFrontend> RealClientBridge<'_, O> {
+impl<O: RealClientIo> RealClientBridge<'_, O> {
     /// Returns the bytes of a request that has reached a real server.
     pub(super) fn relay_request(&mut self, request: Request) -> Vec<u8> {
         let Command::Module(_, call) = request.command else {
@@ -59,7 +59,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
         }
         let mut bytes = Vec::new();
         RespFrame::array(exchange.args.iter().cloned().map(RespFrame::Bulk))
-            .encode(Protocol::Resp2, &mut bytes);
+            .encode(RespVersion::Resp2, &mut bytes);
         bytes
     }
 
@@ -68,7 +68,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
         &mut self,
         ConnSlot(conn): ConnSlot,
         bytes: &[u8],
-        server: &RealServer<'_>,
+        server: &RealReplySource<'_>,
     ) -> Vec<RealReply> {
         let mut relay = self.relays.remove(&conn).unwrap_or_default();
         let connection = &mut self.transcript.connections[conn as usize];

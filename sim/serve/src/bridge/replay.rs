@@ -6,33 +6,33 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::{
-    ClientExit, ExternalClient, ExternalClients, RecordedClients,
+    ClientExitState, ExternalClient, ExternalClients, RecordedClients,
 };
 use rebound_sim::valkey::{ExternalRequestId, WriteId};
 
-use super::{ClientBridgeStatus, ClientFrontend, RealClientBridge};
+use super::{RealClientBridge, RealClientIo, SimulationStatus};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
-use crate::step::{ClientAction, SessionStep};
+use crate::step::{ClientAction, TimedClientAction};
 
 /// The frontend that replays recorded steps.
-pub(crate) struct ReplayFrontend<'a> {
-    pub steps: &'a [SessionStep],
+pub(crate) struct ReplayClientIo<'a> {
+    pub steps: &'a [TimedClientAction],
     /// The bytes sent to each connection; empty if they are not collected.
     pub received: Vec<Vec<u8>>,
 }
 
-impl ReplayFrontend<'_> {
-    pub(crate) fn of(steps: &[SessionStep]) -> ReplayFrontend<'_> {
-        ReplayFrontend {
+impl ReplayClientIo<'_> {
+    pub(crate) fn of(steps: &[TimedClientAction]) -> ReplayClientIo<'_> {
+        ReplayClientIo {
             steps,
             received: Vec::new(),
         }
     }
 }
 
-impl ClientFrontend for ReplayFrontend<'_> {
-    fn next_step(&mut self, _: Time, until: Time, _: &ClientBridgeStatus) -> Option<Time> {
+impl RealClientIo for ReplayClientIo<'_> {
+    fn next_step(&mut self, _: Time, until: Time, _: &SimulationStatus) -> Option<Time> {
         Some(Time(self.steps.first()?.at_ns)).filter(|at| *at < until)
     }
 
@@ -50,10 +50,10 @@ impl ClientFrontend for ReplayFrontend<'_> {
 
 /// A session in the form that a plan holds.
 #[derive(Debug)]
-pub(crate) struct RecordedSession {
+pub(crate) struct ClientRecordingReplayer {
     pub file: String,
     pub config: SessionConfig,
-    pub steps: Vec<SessionStep>,
+    pub steps: Vec<TimedClientAction>,
     pub reconstruction: ReconstructedCommands,
     /// A summary of each request and of its reply.
     pub summaries: Vec<(String, String)>,
@@ -61,10 +61,10 @@ pub(crate) struct RecordedSession {
     pub cut_short: Option<String>,
 }
 
-impl RecordedSession {
+impl ClientRecordingReplayer {
     /// Returns the plan for the first pass, which has no recorded steps yet.
     pub(crate) fn empty_plan(config: &SessionConfig) -> Arc<Plan> {
-        let empty = RecordedSession {
+        let empty = ClientRecordingReplayer {
             file: String::new(),
             config: config.clone(),
             steps: Vec::new(),
@@ -81,12 +81,12 @@ impl RecordedSession {
     }
 }
 
-impl RecordedClients for RecordedSession {
+impl RecordedClients for ClientRecordingReplayer {
     fn guests(&self) -> Box<dyn ExternalClients + '_> {
         Box::new(RealClientBridge::new(
             &self.config,
             &self.reconstruction,
-            ReplayFrontend::of(&self.steps),
+            ReplayClientIo::of(&self.steps),
         ))
     }
 
@@ -119,7 +119,7 @@ impl RecordedClients for RecordedSession {
         self.channels.get(&channel).map(String::as_str)
     }
 
-    fn departures(&self) -> &[ClientExit] {
+    fn departures(&self) -> &[ClientExitState] {
         &self.reconstruction.departures
     }
 

@@ -4,7 +4,7 @@ use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
 use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::{ClientFrontend, RealClientBridge, is_http};
+use super::{RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
 use crate::resp::RespFrame;
 use crate::transcript::{ConnectionCloseCause, SubscriptionEvent};
@@ -12,7 +12,7 @@ use crate::transcript::{ConnectionCloseCause, SubscriptionEvent};
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
 const MAX_REPLY_BYTES: usize = 64 << 20;
 
-impl<O: ClientFrontend> RealClientBridge<'_, O> {
+impl<O: RealClientIo> RealClientBridge<'_, O> {
     fn send(&mut self, conn: u32, frame: &RespFrame) {
         let mut bytes = Vec::new();
         frame.encode(self.transcript.connection(conn).mode.protocol, &mut bytes);

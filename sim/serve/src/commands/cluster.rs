@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{
-    Addr, BaseVersion, ClusterHealth, ClusterInfo, ClusterMember, Command, ErrorKind, HashSlot,
-    NodeId, Reply,
+    Addr, BaseVersion, ClusterHealth, ClusterInfo, Command, ErrorKind, HashSlot, NodeId, Reply,
+    ReportedClusterNode,
 };
 
 use super::{CommandCall, HandlerResult, Node, native};
@@ -70,11 +70,11 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let mut shards: BTreeMap<NodeId, Vec<ClusterMember>> = BTreeMap::new();
+    let mut shards: BTreeMap<NodeId, Vec<ReportedClusterNode>> = BTreeMap::new();
     for member in survey(node)?.members {
         shards.entry(member.shard).or_default().push(member);
     }
-    let described = |member: &ClusterMember| {
+    let described = |member: &ReportedClusterNode| {
         let health = match (member.failed, member.replica_of, member.offset) {
             (true, ..) => "fail",
             (false, Some(_), 0) => "loading",
@@ -147,7 +147,7 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (myself, _)) = (survey(node)?, node.connection());
     let members = || survey.members.iter();
-    let slots = |counts: fn(&ClusterMember) -> bool| -> u64 {
+    let slots = |counts: fn(&ReportedClusterNode) -> bool| -> u64 {
         let owned = members()
             .filter(|member| counts(member))
             .flat_map(|member| &member.slots);

@@ -6,9 +6,11 @@ use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, MessageId, Role
 
 use super::lookup::wrong_arity;
 use super::store::DATABASES;
-use super::{CommandCall, CommandError, ConnectionMode, HandlerResult, Node, integer, native};
+use super::{
+    CommandCall, CommandError, HandlerResult, Node, ProtocolAndSubscriptions, integer, native,
+};
 use crate::config::HOST;
-use crate::resp::{Arg, Protocol, RespFrame};
+use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// The server's state for a real client's connection, beyond what the model keeps.
 #[derive(Debug)]
@@ -24,7 +26,7 @@ pub(crate) struct ClientInfo {
     pub version: Option<Arg>,
     pub(super) database: u8,
     authenticated: bool,
-    pub mode: ConnectionMode,
+    pub mode: ProtocolAndSubscriptions,
     /// The deliveries of messages that the connection published to itself, while they cross the
     /// network.
     pub own_messages: BTreeMap<MessageId, Vec<RespFrame>>,
@@ -42,7 +44,7 @@ impl ClientInfo {
             version: None,
             database: 0,
             authenticated: false,
-            mode: ConnectionMode::default(),
+            mode: ProtocolAndSubscriptions::default(),
             own_messages: BTreeMap::new(),
         }
     }
@@ -90,8 +92,8 @@ fn attribute(what: &str, value: &Arg) -> Result<Option<Arg>, CommandError> {
 pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
     let protocol = match call.args.get(1).map(Arg::integer) {
         None => call.client.mode.protocol,
-        Some(Some(2)) => Protocol::Resp2,
-        Some(Some(3)) => Protocol::Resp3,
+        Some(Some(2)) => RespVersion::Resp2,
+        Some(Some(3)) => RespVersion::Resp3,
         Some(Some(_)) => {
             return Err(CommandError::Usage(
                 "NOPROTO unsupported protocol version".to_owned(),
@@ -168,7 +170,7 @@ pub(super) fn ping(call: &mut CommandCall) -> HandlerResult {
     }
     let echo = call.args.get(1).cloned().map(RespFrame::Bulk);
     let mode = &call.client.mode;
-    if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
+    if mode.is_subscriber() && mode.protocol == RespVersion::Resp2 {
         let echo = echo.unwrap_or(RespFrame::text(""));
         return Ok(RespFrame::array([RespFrame::text("pong"), echo]));
     }
@@ -204,7 +206,7 @@ pub(super) fn reset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     call.client.name = None;
     call.client.database = 0;
     call.client.authenticated = false;
-    call.client.mode = ConnectionMode::default();
+    call.client.mode = ProtocolAndSubscriptions::default();
     Ok(RespFrame::Status("RESET"))
 }
 

@@ -3,7 +3,7 @@
 use rebound_sim::valkey::{BaseVersion, Flags};
 
 use super::lookup::lookup;
-use super::table::{KeySpec, ServedCommand};
+use super::table::{CommandTableEntry, KeySpec};
 use super::{CommandCall, CommandError, HandlerResult};
 use crate::resp::RespFrame;
 
@@ -63,7 +63,7 @@ fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
     fields.push(RespFrame::Set(Vec::new()));
     if call.server.behaviour.base >= BaseVersion::V7_0 {
         let is_own =
-            |spec: &&ServedCommand| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
+            |spec: &&CommandTableEntry| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
         let subcommands = call.commands().filter(is_own);
         fields.extend([
             RespFrame::Set(Vec::new()),

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use rebound_sim::valkey::{ErrorKind, ModuleCallOutcome};
+use rebound_sim::valkey::{ErrorKind, ExternalCommandOutcome};
 
 use super::lookup::wrong_arity;
 use super::store::{List, ValueObject};
@@ -78,7 +78,7 @@ fn timeout(arg: &Arg) -> Result<u32, CommandError> {
 fn block(call: &mut CommandCall, keys: &[Arg], timeout_ms: u32) -> HandlerResult {
     let keys = keys.iter().map(|key| call.key(key));
     let keys = keys.collect::<Result<_, _>>()?;
-    Err(CommandError::Deferred(ModuleCallOutcome::Block {
+    Err(CommandError::Deferred(ExternalCommandOutcome::Block {
         keys,
         timeout_ms,
     }))

@@ -3,7 +3,7 @@
 
 use rebound_sim::valkey::{BaseVersion, Behaviour, CommandKind, ErrorKind};
 
-use super::table::{CommandHandler, ServedCommand, TABLE};
+use super::table::{CommandHandler, CommandTableEntry, TABLE};
 use super::{CommandCall, CommandError};
 use crate::resp::Arg;
 
@@ -16,7 +16,7 @@ pub(crate) enum ServerKind {
 
 impl ServerKind {
     /// Returns the commands that this kind of server has in any version.
-    fn commands(self) -> impl Iterator<Item = &'static ServedCommand> {
+    fn commands(self) -> impl Iterator<Item = &'static CommandTableEntry> {
         TABLE.iter().filter(move |spec| match spec.handler {
             CommandHandler::Node(_) => self == ServerKind::Node,
             CommandHandler::Sentinel(_) => self == ServerKind::Sentinel,
@@ -28,7 +28,7 @@ impl ServerKind {
     fn subcommands(
         self,
         name: &Arg,
-    ) -> impl Iterator<Item = (&'static str, &'static ServedCommand)> {
+    ) -> impl Iterator<Item = (&'static str, &'static CommandTableEntry)> {
         self.commands().filter_map(|spec| {
             let (container, own) = spec.name.split_once('|')?;
             name.is(container).then_some((own, spec))
@@ -37,7 +37,7 @@ impl ServerKind {
 }
 
 /// Returns the table entry for a request.
-pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static ServedCommand> {
+pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static CommandTableEntry> {
     let name = args.first().filter(|name| !name.contains(&b'|'))?;
     let plain = server_kind.commands().find(|spec| name.is(spec.name));
     match args.get(1) {
@@ -52,7 +52,7 @@ pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static S
     }
 }
 
-impl ServedCommand {
+impl CommandTableEntry {
     pub(super) fn accepts_arity(&self, args: &[Arg]) -> bool {
         let count = args.len() as i64;
         count == self.arity || (self.arity < 0 && count >= -self.arity)
@@ -81,7 +81,7 @@ pub(super) fn wrong_arity(name: &str) -> String {
 
 impl CommandCall<'_> {
     /// Returns the commands that this server's version has.
-    pub(super) fn commands(&self) -> impl Iterator<Item = &'static ServedCommand> + use<> {
+    pub(super) fn commands(&self) -> impl Iterator<Item = &'static CommandTableEntry> + use<> {
         let server = self.server;
         (server.server_kind().commands()).filter(move |spec| spec.exists_in(server.behaviour))
     }
@@ -89,8 +89,8 @@ impl CommandCall<'_> {
     /// Checks a command's existence, arity and authentication.
     pub(crate) fn admit(
         &self,
-        spec: Option<&'static ServedCommand>,
-    ) -> Result<&'static ServedCommand, CommandError> {
+        spec: Option<&'static CommandTableEntry>,
+    ) -> Result<&'static CommandTableEntry, CommandError> {
         use CommandKind::{Auth, Hello, Quit, Reset};
         let checked = match spec.filter(|spec| spec.exists_in(self.server.behaviour)) {
             Some(spec) if spec.accepts_arity(self.args) => Ok(spec),

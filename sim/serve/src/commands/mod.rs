@@ -20,14 +20,15 @@ mod transactions;
 
 pub(crate) use connection::ClientInfo;
 pub(crate) use lookup::{ServerKind, lookup};
-pub(crate) use pubsub::ConnectionMode;
+pub(crate) use pubsub::ProtocolAndSubscriptions;
 pub(crate) use sentinel::event;
-pub(crate) use store::ClientDataStore;
-pub(crate) use table::ServedCommand;
+pub(crate) use store::RealClientDataStore;
+pub(crate) use table::CommandTableEntry;
 
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
-    Behaviour, Command, ErrorKind, ModuleCallOutcome, ModuleContext as Node, Reply, Role,
+    Behaviour, Command, ErrorKind, ExternalCommandContext as Node, ExternalCommandOutcome, Reply,
+    Role,
 };
 
 use self::table::CommandHandler;
@@ -38,13 +39,13 @@ use crate::resp::{Arg, RespFrame};
 pub(crate) struct CommandCall<'a> {
     pub args: &'a [Arg],
     pub client: &'a mut ClientInfo,
-    pub store: &'a mut ClientDataStore,
+    pub store: &'a mut RealClientDataStore,
     pub config: &'a SessionConfig,
-    pub server: ServerIdentity,
+    pub server: ExecutingServerInfo,
 }
 
 impl CommandCall<'_> {
-    pub(crate) fn on_node(&mut self, spec: &ServedCommand, node: &mut Node) -> HandlerResult {
+    pub(crate) fn on_node(&mut self, spec: &CommandTableEntry, node: &mut Node) -> HandlerResult {
         match spec.handler {
             CommandHandler::Node(handler) => handler(self, node),
             CommandHandler::Both(handler) => handler(self),
@@ -54,7 +55,7 @@ impl CommandCall<'_> {
 
     pub(crate) fn on_sentinel(
         &mut self,
-        spec: &ServedCommand,
+        spec: &CommandTableEntry,
         sentinel: &SentinelInfo,
     ) -> HandlerResult {
         match spec.handler {
@@ -67,17 +68,17 @@ impl CommandCall<'_> {
 
 /// The properties of the executing server that handlers need.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct ServerIdentity {
+pub(crate) struct ExecutingServerInfo {
     pub behaviour: &'static Behaviour,
     /// `None` for a Sentinel.
     pub role: Option<Role>,
     pub requirepass: bool,
 }
 
-impl ServerIdentity {
-    pub(crate) fn of(node: &Node) -> ServerIdentity {
+impl ExecutingServerInfo {
+    pub(crate) fn of(node: &Node) -> ExecutingServerInfo {
         let primary = node.server().primary();
-        ServerIdentity {
+        ExecutingServerInfo {
             behaviour: node.behaviour(),
             role: Some(primary.map_or(Role::Primary, |_| Role::Replica)),
             requirepass: node.config().requirepass,
@@ -102,7 +103,7 @@ pub(crate) enum CommandError {
     /// Rebound does not implement `what`, which Valkey may or may not have.
     Unknown { what: String, text: String },
     /// The model completes the command, for example by blocking.
-    Deferred(ModuleCallOutcome),
+    Deferred(ExternalCommandOutcome),
 }
 
 impl CommandError {

@@ -4,18 +4,18 @@ use rebound_sim::valkey::BaseVersion;
 use rpds::RedBlackTreeSet;
 
 use super::{CommandCall, CommandError, HandlerResult, Node, glob};
-use crate::resp::{Arg, Protocol, RespFrame};
+use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// A connection's protocol and subscriptions. It is cheap to clone, and travels with the reply that
 /// changes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ConnectionMode {
-    pub protocol: Protocol,
+pub(crate) struct ProtocolAndSubscriptions {
+    pub protocol: RespVersion,
     pub channels: RedBlackTreeSet<Arg>,
     patterns: RedBlackTreeSet<Arg>,
 }
 
-impl ConnectionMode {
+impl ProtocolAndSubscriptions {
     fn subscriptions(&self) -> usize {
         self.channels.size() + self.patterns.size()
     }

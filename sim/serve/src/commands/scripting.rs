@@ -5,14 +5,14 @@ use rebound_sim::valkey::{BaseVersion, CommandKind, ErrorKind, Flags, NodeId};
 
 use super::lookup::{ServerKind, lookup};
 use super::lua::{self, LuaExpression};
-use super::table::ServedCommand;
-use super::{ClientDataStore, CommandCall, CommandError, HandlerResult, Node, integer};
+use super::table::CommandTableEntry;
+use super::{CommandCall, CommandError, HandlerResult, Node, RealClientDataStore, integer};
 use crate::resp::{Arg, RespFrame};
 
-impl ClientDataStore {
+impl RealClientDataStore {
     /// Returns the kind that the gates use for a request. A script's shebang line may declare flags
     /// (`evalGetCommandFlags`).
-    pub(crate) fn kind(&self, spec: &ServedCommand, args: &[Arg]) -> CommandKind {
+    pub(crate) fn kind(&self, spec: &CommandTableEntry, args: &[Arg]) -> CommandKind {
         let (CommandKind::Eval, Some(script)) = (spec.kind, args.get(1)) else {
             return spec.kind;
         };
@@ -103,7 +103,7 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         call.args[1].clone()
     };
     let (sha, statements) = compile(call, node, &source)?;
-    let script = RunningScript {
+    let script = LuaScriptContext {
         sha,
         keys,
         arguments,
@@ -117,14 +117,14 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 /// The inputs of a running script.
-struct RunningScript<'a> {
+struct LuaScriptContext<'a> {
     sha: String,
     keys: &'a [Arg],
     arguments: &'a [Arg],
     read_only: bool,
 }
 
-impl RunningScript<'_> {
+impl LuaScriptContext<'_> {
     /// Evaluates an expression to a reply (`luaReplyToServerReply`). `nil` gives `None`, which ends
     /// a table.
     fn value(

@@ -2,7 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::sentinel::{
-    self, InstanceId, InstanceInfo, SentinelEvent, SentinelId, SentinelInfo,
+    self, InstanceId, MonitoredInstanceInfo, SentinelEvent, SentinelId, SentinelInfo,
 };
 use rebound_sim::valkey::{AddressBook, Role};
 
@@ -73,7 +73,7 @@ pub(crate) fn event(
 }
 
 /// `addReplySentinelValkeyInstance`
-fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> RespFrame {
+fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &MonitoredInstanceInfo) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
     let (session, config) = (call.config, survey.config);
     let process = match entry.who {
@@ -155,7 +155,7 @@ pub(super) fn sentinels(call: &mut CommandCall, survey: &SentinelInfo) -> Handle
 fn describe_all(
     call: &CommandCall,
     survey: &SentinelInfo,
-    entries: &[InstanceInfo],
+    entries: &[MonitoredInstanceInfo],
 ) -> HandlerResult {
     check_name(call)?;
     let described = entries.iter().map(|entry| describe(call, survey, entry));

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_sim::valkey::{ConnSlot, ErrorKind, HashSlot, MessageId, NodeId, ReplOp, WriteId};
 use rpds::RedBlackTreeMap;
 
-use super::{CommandCall, CommandError, ConnectionMode, Node};
+use super::{CommandCall, CommandError, Node, ProtocolAndSubscriptions};
 use crate::resp::Arg;
 
 /// The default of `databases`.
@@ -36,7 +36,7 @@ type DbKey = (u8, Arg);
 
 /// All data that real clients have sent to any server.
 #[derive(Debug, Default)]
-pub(crate) struct ClientDataStore {
+pub(crate) struct RealClientDataStore {
     keys: BTreeMap<DbKey, u32>,
     names: BTreeMap<u32, DbKey>,
     keys_in_slot: BTreeMap<HashSlot, u32>,
@@ -51,12 +51,12 @@ pub(crate) struct ClientDataStore {
     /// The channel and the text of each message.
     pub messages: BTreeMap<MessageId, (Arg, Arg)>,
     /// The subscriptions of each connection, as its node currently sees them.
-    pub subscribers: BTreeMap<(NodeId, ConnSlot), ConnectionMode>,
+    pub subscribers: BTreeMap<(NodeId, ConnSlot), ProtocolAndSubscriptions>,
     /// Scripts by SHA1, with the processes that have cached them.
     pub(super) scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
 }
 
-impl ClientDataStore {
+impl RealClientDataStore {
     /// Returns the model's ID of a key, or `None` if its slot has no IDs left.
     pub(crate) fn key(&mut self, database: u8, key: &Arg) -> Option<u32> {
         let name = (database, key.clone());

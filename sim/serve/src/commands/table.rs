@@ -12,7 +12,7 @@ use crate::resp::Arg;
 
 /// An entry of the command table: a command or a subcommand.
 #[derive(Debug)]
-pub(crate) struct ServedCommand {
+pub(crate) struct CommandTableEntry {
     /// The full name, such as `get` or `client|id`.
     pub name: &'static str,
     /// The number of arguments, including the name. If negative, the minimum.
@@ -78,7 +78,7 @@ impl KeySpec {
 
 macro_rules! table {
     ($($name:literal $arity:literal $kind:ident $keys:ident $server:ident $handler:path;)*) => {
-        pub(super) const TABLE: &[ServedCommand] = &[$(ServedCommand {
+        pub(super) const TABLE: &[CommandTableEntry] = &[$(CommandTableEntry {
             name: $name,
             arity: $arity,
             kind: CommandKind::$kind,

@@ -1,6 +1,6 @@
 //! Handlers that pass real clients' transactions and `WAIT` to the model (multi.c, replication.c).
 
-use rebound_sim::valkey::{Command, ModuleCallOutcome};
+use rebound_sim::valkey::{Command, ExternalCommandOutcome};
 
 use super::{CommandCall, CommandError, HandlerResult, Node, integer, native};
 use crate::resp::RespFrame;
@@ -10,7 +10,7 @@ pub(super) fn multi(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn exec(_: &mut CommandCall, _: &mut Node) -> HandlerResult {
-    Err(CommandError::Deferred(ModuleCallOutcome::Execute(
+    Err(CommandError::Deferred(ExternalCommandOutcome::Execute(
         Command::Exec,
     )))
 }
@@ -44,7 +44,9 @@ pub(super) fn wait(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         },
     };
     if node.may_block() {
-        Err(CommandError::Deferred(ModuleCallOutcome::Execute(command)))
+        Err(CommandError::Deferred(ExternalCommandOutcome::Execute(
+            command,
+        )))
     } else {
         native(node, command)
     }

@@ -7,12 +7,12 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Addr, Reply};
-use rebound_view::{FocusedStory, RunState, StoryFilter, StoryKind, StoryLine};
+use rebound_view::{FocusedNarrator, RunState, StoryFilter, StoryKind, StoryLine};
 
-use crate::bridge::RecordedSession;
+use crate::bridge::ClientRecordingReplayer;
 use crate::config::SessionConfig;
 use crate::reconstruct::name;
-use crate::transcript::{RequestReplyExchange, WireConnection};
+use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
 /// The minimum interval between identical lines about a client.
 const REPEAT_INTERVAL: Duration = Duration::secs(1);
@@ -25,13 +25,13 @@ pub(super) type LineSink<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
 /// A sink that reports node, operator and fault events, as `rebound replay` does.
 pub(super) struct ServerEventPrinter<'a> {
     run: RunState,
-    story: FocusedStory<()>,
+    story: FocusedNarrator<()>,
     line_sink: &'a LineSink<'a>,
 }
 
 impl<'a> ServerEventPrinter<'a> {
     pub(super) fn new(config: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
-        let plan = RecordedSession::empty_plan(config);
+        let plan = ClientRecordingReplayer::empty_plan(config);
         let filter = StoryFilter {
             kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
             from,
@@ -39,7 +39,7 @@ impl<'a> ServerEventPrinter<'a> {
         };
         ServerEventPrinter {
             run: RunState::new(&plan, config.behaviour),
-            story: FocusedStory::new(&plan, filter, None),
+            story: FocusedNarrator::new(&plan, filter, None),
             line_sink,
         }
     }
@@ -67,7 +67,7 @@ impl ClientErrorPrinter {
     pub(super) fn line(
         &mut self,
         config: &SessionConfig,
-        connection: &WireConnection,
+        connection: &TranscriptConnection,
         exchange: &RequestReplyExchange,
     ) -> Option<StoryLine> {
         let ((moment, reply), code) = (exchange.answer?, exchange.error_code());

@@ -21,16 +21,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::commentary::{LineSink, ServerEventPrinter};
-use self::pacing::{LiveFrontend, MAX_SLEEP, PacingState};
+use self::pacing::{MAX_SLEEP, RealTimePacingState, SocketClientIo};
 use self::sockets::SocketTable;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
-use crate::session::Session;
-use crate::step::{ClientAction, SessionEndReason};
+use crate::session::RealClientRecording;
+use crate::step::{ClientAction, ServeEndReason};
 
 /// Options for serving a scenario.
 #[derive(Copy, Clone, Debug)]
-pub struct Options {
+pub struct ServeOptions {
     /// The first of a range of consecutive ports, or `None` for any free ports.
     pub port: Option<u16>,
     /// Virtual seconds per real second. Must be positive.
@@ -74,8 +74,8 @@ pub struct ListenAddress {
 #[derive(Debug)]
 pub struct ServeOutcome {
     /// The recorded session.
-    pub session: Session,
-    /// The number of connections rejected because of [`Options::max_connections`].
+    pub session: RealClientRecording,
+    /// The number of connections rejected because of [`ServeOptions::max_connections`].
     pub turned_away: u64,
     /// The largest lag of the servers behind the wall clock, in virtual time.
     pub late: Duration,
@@ -83,18 +83,21 @@ pub struct ServeOutcome {
 
 /// A scenario's servers, listening on loopback. Their clock starts with the first connection.
 #[derive(Debug)]
-pub struct LiveServer {
+pub struct LoopbackDeployment {
     config: SessionConfig,
-    options: Options,
+    options: ServeOptions,
     sockets: SocketTable,
 }
 
-impl LiveServer {
+impl LoopbackDeployment {
     /// Opens the ports.
     ///
     /// # Errors
     /// If a port is unavailable.
-    pub fn bind(mut config: SessionConfig, options: Options) -> io::Result<LiveServer> {
+    pub fn bind(
+        mut config: SessionConfig,
+        options: ServeOptions,
+    ) -> io::Result<LoopbackDeployment> {
         let count = config.ports.len();
         let ports: Vec<u16> = match options.port {
             Some(first) => (first..=u16::MAX).take(count).collect(),
@@ -108,7 +111,7 @@ impl LiveServer {
         }
         let sockets = SocketTable::new(&ports, options.max_connections, config.behaviour)?;
         config.ports = sockets.ports();
-        Ok(LiveServer {
+        Ok(LoopbackDeployment {
             config,
             options,
             sockets,
@@ -144,10 +147,10 @@ impl LiveServer {
     /// If a port cannot be reopened, or polling the sockets fails.
     pub fn serve(
         self,
-        ends: &mut dyn FnMut() -> Option<SessionEndReason>,
+        ends: &mut dyn FnMut() -> Option<ServeEndReason>,
         tell: &dyn Fn(StoryLine),
     ) -> io::Result<ServeOutcome> {
-        let LiveServer {
+        let LoopbackDeployment {
             mut config,
             options,
             mut sockets,
@@ -163,14 +166,14 @@ impl LiveServer {
         config.unix_ms =
             (date.as_nanos().saturating_sub(start_time.nanos().into()) / 1_000_000) as i64;
         let line_sink = LineSink::new(Some(tell));
-        let live = LiveFrontend {
+        let live = SocketClientIo {
             config: &config,
             options,
             sockets,
             line_sink: &line_sink,
             ends,
             started: (Instant::now(), start_time),
-            progress: PacingState::default(),
+            progress: RealTimePacingState::default(),
         };
         let mut printer = ServerEventPrinter::new(&config, &line_sink, start_time);
         let bridge = RealClientBridge::run(&config, live, &mut printer);
@@ -178,7 +181,7 @@ impl LiveServer {
         live.sockets.flush();
         live.progress.failure.map_or(Ok(()), Err)?;
         Ok(ServeOutcome {
-            session: Session {
+            session: RealClientRecording {
                 setting: config.clone(),
                 steps: live.progress.steps,
                 digest,

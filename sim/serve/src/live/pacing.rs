@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use rebound_engine::Time;
 use rebound_net::CloseReason;
 
-use super::Options;
+use super::ServeOptions;
 use super::commentary::{ClientErrorPrinter, LineSink};
 use super::sockets::SocketTable;
-use crate::bridge::{ClientBridgeStatus, ClientFrontend};
+use crate::bridge::{RealClientIo, SimulationStatus};
 use crate::config::SessionConfig;
-use crate::step::{ClientAction, SessionEndReason, SessionStep};
-use crate::transcript::{RequestReplyExchange, WireConnection};
+use crate::step::{ClientAction, ServeEndReason, TimedClientAction};
+use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
 /// The longest interval between checks for a request to stop.
 pub(super) const MAX_SLEEP: Duration = Duration::from_millis(20);
@@ -26,20 +26,20 @@ const MAX_CATCH_UP: Duration = Duration::from_millis(2);
 const LINGER: rebound_engine::Duration = rebound_engine::Duration::millis(10);
 
 /// The frontend for real clients on live sockets.
-pub(super) struct LiveFrontend<'a> {
+pub(super) struct SocketClientIo<'a> {
     pub config: &'a SessionConfig,
-    pub options: Options,
+    pub options: ServeOptions,
     pub sockets: SocketTable,
     pub line_sink: &'a LineSink<'a>,
-    pub ends: &'a mut dyn FnMut() -> Option<SessionEndReason>,
+    pub ends: &'a mut dyn FnMut() -> Option<ServeEndReason>,
     /// The wall-clock and virtual times of the first connection.
     pub started: (Instant, Time),
-    pub progress: PacingState,
+    pub progress: RealTimePacingState,
 }
 
 /// The state that a live session accumulates.
 #[derive(Default)]
-pub(super) struct PacingState {
+pub(super) struct RealTimePacingState {
     /// The wall-clock time of the last poll or step.
     last_poll: Option<Instant>,
     /// The arrival time of the actions that are not yet steps.
@@ -48,15 +48,15 @@ pub(super) struct PacingState {
     waiting: BTreeMap<u32, Time>,
     lingering: BTreeSet<(Time, u32)>,
     /// The reason for the end, and its time, which is delayed so that replies in flight can arrive.
-    ending: Option<(SessionEndReason, Time)>,
+    ending: Option<(ServeEndReason, Time)>,
     commentary: ClientErrorPrinter,
-    pub steps: Vec<SessionStep>,
+    pub steps: Vec<TimedClientAction>,
     /// The largest lag of virtual time behind the wall clock.
     pub late: rebound_engine::Duration,
     pub failure: Option<io::Error>,
 }
 
-impl LiveFrontend<'_> {
+impl SocketClientIo<'_> {
     /// Returns the wall clock as virtual time.
     fn clock(&self) -> Time {
         let (started, start_time) = self.started;
@@ -79,7 +79,7 @@ impl LiveFrontend<'_> {
     }
 
     /// Polls the sockets, waiting until the virtual time `until` at the latest.
-    fn poll(&mut self, until: Time, status: &ClientBridgeStatus) -> io::Result<()> {
+    fn poll(&mut self, until: Time, status: &SimulationStatus) -> io::Result<()> {
         // Close a port before its clients learn that the process is gone, since they redial
         // immediately.
         self.sync_ports(status.listening)?;
@@ -108,13 +108,13 @@ impl LiveFrontend<'_> {
         Ok(())
     }
 
-    fn end(&mut self, reached: Time, status: &ClientBridgeStatus) -> Option<SessionEndReason> {
+    fn end(&mut self, reached: Time, status: &SimulationStatus) -> Option<ServeEndReason> {
         let is_over = reached >= self.config.plan.limits.load_until && !status.is_busy;
         if status.is_full {
-            return Some(SessionEndReason::Full);
+            return Some(ServeEndReason::Full);
         }
         if is_over && !self.options.stays {
-            return Some(SessionEndReason::Over);
+            return Some(ServeEndReason::Over);
         }
         let progress = &mut self.progress;
         let ending = progress
@@ -125,8 +125,8 @@ impl LiveFrontend<'_> {
     }
 }
 
-impl ClientFrontend for LiveFrontend<'_> {
-    fn next_step(&mut self, now: Time, until: Time, status: &ClientBridgeStatus) -> Option<Time> {
+impl RealClientIo for SocketClientIo<'_> {
+    fn next_step(&mut self, now: Time, until: Time, status: &SimulationStatus) -> Option<Time> {
         let now = now.max(self.started.1);
         if now >= until {
             return None;
@@ -145,7 +145,7 @@ impl ClientFrontend for LiveFrontend<'_> {
                 self.progress.failure = Some(error);
                 self.sockets
                     .actions
-                    .push_back(ClientAction::End(SessionEndReason::Stopped));
+                    .push_back(ClientAction::End(ServeEndReason::Stopped));
             }
         }
     }
@@ -160,7 +160,7 @@ impl ClientFrontend for LiveFrontend<'_> {
             | ClientAction::Close { .. } => {}
         }
         self.progress.last_poll = Some(Instant::now());
-        self.progress.steps.push(SessionStep {
+        self.progress.steps.push(TimedClientAction {
             at_ns: now.nanos(),
             action: action.clone(),
         });
@@ -175,7 +175,7 @@ impl ClientFrontend for LiveFrontend<'_> {
         self.sockets.hang_up(connection, how);
     }
 
-    fn on_reply(&mut self, connection: &WireConnection, exchange: &RequestReplyExchange) {
+    fn on_reply(&mut self, connection: &TranscriptConnection, exchange: &RequestReplyExchange) {
         if connection.unanswered.is_empty() {
             self.progress.waiting.remove(&exchange.connection);
         }

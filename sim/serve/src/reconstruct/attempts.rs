@@ -9,7 +9,7 @@ use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Redirect, R
 
 use crate::resp::Arg;
 use crate::transcript::{
-    BridgeInputEvent, ConnectionCloseCause, SessionTranscript, SubscriptionEvent,
+    ClientTrafficTranscript, ConnectionCloseCause, SubscriptionEvent, TranscriptPosition,
 };
 
 /// A data request, a whole transaction, or a subscription to one channel.
@@ -22,9 +22,9 @@ pub(super) struct RequestAttempt<'a> {
     /// command, since it may be abandoned halfway.
     pub args: &'a [Arg],
     pub channel: u32,
-    pub begun: BridgeInputEvent,
+    pub begun: TranscriptPosition,
     /// `None` if the attempt was still waiting when its client or the session ended.
-    pub ended: Option<(BridgeInputEvent, RequestAttemptOutcome)>,
+    pub ended: Option<(TranscriptPosition, RequestAttemptOutcome)>,
     pub writes: Range<u32>,
 }
 
@@ -75,7 +75,7 @@ impl RequestAttemptOutcome {
 }
 
 /// Returns all attempts in the order in which they began.
-pub(super) fn attempts(transcript: &SessionTranscript) -> Vec<RequestAttempt<'_>> {
+pub(super) fn attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttempt<'_>> {
     use CommandKind::{Discard, Exec, Multi, Reset};
     let mut attempts = Vec::new();
     let mut transactions: BTreeMap<u32, Vec<ExternalRequestId>> = BTreeMap::new();
@@ -109,7 +109,7 @@ pub(super) fn attempts(transcript: &SessionTranscript) -> Vec<RequestAttempt<'_>
 }
 
 fn attempt(
-    transcript: &SessionTranscript,
+    transcript: &ClientTrafficTranscript,
     calls: Vec<ExternalRequestId>,
     kind: CommandKind,
 ) -> RequestAttempt<'_> {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::client::ClientId;
 
-use super::resends::ApplicationCommand;
+use super::resends::CommandWithRetries;
 use crate::resp::Arg;
-use crate::transcript::SessionTranscript;
+use crate::transcript::ClientTrafficTranscript;
 
 /// The limit on distinct clients. Any further ones count as one.
 const MAX_CLIENTS: usize = 200;
@@ -20,8 +20,8 @@ const OTHERS: &str = "others";
 /// client whose command it resends, or else is named after its port. A connection without commands,
 /// such as one to a Sentinel, belongs to the only client, or to the only client with its library.
 pub(super) fn clients(
-    transcript: &SessionTranscript,
-    commands: &[ApplicationCommand],
+    transcript: &ClientTrafficTranscript,
+    commands: &[CommandWithRetries],
 ) -> (Vec<String>, Vec<ClientId>) {
     let conn_names = connection_names(transcript, commands);
     let mut names: Vec<&str> = Vec::new();
@@ -67,8 +67,8 @@ fn intern_name<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
 
 /// Returns a client name for each connection.
 fn connection_names(
-    transcript: &SessionTranscript,
-    commands: &[ApplicationCommand],
+    transcript: &ClientTrafficTranscript,
+    commands: &[CommandWithRetries],
 ) -> Vec<String> {
     // Union-find over connections, with the first of each set as its root.
     let mut parents: Vec<usize> = (0..transcript.connections.len()).collect();

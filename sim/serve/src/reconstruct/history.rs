@@ -10,12 +10,12 @@ use std::ops::Range;
 use rebound_sim::client::{ReadResult, WriteRange};
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, StoredValue, WriteId};
 
-use super::resends::ApplicationCommand;
-use crate::transcript::{RequestReplyExchange, SessionTranscript};
+use super::resends::CommandWithRetries;
+use crate::transcript::{ClientTrafficTranscript, RequestReplyExchange};
 
 /// A command in the form that those checks need.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct KeyOperation {
+pub(super) struct KeyHistoryOperation {
     pub key: u32,
     pub writes: WriteRange,
     pub saw: ReadResult,
@@ -24,8 +24,8 @@ pub(super) struct KeyOperation {
 /// The operations of a session. Their keys and writes are renumbered without gaps, the writes in
 /// order of issue. All other writes are numbered after them.
 #[derive(Debug, Default)]
-pub(crate) struct KeyOperations {
-    operations: BTreeMap<ExternalRequestId, KeyOperation>,
+pub(crate) struct KeyOperationHistory {
+    operations: BTreeMap<ExternalRequestId, KeyHistoryOperation>,
     /// The servers' ID of each operation's write.
     stored: Vec<Option<WriteId>>,
     /// The name of each key.
@@ -43,11 +43,11 @@ struct SimpleKeyCommand<'a> {
     write: Option<WriteId>,
 }
 
-impl KeyOperations {
+impl KeyOperationHistory {
     pub(super) fn of(
-        transcript: &SessionTranscript,
-        commands: &[ApplicationCommand],
-    ) -> KeyOperations {
+        transcript: &ClientTrafficTranscript,
+        commands: &[CommandWithRetries],
+    ) -> KeyOperationHistory {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
@@ -66,9 +66,9 @@ impl KeyOperations {
         let mut simple: Vec<SimpleKeyCommand> = simple.collect();
         let left_out = excluded_keys(transcript, &simple);
         simple.retain(|it| !left_out.contains(&it.key));
-        let mut history = KeyOperations {
+        let mut history = KeyOperationHistory {
             left_out: left_out.len(),
-            ..KeyOperations::default()
+            ..KeyOperationHistory::default()
         };
         let writing = simple
             .iter()
@@ -95,12 +95,12 @@ impl KeyOperations {
                 ReadResult::Value(it.value.map_or(StoredValue::Absent, |write| values[&write]));
             history
                 .operations
-                .insert(it.call, KeyOperation { key, writes, saw });
+                .insert(it.call, KeyHistoryOperation { key, writes, saw });
         }
         history
     }
 
-    pub(super) fn operation(&self, command: &ApplicationCommand) -> Option<KeyOperation> {
+    pub(super) fn operation(&self, command: &CommandWithRetries) -> Option<KeyHistoryOperation> {
         self.operations.get(&command.last().calls[0]).copied()
     }
 
@@ -122,7 +122,10 @@ impl KeyOperations {
 }
 
 /// Returns the keys that something else has written, or that were both set and incremented.
-fn excluded_keys(transcript: &SessionTranscript, simple: &[SimpleKeyCommand]) -> BTreeSet<u32> {
+fn excluded_keys(
+    transcript: &ClientTrafficTranscript,
+    simple: &[SimpleKeyCommand],
+) -> BTreeSet<u32> {
     let [set, counted] = [CommandKind::Set, CommandKind::Incr].map(|kind| {
         let own = simple.iter().filter(|it| it.exchange.kind == kind);
         own.map(|it| it.key).collect::<BTreeSet<u32>>()

@@ -12,17 +12,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Duration;
 use rebound_sim::client::{
-    ClientEvent, ClientId, CommandOutcome, PendingCommand, ReadResult, WaitReason, WriteRange,
+    ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, ReadResult, WaitReason, WriteRange,
     WrittenKeys,
 };
-use rebound_sim::scenario::external_clients::{ClientExit, ExternalClient};
+use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClient};
 use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTag, WriteId};
 
 use self::attempts::RequestAttemptOutcome;
-use self::history::KeyOperations;
-use self::resends::{ApplicationCommand, MAX_RESEND_DELAY, follows};
-use crate::step::SessionEndReason;
-use crate::transcript::{BridgeInputEvent, SessionTranscript, SubscriptionEvent};
+use self::history::KeyOperationHistory;
+use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows};
+use crate::step::ServeEndReason;
+use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPosition};
 
 /// The clients and commands inferred from a transcript.
 ///
@@ -30,14 +30,14 @@ use crate::transcript::{BridgeInputEvent, SessionTranscript, SubscriptionEvent};
 #[derive(Debug, Default)]
 pub(crate) struct ReconstructedCommands {
     pub guests: Vec<ExternalClient>,
-    pub history: KeyOperations,
+    pub history: KeyOperationHistory,
     /// The client of each connection.
     owners: Vec<ClientId>,
     tags: BTreeMap<ExternalRequestId, RequestTag>,
     /// Sorted by moment.
-    pub events: Vec<(BridgeInputEvent, ClientId, ClientEvent)>,
+    pub events: Vec<(TranscriptPosition, ClientId, ClientEvent)>,
     pub repeats: BTreeMap<ExternalRequestId, RepeatedWrite>,
-    pub departures: Vec<ClientExit>,
+    pub departures: Vec<ClientExitState>,
     /// The digest of the replies in the transcript, which the second pass must reproduce.
     pub digest: Option<String>,
 }
@@ -52,11 +52,14 @@ pub(crate) struct RepeatedWrite {
 }
 
 impl ReconstructedCommands {
-    pub(crate) fn of(transcript: &SessionTranscript, digest: String) -> ReconstructedCommands {
+    pub(crate) fn of(
+        transcript: &ClientTrafficTranscript,
+        digest: String,
+    ) -> ReconstructedCommands {
         let attempts = attempts::attempts(transcript);
         let commands = resends::commands(transcript, &attempts);
         let (names, owners) = clients::clients(transcript, &commands);
-        let mut departures = vec![ClientExit::default(); names.len()];
+        let mut departures = vec![ClientExitState::default(); names.len()];
         for (connection, owner) in transcript.connections.iter().zip(&owners) {
             let closed = connection
                 .closed
@@ -73,13 +76,13 @@ impl ReconstructedCommands {
         });
         let mut known = ReconstructedCommands {
             guests: guests.collect(),
-            history: KeyOperations::of(transcript, &commands),
+            history: KeyOperationHistory::of(transcript, &commands),
             owners,
             departures,
             digest: Some(digest),
             ..ReconstructedCommands::default()
         };
-        let mut own: BTreeMap<ClientId, Vec<&ApplicationCommand>> = BTreeMap::new();
+        let mut own: BTreeMap<ClientId, Vec<&CommandWithRetries>> = BTreeMap::new();
         for command in &commands {
             own.entry(known.owner(command.last().connection))
                 .or_default()
@@ -117,10 +120,10 @@ impl ReconstructedCommands {
 
     fn add_command(
         &mut self,
-        transcript: &SessionTranscript,
+        transcript: &ClientTrafficTranscript,
         (client, number): (ClientId, u32),
-        command: &ApplicationCommand,
-        last_issue: BridgeInputEvent,
+        command: &CommandWithRetries,
+        last_issue: TranscriptPosition,
     ) {
         let (last, issued) = (command.last(), command.attempts[0].begun);
         let (kind, operation) = (last.kind, self.history.operation(command));
@@ -151,7 +154,7 @@ impl ReconstructedCommands {
         let Some((ended, outcome)) = ended else {
             return self.departures[client.0 as usize]
                 .unfinished
-                .push(PendingCommand {
+                .push(PendingCommandInfo {
                     command: number,
                     kind,
                     issued_at: issued.at,
@@ -186,9 +189,9 @@ impl ReconstructedCommands {
     /// Adds an event for each redirect that was followed. Returns the numbers of hops and bounces.
     fn add_hops(
         &mut self,
-        transcript: &SessionTranscript,
+        transcript: &ClientTrafficTranscript,
         (client, number): (ClientId, u32),
-        command: &ApplicationCommand,
+        command: &CommandWithRetries,
     ) -> (u32, u32) {
         let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
         for pair in command.attempts.windows(2) {
@@ -220,8 +223,8 @@ impl ReconstructedCommands {
     /// Records the attempts of a command that executed it again.
     fn add_repeats(
         &mut self,
-        transcript: &SessionTranscript,
-        command: &ApplicationCommand,
+        transcript: &ClientTrafficTranscript,
+        command: &CommandWithRetries,
         known_as: WriteId,
     ) {
         let args = |calls: &[ExternalRequestId]| -> Vec<_> {
@@ -248,7 +251,7 @@ impl ReconstructedCommands {
         }
     }
 
-    fn add_subscriptions(&mut self, transcript: &SessionTranscript) {
+    fn add_subscriptions(&mut self, transcript: &ClientTrafficTranscript) {
         let mut joined_later = BTreeSet::new();
         for &(moment, conn, what) in transcript.subscriptions.iter().rev() {
             let client = self.owner(conn);
@@ -275,10 +278,10 @@ impl ReconstructedCommands {
 /// Returns true if a command failed so shortly before the session ended that its client may have
 /// been about to resend it. It then counts as unfinished instead of failed.
 fn is_cut_off(
-    transcript: &SessionTranscript,
-    command: &ApplicationCommand,
+    transcript: &ClientTrafficTranscript,
+    command: &CommandWithRetries,
     hops: u32,
-    last_issue: BridgeInputEvent,
+    last_issue: TranscriptPosition,
 ) -> bool {
     let (Some((first, _)), Some((last, outcome))) =
         (command.attempts[0].ended, command.last().ended)
@@ -293,6 +296,6 @@ fn is_cut_off(
         Duration::millis(10)
     };
     outcome != RequestAttemptOutcome::Served
-        && transcript.end != Some(SessionEndReason::Left)
+        && transcript.end != Some(ServeEndReason::Left)
         && transcript.latest.at.since(failed.at) < grace
 }

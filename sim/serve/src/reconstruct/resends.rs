@@ -10,7 +10,7 @@ use rebound_sim::valkey::{AddressBook, CommandKind, Redirect};
 
 use super::attempts::{RequestAttempt, RequestAttemptOutcome};
 use crate::resp::Arg;
-use crate::transcript::SessionTranscript;
+use crate::transcript::ClientTrafficTranscript;
 
 /// The longest expected wait before a resend. valkey-swift waits 1.28 s.
 pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
@@ -20,7 +20,7 @@ const MAX_CANDIDATES: usize = 1_000;
 
 /// A command of an application, with all its attempts.
 #[derive(Debug)]
-pub(super) struct ApplicationCommand<'a> {
+pub(super) struct CommandWithRetries<'a> {
     /// In order, and at least one. All but the last have failed.
     pub attempts: Vec<&'a RequestAttempt<'a>>,
     /// True if the client repeats commands of this kind verbatim, as with `INCR visits` in a loop.
@@ -28,7 +28,7 @@ pub(super) struct ApplicationCommand<'a> {
     pub is_repetitive: bool,
 }
 
-impl<'a> ApplicationCommand<'a> {
+impl<'a> CommandWithRetries<'a> {
     pub(super) fn last(&self) -> &'a RequestAttempt<'a> {
         self.attempts[self.attempts.len() - 1]
     }
@@ -40,9 +40,9 @@ type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
 
 /// Returns the commands in order of issue.
 pub(super) fn commands<'a>(
-    transcript: &'a SessionTranscript,
+    transcript: &'a ClientTrafficTranscript,
     attempts: &'a [RequestAttempt<'a>],
-) -> Vec<ApplicationCommand<'a>> {
+) -> Vec<CommandWithRetries<'a>> {
     let label = |attempt: &RequestAttempt| transcript.connection(attempt.connection).client.label();
     let signature = |attempt: &RequestAttempt<'a>| (label(attempt), attempt.kind, attempt.args);
     let sender = |attempt: &RequestAttempt| label(attempt).ok_or(attempt.connection);
@@ -54,7 +54,7 @@ pub(super) fn commands<'a>(
     });
     // A concurrent client may issue other commands without having given up on a failed one.
     let concurrent: BTreeSet<_> = overlapping.map(sender).collect();
-    let mut commands: Vec<ApplicationCommand> = Vec::new();
+    let mut commands: Vec<CommandWithRetries> = Vec::new();
     let mut failed: BTreeMap<RequestSignature, Vec<usize>> = BTreeMap::new();
     let mut last_issue = BTreeMap::new();
     for attempt in attempts {
@@ -84,7 +84,7 @@ pub(super) fn commands<'a>(
         });
         let place = resent.unwrap_or_else(|| {
             last_issue.insert(sender(attempt), attempt.begun);
-            commands.push(ApplicationCommand {
+            commands.push(CommandWithRetries {
                 attempts: Vec::new(),
                 is_repetitive,
             });
@@ -116,7 +116,7 @@ fn repetitive_kinds<'a>(
 
 /// Returns true if an attempt goes to a redirect's target.
 pub(super) fn follows(
-    transcript: &SessionTranscript,
+    transcript: &ClientTrafficTranscript,
     attempt: &RequestAttempt,
     redirect: Redirect,
 ) -> bool {

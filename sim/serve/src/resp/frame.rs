@@ -7,7 +7,7 @@ use rebound_sim::scenario::escape;
 
 /// The protocol version of a connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Protocol {
+pub(crate) enum RespVersion {
     #[default]
     Resp2 = 2,
     Resp3 = 3,
@@ -69,36 +69,36 @@ impl RespFrame {
     }
 
     /// Appends the encoded frame to `out`.
-    pub(crate) fn encode(&self, protocol: Protocol, out: &mut Vec<u8>) {
+    pub(crate) fn encode(&self, protocol: RespVersion, out: &mut Vec<u8>) {
         let mut many = |sign: char, items: &[RespFrame]| {
             line(out, sign, items.len());
             items.iter().for_each(|item| item.encode(protocol, out));
         };
         match (self, protocol) {
             (RespFrame::Array(items), _)
-            | (RespFrame::Set(items) | RespFrame::Push(items), Protocol::Resp2) => {
+            | (RespFrame::Set(items) | RespFrame::Push(items), RespVersion::Resp2) => {
                 many('*', items);
             }
-            (RespFrame::Set(items), Protocol::Resp3) => many('~', items),
-            (RespFrame::Push(items), Protocol::Resp3) => many('>', items),
+            (RespFrame::Set(items), RespVersion::Resp3) => many('~', items),
+            (RespFrame::Push(items), RespVersion::Resp3) => many('>', items),
             (RespFrame::Status(text), _) => line(out, '+', text),
             (RespFrame::Error(text), _) => line(out, '-', text.replace(['\r', '\n'], " ")),
             (RespFrame::Integer(number), _) => line(out, ':', number),
             (RespFrame::Bulk(arg), _) => blob(out, '$', arg),
-            (RespFrame::Verbatim(text), Protocol::Resp2) => blob(out, '$', text.as_bytes()),
-            (RespFrame::Verbatim(text), Protocol::Resp3) => {
+            (RespFrame::Verbatim(text), RespVersion::Resp2) => blob(out, '$', text.as_bytes()),
+            (RespFrame::Verbatim(text), RespVersion::Resp3) => {
                 blob(out, '=', format!("txt:{text}").as_bytes());
             }
-            (RespFrame::Null, Protocol::Resp2) => line(out, '$', -1),
-            (RespFrame::NullArray, Protocol::Resp2) => line(out, '*', -1),
-            (RespFrame::Null | RespFrame::NullArray, Protocol::Resp3) => line(out, '_', ""),
+            (RespFrame::Null, RespVersion::Resp2) => line(out, '$', -1),
+            (RespFrame::NullArray, RespVersion::Resp2) => line(out, '*', -1),
+            (RespFrame::Null | RespFrame::NullArray, RespVersion::Resp3) => line(out, '_', ""),
             (RespFrame::Several(items), _) => {
                 items.iter().for_each(|item| item.encode(protocol, out))
             }
             (RespFrame::Map(pairs), _) => {
                 match protocol {
-                    Protocol::Resp2 => line(out, '*', 2 * pairs.len()),
-                    Protocol::Resp3 => line(out, '%', pairs.len()),
+                    RespVersion::Resp2 => line(out, '*', 2 * pairs.len()),
+                    RespVersion::Resp3 => line(out, '%', pairs.len()),
                 }
                 for (key, value) in pairs {
                     blob(out, '$', key.as_bytes());

@@ -6,5 +6,5 @@ mod reader;
 pub(crate) mod tokens;
 
 pub use arg::Arg;
-pub(crate) use frame::{Protocol, RespFrame};
+pub(crate) use frame::{RespFrame, RespVersion};
 pub use reader::RequestReader;

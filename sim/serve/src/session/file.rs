@@ -8,14 +8,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::Session;
+use super::RealClientRecording;
 use crate::config::SessionConfig;
-use crate::step::{self, SessionStep};
+use crate::step::{self, TimedClientAction};
 
 /// A recorded session, with everything needed to replay it.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SessionFile {
+#[serde(rename = "SessionFile")]
+pub struct ClientRecordingFile {
     /// `rebound.session/1`; the first field.
     schema: String,
     /// The version of the model that served the session.
@@ -37,10 +38,10 @@ pub struct SessionFile {
     /// A hash of all replies and their times.
     digest: String,
     /// The clients' actions, in order.
-    steps: Vec<SessionStep>,
+    steps: Vec<TimedClientAction>,
 }
 
-impl SessionFile {
+impl ClientRecordingFile {
     /// The value of the `schema` field.
     pub const SCHEMA: &str = "rebound.session/1";
 
@@ -53,12 +54,12 @@ impl SessionFile {
     ///
     /// # Errors
     /// A message that names the invalid field.
-    pub fn session(self, path: &str) -> Result<Session, String> {
+    pub fn session(self, path: &str) -> Result<RealClientRecording, String> {
         let wrong = |field: &str, found: &str, expected: &str| {
             format!("{field} is {}: expected {expected}", quoted(found))
         };
-        if self.schema != SessionFile::SCHEMA {
-            return Err(wrong("schema", &self.schema, SessionFile::SCHEMA));
+        if self.schema != ClientRecordingFile::SCHEMA {
+            return Err(wrong("schema", &self.schema, ClientRecordingFile::SCHEMA));
         }
         let plan = scenario::parse(&self.scenario.to_string(), path);
         let mut plan = plan.map_err(|mut error: ScenarioError| {
@@ -83,7 +84,7 @@ impl SessionFile {
         }
         (config.ports, config.unix_ms) = (self.ports, self.unix_ms);
         step::check(&self.steps, listeners)?;
-        Ok(Session {
+        Ok(RealClientRecording {
             setting: config,
             steps: self.steps,
             digest: self.digest,
@@ -91,12 +92,12 @@ impl SessionFile {
     }
 }
 
-impl Session {
-    /// Serialises the session as a [`SessionFile`], with one line for each step.
+impl RealClientRecording {
+    /// Serialises the session as a [`ClientRecordingFile`], with one line for each step.
     pub fn json(&self) -> String {
         let (config, plan) = (&self.setting, &self.setting.plan);
-        let mut text = json(&SessionFile {
-            schema: SessionFile::SCHEMA.to_owned(),
+        let mut text = json(&ClientRecordingFile {
+            schema: ClientRecordingFile::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
             scenario: Value::clone(&plan.written),
             scenario_hash: format!("{:032x}", plan.hash),

@@ -2,7 +2,7 @@
 
 mod file;
 
-pub use file::SessionFile;
+pub use file::ClientRecordingFile;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,23 +13,23 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, NoTrace, Record, Sink};
 use rebound_sim::valkey::{NodeId, Role, ServerEvent};
 
-use crate::bridge::{RealClientBridge, RecordedSession, ReplayFrontend};
+use crate::bridge::{ClientRecordingReplayer, RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
 use crate::report::WireTrafficReport;
-use crate::step::{self, ClientAction, SessionEndReason, SessionStep};
+use crate::step::{self, ClientAction, ServeEndReason, TimedClientAction};
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]
-pub struct Session {
+pub struct RealClientRecording {
     /// The scenario, behaviour and seed.
     pub setting: SessionConfig,
-    pub(crate) steps: Vec<SessionStep>,
+    pub(crate) steps: Vec<TimedClientAction>,
     /// See [`RealClientBridge::digest`].
     pub(crate) digest: String,
 }
 
-impl Session {
+impl RealClientRecording {
     /// Plays the given steps without sockets or a clock. Returns the session and the bytes sent to
     /// each connection.
     ///
@@ -37,19 +37,19 @@ impl Session {
     /// A message that names the first impossible step.
     pub fn play(
         config: SessionConfig,
-        steps: Vec<SessionStep>,
-    ) -> Result<(Session, Vec<Vec<u8>>), String> {
+        steps: Vec<TimedClientAction>,
+    ) -> Result<(RealClientRecording, Vec<Vec<u8>>), String> {
         step::check(&steps, config.ports.len())?;
         let opened = steps
             .iter()
             .filter(|step| matches!(step.action, ClientAction::Open { .. }));
-        let replay = ReplayFrontend {
+        let replay = ReplayClientIo {
             steps: &steps,
             received: vec![Vec::new(); opened.count()],
         };
         let bridge = RealClientBridge::run(&config, replay, &mut NoTrace);
         let (digest, received) = (bridge.digest(), bridge.frontend.received);
-        let session = Session {
+        let session = RealClientRecording {
             setting: config,
             steps,
             digest,
@@ -63,24 +63,25 @@ impl Session {
     /// Returns `None` if the servers' replies differ from the recorded ones.
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
         let (config, steps) = (self.setting, self.steps);
-        let mut last_promotion = LastPromotion::default();
+        let mut last_promotion = LastPromotionFinder::default();
         let bridge =
-            RealClientBridge::run(&config, ReplayFrontend::of(&steps), &mut last_promotion);
+            RealClientBridge::run(&config, ReplayClientIo::of(&steps), &mut last_promotion);
         let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
         let reconstruction = ReconstructedCommands::of(&transcript, self.digest);
         let wire = WireTrafficReport::of(&config, &transcript, &reconstruction);
         let left = reconstruction.departures.iter().map(|left| left.at).max();
         let cut_short = match transcript.end {
-            Some(SessionEndReason::Full) => Some(format!(
+            Some(ServeEndReason::Full) => Some(format!(
                 "requests and values took more than {} bytes, a third of budget.max_memory",
                 config.memory_limit()
             )),
-            Some(SessionEndReason::Over | SessionEndReason::Left | SessionEndReason::Stopped)
-            | None => last_promotion.describe_missed(&config.plan, left.unwrap_or_default()),
+            Some(ServeEndReason::Over | ServeEndReason::Left | ServeEndReason::Stopped) | None => {
+                last_promotion.describe_missed(&config.plan, left.unwrap_or_default())
+            }
         };
         let guests = reconstruction.guests.clone();
         let channels = transcript.store.channels();
-        let recorded = RecordedSession {
+        let recorded = ClientRecordingReplayer {
             file: file.to_owned(),
             channels: channels
                 .map(|(number, name)| (number, name.to_string()))
@@ -99,11 +100,12 @@ impl Session {
     }
 
     /// Accepts the replies that the current model gives to the recorded steps, so that
-    /// [`Session::judge`] succeeds. Returns whether they differ from the recorded replies.
+    /// [`RealClientRecording::judge`] succeeds. Returns whether they differ from the recorded replies.
     pub fn accept_current_replies(&mut self) -> bool {
-        let steps = ReplayFrontend::of(&self.steps);
+        let steps = ReplayClientIo::of(&self.steps);
         let digest =
-            RealClientBridge::run(&self.setting, steps, &mut LastPromotion::default()).digest();
+            RealClientBridge::run(&self.setting, steps, &mut LastPromotionFinder::default())
+                .digest();
         let differ = digest != self.digest;
         self.digest = digest;
         differ
@@ -113,13 +115,13 @@ impl Session {
 /// A sink that finds the event that clients must stay for: the last promotion, or else the first
 /// fault or operator command.
 #[derive(Default)]
-struct LastPromotion {
+struct LastPromotionFinder {
     replicas: BTreeSet<NodeId>,
     promoted: Option<(Time, NodeId)>,
     disturbed: Option<Time>,
 }
 
-impl Sink for LastPromotion {
+impl Sink for LastPromotionFinder {
     fn record(&mut self, record: &Record) {
         if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event {
             if role == Role::Replica {
@@ -135,7 +137,7 @@ impl Sink for LastPromotion {
     }
 }
 
-impl LastPromotion {
+impl LastPromotionFinder {
     /// Describes the event, if clients that left at `left` missed it.
     fn describe_missed(&self, plan: &Plan, left: Time) -> Option<String> {
         let (at, what) = match self.promoted {

@@ -1,6 +1,6 @@
 //! Reconstruction of clients, commands and findings from the wire.
 
-use rebound_serve::{ClientAction, SessionEndReason};
+use rebound_serve::{ClientAction, ServeEndReason};
 use rebound_sim::results::{RunReport, Verdict};
 use serde_json::json;
 
@@ -206,8 +206,8 @@ fn a_command_is_stuck_only_if_it_has_waited_for_long() {
 #[test]
 fn a_client_that_is_cut_off_has_not_given_up() {
     for (end, counts) in [
-        (SessionEndReason::Stopped, [0, 0, 1]),
-        (SessionEndReason::Left, [0, 1, 0]),
+        (ServeEndReason::Stopped, [0, 0, 1]),
+        (ServeEndReason::Left, [0, 1, 0]),
     ] {
         let mut script = switch_over();
         let on = script.open(0, APP);

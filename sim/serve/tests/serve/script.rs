@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use rebound_serve::{
-    ClientAction, RequestReader, Session, SessionConfig, SessionEndReason, SessionStep,
-    WireTrafficReport,
+    ClientAction, RealClientRecording, RequestReader, ServeEndReason, SessionConfig,
+    TimedClientAction, WireTrafficReport,
 };
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::parse;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 /// The steps so far. Listeners have ports from 6379 up, and connections from 50000 up.
 pub struct Script {
     setting: SessionConfig,
-    steps: Vec<SessionStep>,
+    steps: Vec<TimedClientAction>,
     opened: u32,
     now_ms: u64,
 }
@@ -52,7 +52,7 @@ impl Script {
 
     pub fn act(&mut self, action: ClientAction) -> &mut Script {
         let at_ns = self.now_ms * 1_000_000;
-        self.steps.push(SessionStep { at_ns, action });
+        self.steps.push(TimedClientAction { at_ns, action });
         self
     }
 
@@ -78,10 +78,10 @@ impl Script {
     }
 
     /// Ends the session if necessary, and returns it with the bytes that each connection received.
-    pub fn play(&mut self) -> (Session, Vec<Vec<u8>>) {
+    pub fn play(&mut self) -> (RealClientRecording, Vec<Vec<u8>>) {
         self.at(self.now_ms + 5)
-            .act(ClientAction::End(SessionEndReason::Left));
-        Session::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
+            .act(ClientAction::End(ServeEndReason::Left));
+        RealClientRecording::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
     }
 
     /// Returns the RESP lines that a connection received, without the lengths of bulk strings.

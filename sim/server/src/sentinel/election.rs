@@ -1,7 +1,7 @@
 //! Agreement that the primary is down (`ODOWN`), and the election of a leader to replace it.
 
 use super::interface::{ConnSlot, Context};
-use super::monitor::RequestKind;
+use super::monitor::SentinelRequestKind;
 use super::{
     InstanceId, Sentinel, SentinelEvent, SentinelId, SentinelQuery, SentinelReply, Vote,
     elapsed_exceeds,
@@ -11,7 +11,7 @@ use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A Sentinel's latest vote and, for a peer, its latest report on the primary.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct VoteState {
+pub(super) struct SentinelVoteState {
     /// `leader`
     pub(super) leader: Option<SentinelId>,
     /// `leader_epoch`
@@ -74,7 +74,12 @@ impl Sentinel {
             }
             let recent = ctx.now.since(answered_at) < self.config.timers.ask_period;
             if down && instance.is_connected() && (forced || !recent) {
-                self.send(index, RequestKind::Ask, Command::Sentinel(query), ctx);
+                self.send(
+                    index,
+                    SentinelRequestKind::Ask,
+                    Command::Sentinel(query),
+                    ctx,
+                );
             }
         }
     }
@@ -158,7 +163,7 @@ impl Sentinel {
 
     /// Returns the number of peers that have voted for `candidate` in the current epoch.
     fn votes_for(&self, candidate: SentinelId) -> usize {
-        let voted = |vote_state: &VoteState| {
+        let voted = |vote_state: &SentinelVoteState| {
             vote_state.leader == Some(candidate) && vote_state.epoch == self.epoch
         };
         self.peers().filter(|peer| voted(&peer.vote_state)).count()

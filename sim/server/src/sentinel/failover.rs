@@ -24,7 +24,7 @@ pub enum FailoverMode {
 
 /// `failover_state`
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum FailoverStage {
+enum SentinelFailoverStage {
     /// No failover.
     #[default]
     None,
@@ -46,7 +46,7 @@ enum FailoverStage {
 /// The failover in progress, or what remains of the last one.
 #[derive(Debug, Default)]
 pub(super) struct FailoverProgress {
-    stage: FailoverStage,
+    stage: SentinelFailoverStage,
     /// `failover_state_change_time`
     since: Time,
     /// `failover_start_time`, or `None` if the next failover may start at once.
@@ -61,24 +61,25 @@ pub(super) struct FailoverProgress {
 }
 
 impl FailoverProgress {
-    fn enter(&mut self, stage: FailoverStage, now: Time) {
+    fn enter(&mut self, stage: SentinelFailoverStage, now: Time) {
         self.stage = stage;
         self.since = now;
     }
 
     /// `SRI_FAILOVER_IN_PROGRESS`
     pub(super) fn is_in_progress(&self) -> bool {
-        self.stage != FailoverStage::None
+        self.stage != SentinelFailoverStage::None
     }
 
     /// Returns whether a coordinated failover is running and has not promoted a replica yet.
     pub(super) fn is_coordinating(&self) -> bool {
         self.mode == FailoverMode::Coordinated
-            && (FailoverStage::WaitStart..=FailoverStage::WaitPromotion).contains(&self.stage)
+            && (SentinelFailoverStage::WaitStart..=SentinelFailoverStage::WaitPromotion)
+                .contains(&self.stage)
     }
 
     pub(super) fn is_ready_to_switch(&self) -> bool {
-        self.stage == FailoverStage::UpdateConfig
+        self.stage == SentinelFailoverStage::UpdateConfig
     }
 
     pub(super) fn has_selected(&self, id: InstanceId) -> bool {
@@ -87,18 +88,18 @@ impl FailoverProgress {
 
     /// Returns whether the failover is waiting for this replica to report that it is a primary.
     pub(super) fn waits_for(&self, id: InstanceId) -> bool {
-        self.stage == FailoverStage::WaitPromotion && self.has_selected(id)
+        self.stage == SentinelFailoverStage::WaitPromotion && self.has_selected(id)
     }
 
     /// Returns the promoted replica, once it has reported that it is a primary.
     pub(super) fn confirmed_primary(&self) -> Option<NodeId> {
         self.promoted
-            .filter(|_| self.stage >= FailoverStage::ReconfReplicas)
+            .filter(|_| self.stage >= SentinelFailoverStage::ReconfReplicas)
     }
 
     /// Records that the promoted replica has reported that it is a primary.
     pub(super) fn confirm_promotion(&mut self, now: Time) {
-        self.enter(FailoverStage::ReconfReplicas, now);
+        self.enter(SentinelFailoverStage::ReconfReplicas, now);
     }
 }
 
@@ -157,7 +158,8 @@ impl Sentinel {
         self.failover.epoch = self.epoch;
         self.failover.mode = mode;
         self.failover.forced = false;
-        self.failover.enter(FailoverStage::WaitStart, ctx.now);
+        self.failover
+            .enter(SentinelFailoverStage::WaitStart, ctx.now);
         self.emit(SentinelEvent::NewEpoch, primary, ctx);
         self.emit(SentinelEvent::TryFailover, primary, ctx);
         self.failover.started = Some(self.desynced_now(ctx));
@@ -166,26 +168,27 @@ impl Sentinel {
     /// Runs one step of the state machine. Called in every tick.
     pub(super) fn advance_failover(&mut self, ctx: &mut Context<'_>) {
         match self.failover.stage {
-            FailoverStage::None | FailoverStage::UpdateConfig => {}
-            FailoverStage::WaitStart => self.wait_for_election(ctx),
-            FailoverStage::SelectReplica => match self.select_replica(ctx.now) {
+            SentinelFailoverStage::None | SentinelFailoverStage::UpdateConfig => {}
+            SentinelFailoverStage::WaitStart => self.wait_for_election(ctx),
+            SentinelFailoverStage::SelectReplica => match self.select_replica(ctx.now) {
                 None => self.abort_failover(SentinelEvent::NoGoodReplica, ctx),
                 Some(node) => {
                     self.failover.promoted = Some(node);
-                    self.failover.enter(FailoverStage::SendCommand, ctx.now);
+                    self.failover
+                        .enter(SentinelFailoverStage::SendCommand, ctx.now);
                     self.emit(SentinelEvent::Selected, InstanceId::Node(node), ctx);
                 }
             },
-            FailoverStage::SendCommand => match self.failover.mode {
+            SentinelFailoverStage::SendCommand => match self.failover.mode {
                 FailoverMode::Classic => self.send_promotion(ctx),
                 FailoverMode::Coordinated => self.send_coordinated_failover(ctx),
             },
-            FailoverStage::WaitPromotion => {
+            SentinelFailoverStage::WaitPromotion => {
                 if elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout) {
                     self.abort_failover(SentinelEvent::ReplicaTimeout, ctx);
                 }
             }
-            FailoverStage::ReconfReplicas => self.reconfigure_replicas(ctx),
+            SentinelFailoverStage::ReconfReplicas => self.reconfigure_replicas(ctx),
         }
     }
 
@@ -195,7 +198,8 @@ impl Sentinel {
         let elected = self.get_leader(self.failover.epoch, ctx) == Some(self.id);
         let primary = InstanceId::Node(self.primary);
         if elected || self.failover.forced {
-            self.failover.enter(FailoverStage::SelectReplica, ctx.now);
+            self.failover
+                .enter(SentinelFailoverStage::SelectReplica, ctx.now);
             self.emit(SentinelEvent::ElectedLeader, primary, ctx);
             return;
         }
@@ -213,7 +217,8 @@ impl Sentinel {
             return;
         };
         if self.instances[index].is_connected() && self.send_replica_of(index, None, ctx) {
-            self.failover.enter(FailoverStage::WaitPromotion, ctx.now);
+            self.failover
+                .enter(SentinelFailoverStage::WaitPromotion, ctx.now);
             self.emit(SentinelEvent::WaitPromotion, InstanceId::Node(node), ctx);
         } else if elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout) {
             self.abort_failover(SentinelEvent::ReplicaTimeout, ctx);
@@ -234,7 +239,8 @@ impl Sentinel {
         let left = self.config.failover_timeout - passed;
         let primary = self.primary_index();
         if self.instances[primary].is_connected() && self.send_failover(primary, node, left, ctx) {
-            self.failover.enter(FailoverStage::WaitPromotion, ctx.now);
+            self.failover
+                .enter(SentinelFailoverStage::WaitPromotion, ctx.now);
             self.emit(SentinelEvent::WaitPromotion, InstanceId::Node(node), ctx);
         }
     }
@@ -251,7 +257,7 @@ impl Sentinel {
         self.failover.promoted = None;
         self.failover.mode = FailoverMode::Classic;
         self.failover.forced = false;
-        self.failover.enter(FailoverStage::None, ctx.now);
+        self.failover.enter(SentinelFailoverStage::None, ctx.now);
     }
 
     /// `sentinelSelectReplica`. A replica is eligible if it is reachable, its INFO is recent, and
@@ -351,7 +357,8 @@ impl Sentinel {
         }
         if late || !missing {
             self.emit(SentinelEvent::FailoverEnd, primary, ctx);
-            self.failover.enter(FailoverStage::UpdateConfig, ctx.now);
+            self.failover
+                .enter(SentinelFailoverStage::UpdateConfig, ctx.now);
         }
         if late {
             for index in 0..self.instances.len() {

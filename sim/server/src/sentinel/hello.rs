@@ -2,8 +2,8 @@
 
 use super::instance::MonitoredInstance;
 use super::interface::Context;
-use super::monitor::RequestKind;
-use super::{Hello, InstanceId, Sentinel, SentinelEvent, role_of};
+use super::monitor::SentinelRequestKind;
+use super::{InstanceId, Sentinel, SentinelEvent, SentinelHello, role_of};
 use crate::valkey::{Command, NodeId};
 
 impl Sentinel {
@@ -15,13 +15,18 @@ impl Sentinel {
 
     /// `sentinelSendHello`
     pub(super) fn send_hello(&mut self, index: usize, ctx: &mut Context<'_>) {
-        let hello = ctx.hellos.intern(Hello {
+        let hello = ctx.hellos.intern(SentinelHello {
             from: self.id,
             epoch: self.epoch,
             primary: self.current_primary(),
             config_epoch: self.config_epoch,
         });
-        self.send(index, RequestKind::Hello, Command::Hello(hello), ctx);
+        self.send(
+            index,
+            SentinelRequestKind::Hello,
+            Command::Hello(hello),
+            ctx,
+        );
     }
 
     /// `sentinelForceHelloUpdateForPrimary`: makes the next tick send a hello to every instance.
@@ -33,7 +38,7 @@ impl Sentinel {
 
     /// `sentinelProcessHelloMessage`: adds an unknown sender, and adopts a higher epoch or a
     /// primary with a higher `config_epoch`. This also runs in TILT.
-    pub(super) fn process_hello(&mut self, hello: Hello, ctx: &mut Context<'_>) {
+    pub(super) fn process_hello(&mut self, hello: SentinelHello, ctx: &mut Context<'_>) {
         if hello.from == self.id || !self.monitors {
             return;
         }

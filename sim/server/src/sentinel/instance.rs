@@ -1,14 +1,14 @@
 //! Sentinel's state for a monitored node or peer (`sentinelValkeyInstance` and its `instanceLink`).
 
 use super::InstanceId;
-use super::election::VoteState;
+use super::election::SentinelVoteState;
 use super::interface::ConnSlot;
 use crate::valkey::{Addr, Request, Role};
 use rebound_engine::{Duration, Time};
 
 /// The state of an outgoing connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum InstanceLink {
+pub(super) enum InstanceLinkState {
     #[default]
     Closed,
     /// Connecting since this time.
@@ -17,12 +17,12 @@ pub(super) enum InstanceLink {
     Open(Time),
 }
 
-impl InstanceLink {
+impl InstanceLinkState {
     /// Returns the time when connecting started.
     pub(super) fn dialled_at(self) -> Option<Time> {
         match self {
-            InstanceLink::Closed => None,
-            InstanceLink::Connecting(at) | InstanceLink::Open(at) => Some(at),
+            InstanceLinkState::Closed => None,
+            InstanceLinkState::Connecting(at) | InstanceLinkState::Open(at) => Some(at),
         }
     }
 }
@@ -44,7 +44,7 @@ pub(super) enum ReplicaReconfState {
 /// The times at which a Sentinel that was running before time zero next sends each periodic
 /// command. Each is used once, and the command's period counts from then on.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct PeriodicCommandOffsets {
+pub(super) struct FirstPeriodicSendTimes {
     pub(super) info: Option<Time>,
     pub(super) ping: Option<Time>,
     pub(super) hello: Option<Time>,
@@ -54,9 +54,9 @@ pub(super) struct PeriodicCommandOffsets {
 #[derive(Debug)]
 pub(super) struct MonitoredInstance {
     pub(super) id: InstanceId,
-    pub(super) commands: InstanceLink,
+    pub(super) commands: InstanceLinkState,
     /// Always closed for a Sentinel.
-    pub(super) subscription: InstanceLink,
+    pub(super) subscription: InstanceLinkState,
     /// Requests that wait for the command connection.
     pub(super) queued: Vec<Request>,
     /// Requests that have no reply yet (`pending_commands`).
@@ -77,7 +77,7 @@ pub(super) struct MonitoredInstance {
     pub(super) published_at: Option<Time>,
     /// `info_refresh`
     pub(super) info_at: Option<Time>,
-    pub(super) phases: PeriodicCommandOffsets,
+    pub(super) phases: FirstPeriodicSendTimes,
     /// `runid`
     pub(super) run_id: Option<u32>,
     /// `SRI_PRIMARY_REBOOT`: the time when the primary's restart was detected. `PONG` clears it.
@@ -104,15 +104,15 @@ pub(super) struct MonitoredInstance {
     pub(super) down_at: Option<Time>,
     pub(super) reconf: ReplicaReconfState,
     /// A peer's vote and its report on the primary.
-    pub(super) vote_state: VoteState,
+    pub(super) vote_state: SentinelVoteState,
 }
 
 impl MonitoredInstance {
     pub(super) fn new(id: InstanceId) -> MonitoredInstance {
         MonitoredInstance {
             id,
-            commands: InstanceLink::Closed,
-            subscription: InstanceLink::Closed,
+            commands: InstanceLinkState::Closed,
+            subscription: InstanceLinkState::Closed,
             queued: Vec::new(),
             pending: 0,
             dialled_at: None,
@@ -123,7 +123,7 @@ impl MonitoredInstance {
             heard_at: None,
             published_at: None,
             info_at: None,
-            phases: PeriodicCommandOffsets::default(),
+            phases: FirstPeriodicSendTimes::default(),
             run_id: None,
             rebooted_at: None,
             role: Role::Primary,
@@ -138,7 +138,7 @@ impl MonitoredInstance {
             down: false,
             down_at: None,
             reconf: ReplicaReconfState::No,
-            vote_state: VoteState::default(),
+            vote_state: SentinelVoteState::default(),
         }
     }
 
@@ -154,9 +154,9 @@ impl MonitoredInstance {
             role_since: now,
             follows_since: now,
             failing_over_since: now,
-            vote_state: VoteState {
+            vote_state: SentinelVoteState {
                 answered_at: now,
-                ..VoteState::default()
+                ..SentinelVoteState::default()
             },
             ..MonitoredInstance::new(self.id)
         };
@@ -168,16 +168,16 @@ impl MonitoredInstance {
 
     /// The inverse of `link->disconnected`. A connection that is still being established counts.
     pub(super) fn is_connected(&self) -> bool {
-        self.commands != InstanceLink::Closed
-            && (self.is_sentinel() || self.subscription != InstanceLink::Closed)
+        self.commands != InstanceLinkState::Closed
+            && (self.is_sentinel() || self.subscription != InstanceLinkState::Closed)
     }
 
     /// Marks a connection closed and drops its pending requests.
     pub(super) fn disconnect(&mut self, slot: ConnSlot) {
         if slot.is_subscription() {
-            self.subscription = InstanceLink::Closed;
+            self.subscription = InstanceLinkState::Closed;
         } else {
-            self.commands = InstanceLink::Closed;
+            self.commands = InstanceLinkState::Closed;
             self.pending = 0;
             self.queued.clear();
         }

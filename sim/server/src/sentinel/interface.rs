@@ -2,8 +2,8 @@
 
 use super::failover::FailoverMode;
 use super::reconfigure::SentinelSetting;
-use super::{HelloLog, InstanceId, SentinelEvent, SentinelId};
-use crate::valkey::{Addr, InfoFieldsLog, NodeId, Reply, Request, RequestTag};
+use super::{InstanceId, SentinelEvent, SentinelHelloInterner, SentinelId};
+use crate::valkey::{Addr, InfoFieldsInterner, NodeId, Reply, Request, RequestTag};
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 
 /// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
@@ -132,9 +132,9 @@ pub struct Context<'a> {
     /// The random stream for disk latency.
     pub disk_stream: StreamId,
     /// The fields of the nodes' `INFO` replies.
-    pub particulars: &'a InfoFieldsLog,
+    pub particulars: &'a InfoFieldsInterner,
     /// Hello messages in transit.
-    pub hellos: &'a mut HelloLog,
+    pub hellos: &'a mut SentinelHelloInterner,
     /// The output buffer for effects, in order.
     pub effects: &'a mut Vec<Effect>,
 }

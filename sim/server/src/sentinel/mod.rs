@@ -26,14 +26,14 @@ mod timers;
 mod tests;
 
 pub use crate::valkey::sentinel_messages::{
-    EVENTS, HELLO, Hello, HelloId, HelloLog, InstanceId, SentinelEvent, SentinelId, SentinelQuery,
-    SentinelReply, Vote,
+    EVENTS, HELLO, InstanceId, SentinelEvent, SentinelHello, SentinelHelloId,
+    SentinelHelloInterner, SentinelId, SentinelQuery, SentinelReply, Vote,
 };
 pub use failover::FailoverMode;
 pub use interface::{ConnSlot, Context, Effect, IncomingConnSlot, Input, SentinelCommand};
 pub use reconfigure::SentinelSetting;
 pub use release::SentinelRelease;
-pub use report::{InstanceInfo, SentinelInfo};
+pub use report::{MonitoredInstanceInfo, SentinelInfo};
 pub use timers::SentinelTimers;
 
 #[doc(hidden)]
@@ -41,10 +41,10 @@ pub use crate::compat::sentinel::*;
 
 use std::collections::BTreeMap;
 
-use self::election::VoteState;
+use self::election::SentinelVoteState;
 use self::failover::FailoverProgress;
-use self::instance::{MonitoredInstance, PeriodicCommandOffsets};
-use crate::valkey::{ClientIndex, NodeId, Role};
+use self::instance::{FirstPeriodicSendTimes, MonitoredInstance};
+use crate::valkey::{ClientsByKeyOrChannel, NodeId, Role};
 use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
 
 /// Sentinel's listening port (`REDIS_SENTINEL_PORT`).
@@ -117,7 +117,7 @@ pub struct Sentinel {
     /// `current_epoch`
     epoch: u32,
     /// This Sentinel's own vote (`leader` and `leader_epoch`).
-    vote: VoteState,
+    vote: SentinelVoteState,
     /// The monitored nodes and the peer Sentinels.
     instances: Vec<MonitoredInstance>,
     /// Indices into `instances`, in the iteration order of Valkey's hash tables.
@@ -130,7 +130,7 @@ pub struct Sentinel {
     /// `previous_time`
     ticked_at: Time,
     /// The subscribers to Sentinel's events.
-    subscribers: ClientIndex,
+    subscribers: ClientsByKeyOrChannel,
 }
 
 impl Sentinel {
@@ -153,14 +153,14 @@ impl Sentinel {
             primary,
             config_epoch: 0,
             epoch: 0,
-            vote: VoteState::default(),
+            vote: SentinelVoteState::default(),
             instances: Vec::new(),
             order: Vec::new(),
             objectively_down: false,
             failover: FailoverProgress::default(),
             tilt: None,
             ticked_at: Time::ZERO,
-            subscribers: ClientIndex::default(),
+            subscribers: ClientsByKeyOrChannel::default(),
         };
         sentinel.reset();
         sentinel
@@ -182,7 +182,7 @@ impl Sentinel {
         self.primary = self.configured;
         self.config_epoch = 0;
         self.epoch = 0;
-        self.vote = VoteState::default();
+        self.vote = SentinelVoteState::default();
         self.instances.clear();
         let all =
             std::iter::once(InstanceId::Node(self.configured)).chain(self.known.iter().copied());
@@ -267,7 +267,7 @@ impl Sentinel {
             let phase = ctx.chooser.below(ctx.tick_stream, topic, period.0);
             (phase > 0).then_some(ctx.now + Duration(phase))
         };
-        let phases = PeriodicCommandOffsets {
+        let phases = FirstPeriodicSendTimes {
             info: first("info", self.config.timers.info_period),
             hello: first("hello", self.config.timers.publish_period),
             ping: first("ping", self.ping_period()),

@@ -1,7 +1,7 @@
 //! Sentinel's timer: reconnection, periodic commands and `SDOWN` detection
 //! (`sentinelHandleValkeyInstance`, 8.0.1).
 
-use super::instance::InstanceLink;
+use super::instance::InstanceLinkState;
 use super::interface::{ConnSlot, Context, Effect};
 use super::{HELLO, HZ, InstanceId, MAX_PENDING, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::{Command, ErrorKind, Reply, Request, RequestTag, Role};
@@ -9,7 +9,7 @@ use rebound_engine::{Duration, Time};
 
 /// The kind of a request, carried in its tag to route the reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum RequestKind {
+pub(super) enum SentinelRequestKind {
     /// A command whose reply is discarded.
     Untracked = 0,
     Ping = 1,
@@ -19,7 +19,7 @@ pub(super) enum RequestKind {
     Ask = 4,
 }
 
-impl RequestKind {
+impl SentinelRequestKind {
     pub(super) const fn tag(self) -> RequestTag {
         RequestTag::own(self as u32)
     }
@@ -100,16 +100,17 @@ impl Sentinel {
         }
         instance.dialled_at = Some(now);
         let id = instance.id;
-        let subscribes = !instance.is_sentinel() && instance.subscription == InstanceLink::Closed;
+        let subscribes =
+            !instance.is_sentinel() && instance.subscription == InstanceLinkState::Closed;
         if subscribes {
-            instance.subscription = InstanceLink::Connecting(now);
+            instance.subscription = InstanceLinkState::Connecting(now);
         }
-        if instance.commands == InstanceLink::Closed {
-            instance.commands = InstanceLink::Connecting(now);
+        if instance.commands == InstanceLinkState::Closed {
+            instance.commands = InstanceLinkState::Connecting(now);
             instance.pending = 0;
             instance.record_ping(now);
             ctx.effects.push(Effect::Dial(ConnSlot::commands(id)));
-            self.send(index, RequestKind::Ping, Command::Ping, ctx);
+            self.send(index, SentinelRequestKind::Ping, Command::Ping, ctx);
         }
         if subscribes {
             ctx.effects.push(Effect::Dial(ConnSlot::subscription(id)));
@@ -127,10 +128,10 @@ impl Sentinel {
         } else {
             &mut instance.commands
         };
-        *link = InstanceLink::Open(link.dialled_at().unwrap_or(ctx.now));
+        *link = InstanceLinkState::Open(link.dialled_at().unwrap_or(ctx.now));
         if slot.is_subscription() {
             let request = Request {
-                tag: RequestKind::Untracked.tag(),
+                tag: SentinelRequestKind::Untracked.tag(),
                 command: Command::Subscribe(HELLO),
             };
             ctx.effects.push(Effect::Send(slot, request));
@@ -170,11 +171,11 @@ impl Sentinel {
             && (reached(&mut instance.phases.hello)
                 || due(instance.published_at, self.config.timers.publish_period));
         if info_due {
-            self.send(index, RequestKind::Info, Command::Info, ctx);
+            self.send(index, SentinelRequestKind::Info, Command::Info, ctx);
         }
         if ping_due {
             self.instances[index].record_ping(now);
-            self.send(index, RequestKind::Ping, Command::Ping, ctx);
+            self.send(index, SentinelRequestKind::Ping, Command::Ping, ctx);
         }
         if hello_due {
             self.send_hello(index, ctx);
@@ -210,7 +211,7 @@ impl Sentinel {
             return;
         }
         instance.pending = instance.pending.saturating_sub(1);
-        if tag == RequestKind::Ping.tag() {
+        if tag == SentinelRequestKind::Ping.tag() {
             // `sentinelPingReplyCallback`
             let pong = reply == Reply::Pong;
             if pong {
@@ -222,11 +223,11 @@ impl Sentinel {
                 instance.ping_since = None;
             }
             instance.pong_at = ctx.now;
-        } else if tag == RequestKind::Hello.tag() {
+        } else if tag == SentinelRequestKind::Hello.tag() {
             if !matches!(reply, Reply::Error(_)) {
                 instance.published_at = Some(ctx.now);
             }
-        } else if tag == RequestKind::Info.tag() {
+        } else if tag == SentinelRequestKind::Info.tag() {
             self.refresh_instance_info(index, reply, ctx);
         } else if let Reply::Sentinel(answer) = reply {
             self.handle_primary_down_reply(slot, answer, ctx.now);
@@ -246,7 +247,7 @@ impl Sentinel {
             (None, false) => now.since(instance.available_at),
             (None, true) => Duration::ZERO,
         };
-        let old = |link: InstanceLink| {
+        let old = |link: InstanceLinkState| {
             link.dialled_at().is_some_and(|at| {
                 elapsed_exceeds(now, at, self.config.timers.min_link_reconnect_period)
             })

@@ -1,7 +1,7 @@
 //! Operator commands, and changes to the monitored primary and its settings (`sentinelCommand`,
 //! 9.1.2, sentinel.c:3968; `sentinelSetCommand`, sentinel.c:4254).
 
-use super::election::VoteState;
+use super::election::SentinelVoteState;
 use super::instance::MonitoredInstance;
 use super::interface::{Context, SentinelCommand};
 use super::switch::close;
@@ -141,7 +141,7 @@ impl Sentinel {
         }
         self.monitors = false;
         self.config_epoch = 0;
-        self.vote = VoteState::default();
+        self.vote = SentinelVoteState::default();
         self.reset_failover();
         self.keep_only_primary(ctx);
     }

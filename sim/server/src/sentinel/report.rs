@@ -20,16 +20,16 @@ pub struct SentinelInfo<'a> {
     /// The primary given to clients. Late in a failover this is already the promoted replica.
     pub address: NodeId,
     /// The monitored primary.
-    pub primary: InstanceInfo,
+    pub primary: MonitoredInstanceInfo,
     /// The known replicas.
-    pub replicas: Vec<InstanceInfo>,
+    pub replicas: Vec<MonitoredInstanceInfo>,
     /// The other Sentinels.
-    pub sentinels: Vec<InstanceInfo>,
+    pub sentinels: Vec<MonitoredInstanceInfo>,
 }
 
 /// A Sentinel's state for one monitored instance.
 #[derive(Clone, Debug)]
-pub struct InstanceInfo {
+pub struct MonitoredInstanceInfo {
     /// The node or Sentinel described.
     pub who: InstanceId,
     /// `runid`, once the node has reported it.
@@ -68,7 +68,7 @@ impl Sentinel {
         }
     }
 
-    fn instance_info(&self, instance: &MonitoredInstance, now: Time) -> InstanceInfo {
+    fn instance_info(&self, instance: &MonitoredInstance, now: Time) -> MonitoredInstanceInfo {
         let primary = instance.id == InstanceId::Node(self.primary);
         let (reconf, failing_over) = (instance.reconf, self.failover.is_in_progress());
         let flags = [
@@ -86,7 +86,7 @@ impl Sentinel {
             ("reconf_done", reconf == ReplicaReconfState::Done),
         ];
         let set = flags.into_iter().filter(|(_, set)| *set);
-        InstanceInfo {
+        MonitoredInstanceInfo {
             who: instance.id,
             run_id: instance.run_id,
             flags: set.map(|(flag, _)| flag).collect(),

@@ -2,9 +2,9 @@
 //! their effects in INFO.
 
 use super::Sentinel;
-use super::instance::InstanceLink;
+use super::instance::InstanceLinkState;
 use super::interface::{ConnSlot, Context, Effect};
-use super::monitor::RequestKind;
+use super::monitor::SentinelRequestKind;
 use super::release::FailoverAbortPolicy;
 use crate::valkey::{AddressBook, ClientType, Command, NodeId, PauseKind, Request};
 use rebound_engine::Duration;
@@ -14,7 +14,7 @@ impl Sentinel {
     pub(super) fn send(
         &mut self,
         index: usize,
-        kind: RequestKind,
+        kind: SentinelRequestKind,
         command: Command,
         ctx: &mut Context<'_>,
     ) {
@@ -25,11 +25,13 @@ impl Sentinel {
             command,
         };
         match instance.commands {
-            InstanceLink::Open(_) => {
+            InstanceLinkState::Open(_) => {
                 let slot = ConnSlot::commands(instance.id);
                 ctx.effects.push(Effect::Send(slot, request));
             }
-            InstanceLink::Connecting(_) | InstanceLink::Closed => instance.queued.push(request),
+            InstanceLinkState::Connecting(_) | InstanceLinkState::Closed => {
+                instance.queued.push(request)
+            }
         }
     }
 
@@ -40,14 +42,14 @@ impl Sentinel {
         commands: impl IntoIterator<Item = Command>,
         ctx: &mut Context<'_>,
     ) -> bool {
-        if self.instances[index].commands == InstanceLink::Closed {
+        if self.instances[index].commands == InstanceLinkState::Closed {
             return false;
         }
         let all = std::iter::once(Command::Multi)
             .chain(commands)
             .chain([Command::Exec]);
         for command in all {
-            self.send(index, RequestKind::Untracked, command, ctx);
+            self.send(index, SentinelRequestKind::Untracked, command, ctx);
         }
         true
     }

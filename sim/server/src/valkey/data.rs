@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::valkey::expires::Expires;
+use crate::valkey::expires::KeyExpiryTable;
 use crate::valkey::hash_slot::NAMED_KEYS;
 use crate::valkey::{ReplOp, ReplyValuesRef, SlotRange, WriteId};
 use rebound_engine::memory;
@@ -25,7 +25,7 @@ pub enum StoredValue {
 
 /// The result of applying a write.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum WriteResult {
+pub enum WriteDuplicateStatus {
     /// The dataset did not contain the write, or the write is not a client's.
     First,
     /// The dataset already contained the write, because a client resent it.
@@ -76,7 +76,7 @@ pub struct Dataset {
     free_lists: Vec<u32>,
     /// One bit per write of the run.
     applied: Vec<u64>,
-    expires: Expires,
+    expires: KeyExpiryTable,
     /// Slots that are being imported. Their source still serves clients (`kvstoreSetIsImporting`,
     /// 9.0).
     importing: Vec<SlotRange>,
@@ -95,7 +95,7 @@ impl Dataset {
         self.values.clear();
         self.named.clear();
         self.applied.clear();
-        self.expires = Expires::default();
+        self.expires = KeyExpiryTable::default();
         self.importing.clear();
         if let Some(writes) = &mut self.by_key {
             writes.clear();
@@ -252,11 +252,11 @@ impl Dataset {
         pairs.map(|(own, theirs)| own & !theirs).collect()
     }
 
-    fn execution(&mut self, write: WriteId, changed: bool) -> WriteResult {
+    fn execution(&mut self, write: WriteId, changed: bool) -> WriteDuplicateStatus {
         if self.mark(write) {
-            WriteResult::Again { changed }
+            WriteDuplicateStatus::Again { changed }
         } else {
-            WriteResult::First
+            WriteDuplicateStatus::First
         }
     }
 
@@ -323,7 +323,7 @@ impl Dataset {
     /// # Errors
     /// Fails without a change if the key holds another type of value.
     #[inline]
-    pub fn apply(&mut self, op: ReplOp) -> Result<WriteResult, WrongType> {
+    pub fn apply(&mut self, op: ReplOp) -> Result<WriteDuplicateStatus, WrongType> {
         let execution = self.apply_to_keys(op)?;
         if self.by_key.is_some() {
             self.track_write_key(op);
@@ -344,7 +344,7 @@ impl Dataset {
     }
 
     #[inline]
-    fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteResult, WrongType> {
+    fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteDuplicateStatus, WrongType> {
         match op {
             ReplOp::Set(key, write) => {
                 let old = std::mem::replace(self.value_mut(key), StoredValue::Text(write));
@@ -407,26 +407,26 @@ impl Dataset {
                     self.remove(key);
                 }
                 self.named.clear();
-                self.expires = Expires::default();
+                self.expires = KeyExpiryTable::default();
                 Ok(self.execution(write, changed))
             }
             ReplOp::ExpireAt(key, at) => {
                 if self.get(key) != StoredValue::Absent {
                     self.expires.set(key, at);
                 }
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             }
             ReplOp::Expired(key) => {
                 self.remove(key);
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             }
             ReplOp::ImportBegins(slots) => {
                 self.importing.push(slots);
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             }
             ReplOp::ImportEnds(slots) => {
                 self.importing.retain(|importing| *importing != slots);
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             }
             // The keys of an `Import` are in a snapshot, and `import` copies them.
             ReplOp::Import(..)
@@ -435,7 +435,7 @@ impl Dataset {
             | ReplOp::Publish(..)
             | ReplOp::HandOver(_)
             | ReplOp::HandOverOff
-            | ReplOp::TakeOver(_) => Ok(WriteResult::First),
+            | ReplOp::TakeOver(_) => Ok(WriteDuplicateStatus::First),
         }
     }
 
@@ -455,23 +455,23 @@ mod tests {
         let mut data = Dataset::default();
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(70))),
-            Ok(WriteResult::First)
+            Ok(WriteDuplicateStatus::First)
         );
         assert!(data.has(WriteId(70)) && !data.has(WriteId(71)) && !data.has(WriteId(6)));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(70))),
-            Ok(WriteResult::Again { changed: false })
+            Ok(WriteDuplicateStatus::Again { changed: false })
         );
         assert_eq!(data.get(3), StoredValue::Text(WriteId(70)));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(71))),
-            Ok(WriteResult::First)
+            Ok(WriteDuplicateStatus::First)
         );
-        let again = WriteResult::Again { changed: true };
+        let again = WriteDuplicateStatus::Again { changed: true };
         assert_eq!(data.apply(ReplOp::Set(3, WriteId(70))), Ok(again));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId::NONE)),
-            Ok(WriteResult::First)
+            Ok(WriteDuplicateStatus::First)
         );
     }
 
@@ -481,20 +481,20 @@ mod tests {
         for write in 0..3 {
             assert_eq!(
                 data.apply(ReplOp::LPush(1, WriteId(write))),
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             );
         }
         assert_eq!(data.list_len(1), 3);
         for write in 3..6 {
             assert_eq!(
                 data.apply(ReplOp::LPop(1, WriteId(write))),
-                Ok(WriteResult::First)
+                Ok(WriteDuplicateStatus::First)
             );
         }
         assert_eq!(data.get(1), StoredValue::Absent);
         assert_eq!(
             data.apply(ReplOp::Set(1, WriteId(9))),
-            Ok(WriteResult::First)
+            Ok(WriteDuplicateStatus::First)
         );
         assert_eq!(data.apply(ReplOp::LPush(1, WriteId(10))), Err(WrongType));
         assert_eq!(data.apply(ReplOp::Incr(1, WriteId(11))), Err(WrongType));

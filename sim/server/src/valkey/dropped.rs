@@ -5,7 +5,7 @@ use rebound_engine::{Time, memory};
 
 /// The reason why a server dropped writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum DropCause {
+pub enum WriteLossCause {
     /// It loaded its primary's snapshot.
     BySnapshot {
         /// The primary's address.
@@ -23,7 +23,7 @@ pub struct DroppedWrites {
     /// The time of the replacement.
     pub at: Time,
     /// The cause of the replacement.
-    pub how: DropCause,
+    pub how: WriteLossCause,
     /// The replication offset before the replacement.
     pub before: u64,
     /// The replication offset after the replacement.
@@ -37,7 +37,7 @@ impl DroppedWrites {
     /// replication offset.
     pub fn between(
         at: Time,
-        how: DropCause,
+        how: WriteLossCause,
         old: (u64, &Dataset),
         new: (u64, &Dataset),
     ) -> Option<DroppedWrites> {
@@ -47,7 +47,7 @@ impl DroppedWrites {
     /// Returns `None` if the bitmap `writes` is empty.
     pub(super) fn new(
         at: Time,
-        how: DropCause,
+        how: WriteLossCause,
         before: u64,
         after: u64,
         writes: Vec<u64>,

@@ -1,6 +1,6 @@
 //! The epoch that a proposed fix adds to redirects: a count of the primary changes a node knows of.
 
-use rebound_engine::{Hashed, HashedBytes, HashedDraw};
+use rebound_engine::{HashedBytes, HashedDraw, TraceHashable};
 use std::fmt;
 use std::num::NonZeroU16;
 
@@ -13,7 +13,7 @@ use std::num::NonZeroU16;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Epoch(NonZeroU16);
 
-impl Hashed for Epoch {
+impl TraceHashable for Epoch {
     #[inline(always)]
     fn put(&self, bytes: &mut HashedBytes, at: usize) -> usize {
         self.number().put(bytes, at)

@@ -175,14 +175,14 @@ impl ElectionReset {
 /// The way a manual failover ends on a node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[repr(u8)]
-pub enum ManualFailoverEnd {
+pub enum ManualFailoverOutcome {
     /// It completed, or another one replaced it.
     Over,
     /// It timed out.
     TimedOut,
 }
 
-hashed!(list ManualFailoverEnd::VARIANTS);
+hashed!(list ManualFailoverOutcome::VARIANTS);
 
 /// A cluster event, from the viewpoint of one node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -269,7 +269,7 @@ pub enum ClusterEvent {
     /// A manual failover ends on the node.
     ManualFailoverEnded {
         /// The way it ended.
-        how: ManualFailoverEnd,
+        how: ManualFailoverOutcome,
     },
     /// The node bumps its config epoch without a vote.
     EpochTaken {
@@ -394,14 +394,14 @@ impl Resync {
 /// The source of the data that a server loads.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
-pub enum LoadedFrom {
+pub enum DatasetOrigin {
     /// Its own disk, at startup.
     Disk,
     /// Its primary, in a full resync.
     Primary,
 }
 
-hashed!(list LoadedFrom::VARIANTS);
+hashed!(list DatasetOrigin::VARIANTS);
 
 /// An event in the life of a server process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -409,7 +409,7 @@ pub enum ProcessEvent {
     /// The server starts loading its data, and replies `-LOADING` until it has finished.
     Loads {
         /// The source of the data.
-        from: LoadedFrom,
+        from: DatasetOrigin,
         /// The duration of the load.
         takes: Duration,
     },

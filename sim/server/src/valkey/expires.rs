@@ -6,12 +6,12 @@ use rebound_engine::memory;
 
 /// Expiry times, indexed by key and by time because real clients set thousands of them.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Expires {
+pub(super) struct KeyExpiryTable {
     by_key: BTreeMap<u32, u32>,
     by_time: BTreeSet<(u32, u32)>,
 }
 
-impl Expires {
+impl KeyExpiryTable {
     #[inline]
     pub(super) fn get(&self, key: u32) -> Option<u32> {
         self.by_key.get(&key).copied()

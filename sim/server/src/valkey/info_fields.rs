@@ -40,7 +40,7 @@ pub struct InfoFields {
     pub replicas: NodeSet,
 }
 
-/// An index into the [`InfoFieldsLog`]. The default is a placeholder for replies that no modelled
+/// An index into the [`InfoFieldsInterner`]. The default is a placeholder for replies that no modelled
 /// server sent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct InfoFieldsId(u16);
@@ -49,11 +49,11 @@ hashed!(struct InfoFieldsId(number));
 
 /// The interned [`InfoFields`] of a run. Equal values have the same ID.
 #[derive(Debug, Default)]
-pub struct InfoFieldsLog {
+pub struct InfoFieldsInterner {
     entries: Vec<InfoFields>,
 }
 
-impl InfoFieldsLog {
+impl InfoFieldsInterner {
     /// Removes all entries.
     pub fn clear(&mut self) {
         self.entries.clear();
@@ -98,7 +98,7 @@ mod tests {
             priority: 100,
             replicas,
         };
-        let mut log = InfoFieldsLog::default();
+        let mut log = InfoFieldsInterner::default();
         let (first, second) = (log.intern(fields(1)), log.intern(fields(2)));
         assert_ne!(first, second);
         assert_eq!(log.intern(fields(1)), first);

@@ -11,7 +11,7 @@ use serde::de::{self, Deserializer, MapAccess, Visitor};
 use rebound_engine::Duration;
 
 /// The JSON Schema of such a field.
-pub(super) struct LoadTime;
+pub(super) struct LoadTimeSchema;
 
 /// The size of the data and the transfer rate.
 #[derive(Deserialize, JsonSchema)]
@@ -66,7 +66,7 @@ pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Er
     from.deserialize_any(LoadTimeVisitor)
 }
 
-impl JsonSchema for LoadTime {
+impl JsonSchema for LoadTimeSchema {
     fn schema_name() -> Cow<'static, str> {
         "LoadTime".into()
     }

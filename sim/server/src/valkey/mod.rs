@@ -30,50 +30,51 @@ mod version;
 
 pub use address::{Addr, AddressBook, AddressEntry, NodeId, split_host_and_port};
 pub use channel::{shard_channel, shard_channel_key};
-pub use data::{Dataset, MgetValueTable, StoredValue, WriteResult};
-pub use dropped::{DropCause, DroppedWrites};
+pub use data::{Dataset, MgetValueTable, StoredValue, WriteDuplicateStatus};
+pub use dropped::{DroppedWrites, WriteLossCause};
 pub use epoch::Epoch;
 pub use event::{
-    CannotFailOver, ClusterEvent, ClusterHealth, ElectionReset, FailoverEnd, GateVerdict,
-    LoadedFrom, ManualFailoverEnd, ProcessEvent, Resync, ServerEvent, SlotClaim, VoteRefusal,
+    CannotFailOver, ClusterEvent, ClusterHealth, DatasetOrigin, ElectionReset, FailoverEnd,
+    GateVerdict, ManualFailoverOutcome, ProcessEvent, Resync, ServerEvent, SlotClaim, VoteRefusal,
 };
 pub use hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
-pub use info_fields::{InfoFields, InfoFieldsId, InfoFieldsLog, NodeSet};
+pub use info_fields::{InfoFields, InfoFieldsId, InfoFieldsInterner, NodeSet};
 pub use protocol::codec;
 pub use protocol::command::{
-    ClientType, ClusterFailover, Command, CommandKind, ExternalRequestId, Flags, PauseKind,
-    PeerAction, SetSlot, Shutdown, UnblockReason, WriteEffect,
+    ClientType, ClientUnblockMode, ClusterFailover, Command, CommandKind, ExternalRequestId, Flags,
+    MembershipSubcommand, PauseKind, SetSlot, Shutdown, WriteEffect,
 };
 pub use protocol::config::{Config, ConfigSetting, Parameter, Persistence};
 pub use protocol::config_values::{
-    AppendFsync, DisklessLoad, OutputBufferLimits, SavePoints, parse_bytes,
+    AppendFsync, DisklessLoad, OutputBufferLimits, SavePointList, parse_bytes,
 };
 pub use protocol::error::ErrorKind;
 pub use protocol::message::{
-    BusKind, BusMessage, Encoding, FailoverState, LinkState, Message, PacketId, ReplicationStatus,
-    Reply, ReplyValuesRef, Request, RequestTag, Role, TopologyId, WriteId,
+    BusKind, BusMessage, BusPacketId, ClusterSlotsReplyId, Encoding, FailoverState, LinkState,
+    Message, ReplicationStatus, Reply, ReplyValuesRef, Request, RequestTag, Role, WriteId,
 };
 pub use protocol::shutdown_options::ShutdownOnSignal;
 pub use redirect::{Redirect, RedirectKind};
-pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry};
+pub use replication::{MessageId, ReplId, ReplOffset, ReplOp, ReplStreamEntry, SnapshotId};
 pub use script::Script;
-pub(crate) use server::ClientIndex;
+pub(crate) use server::ClientsByKeyOrChannel;
 pub use server::{
-    BusDirection, BusInput, ClusterBusPackets, ClusterInfo, ClusterMember, ClusterSpec, ConnSlot,
-    Effect, EventLoopTurn, HostClock, Input, MessagePayloads, Module, ModuleCallOutcome,
-    ModuleContext, PrimaryLinkId, RandomSource, ReplicaInfo, ReplicationInfo, Server, Snapshots,
-    StartMode,
+    BusDirection, BusLinkEvent, BusPacketStore, ClusterInfo, ConnSlot, Effect, EventLoopTurn,
+    ExternalCommandContext, ExternalCommandHandler, ExternalCommandOutcome, HostClock,
+    InitialClusterLayout, Input, MessagePayloadStore, PrimaryLinkId, RandomSource,
+    RdbSnapshotStore, ReplicaInfo, ReplicationInfo, ReportedClusterNode, Server, ServerStartMode,
 };
-pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-pub use topology::{ClusterSlotsReplies, TopologyRange};
+pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlotsSubcommand};
+pub use topology::{ClusterSlotsEntry, ClusterSlotsReplies};
 pub use version::canonical_version;
 pub use version::{
-    BEHAVIOURS, BaseVersion, Behaviour, BehaviourRule, Binaries, BlockedClients, BroadcastPolicy,
-    ClusterRules, CombinationError, CountedVoteRefusals, Demotion, DualChannelReply, ElectionDelay,
-    EmptyReplStreamRule, ErrorWording, FailoverTarget, FailureReports, Gate, GossipChoice,
-    InjectedDefect, LostElectionRule, PostponedUnblock, Promotion, PromotionCheck,
-    RedirectDuringFailover, RedirectEpoch, RedirectInMulti, RedirectLoopGuard, RedisRules,
-    Remedies, Remedy, RemedyTargetRule, ServerBuild, SnapshotReader, StalePacketRule,
+    BEHAVIOURS, BaseVersion, Behaviour, BehaviourNameError, BehaviourRuleAccessor, ClusterRules,
+    DemotionTiming, DualChannelReplyRule, ElectionDelayRule, EmptyReplStreamRule, ErrorWording,
+    FailoverRemedySet, FailureReportCountRule, Gate, GossipSelectionRule, InjectedDefect,
+    LegacyRedisRules, LostElectionRule, PostponedUnblockRule, PromotionCheck, PromotionRetryRule,
+    RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti,
+    RedirectLoopGuard, Remedy, RemedyTargetRule, RoleBroadcastTiming, RoleChangeUnblockRule,
+    ServerBinaries, ServerBuild, StalePacketRule, TargetRedirectRule, VoteRefusalCountRule,
     behaviour_named, binaries_missing, defect_named,
 };
 

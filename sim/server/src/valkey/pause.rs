@@ -1,7 +1,7 @@
 //! Client pauses (`CLIENT PAUSE`, failover, shutdown): the paused actions and end time for each
 //! purpose (8.0.1, networking.c:4484–4600 and server.h:585).
 
-use crate::valkey::{Flags, PauseKind, RedisRules};
+use crate::valkey::{Flags, LegacyRedisRules, PauseKind};
 use rebound_engine::{Duration, Time};
 
 /// The reason for a pause.
@@ -64,7 +64,7 @@ pub(crate) struct PauseTable {
 
 /// The effect of a pause update on postponed clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum PauseEffect {
+pub enum PauseUpdateOutcome {
     /// They stay postponed.
     Keep,
     /// All of them run again.
@@ -73,7 +73,7 @@ pub enum PauseEffect {
 
 impl PauseTable {
     /// Creates an empty table.
-    pub(crate) fn of(redis: &RedisRules) -> PauseTable {
+    pub(crate) fn of(redis: &LegacyRedisRules) -> PauseTable {
         PauseTable {
             shared: !redis.pauses_are_apart,
             ..PauseTable::default()
@@ -92,7 +92,7 @@ impl PauseTable {
         purpose: PausePurpose,
         end: Time,
         actions: PausedActions,
-    ) -> PauseEffect {
+    ) -> PauseUpdateOutcome {
         let index = self.index_of(purpose);
         let pause = &mut self.purposes[index];
         let stays = self.shared && pause.actions.0 & PausedActions::CLIENT_ALL != 0;
@@ -109,7 +109,7 @@ impl PauseTable {
         now: Time,
         duration: Duration,
         actions: PausedActions,
-    ) -> PauseEffect {
+    ) -> PauseUpdateOutcome {
         let running = self.purposes[PausePurpose::ByClientCommand as usize].actions;
         let actions = if running.0 & PausedActions::CLIENT_ALL != 0 {
             PausedActions::ALL_SET
@@ -121,7 +121,7 @@ impl PauseTable {
 
     /// `unpauseActions` (8.0.1, networking.c:4568). In 6.2, `unpauseClients` ends the pause
     /// regardless of its purpose, so `CLIENT UNPAUSE` ends a failover's pause.
-    pub(crate) fn unpause(&mut self, now: Time, purpose: PausePurpose) -> PauseEffect {
+    pub(crate) fn unpause(&mut self, now: Time, purpose: PausePurpose) -> PauseUpdateOutcome {
         let index = self.index_of(purpose);
         self.purposes[index] = Pause::default();
         self.update(now)
@@ -130,7 +130,7 @@ impl PauseTable {
     /// `updatePausedActions` (8.0.1, networking.c:4484) recomputes the union of all purposes. It
     /// releases postponed clients only if the client bits have decreased *numerically*, so the end
     /// of a failover releases none while a `CLIENT PAUSE … WRITE` is active.
-    pub(crate) fn update(&mut self, now: Time) -> PauseEffect {
+    pub(crate) fn update(&mut self, now: Time) -> PauseUpdateOutcome {
         let before = self.current;
         let mut union = 0;
         for pause in &mut self.purposes {
@@ -143,9 +143,9 @@ impl PauseTable {
         }
         self.current = PausedActions(union);
         if self.current.of_clients() < before.of_clients() {
-            PauseEffect::Postponed
+            PauseUpdateOutcome::Postponed
         } else {
-            PauseEffect::Keep
+            PauseUpdateOutcome::Keep
         }
     }
 
@@ -202,11 +202,11 @@ mod tests {
         );
         assert_eq!(
             table.unpause(NOW, PausePurpose::DuringFailover),
-            PauseEffect::Keep
+            PauseUpdateOutcome::Keep
         );
         assert_eq!(
             table.update(NOW + Duration::secs(4)),
-            PauseEffect::Postponed
+            PauseUpdateOutcome::Postponed
         );
     }
 
@@ -223,19 +223,19 @@ mod tests {
         assert!(table.all() && table.writes());
         assert_eq!(
             table.update(NOW + Duration::millis(500)),
-            PauseEffect::Postponed
+            PauseUpdateOutcome::Postponed
         );
         assert!(!table.all() && table.writes());
         assert_eq!(
             table.unpause(NOW, PausePurpose::ByClientCommand),
-            PauseEffect::Keep
+            PauseUpdateOutcome::Keep
         );
     }
 
     /// In 6.2, `CLIENT PAUSE` and a failover share one pause.
     #[test]
     fn a_shared_pause_is_lifted_for_all_purposes() {
-        let shared = || PauseTable::of(&RedisRules::V6_2);
+        let shared = || PauseTable::of(&LegacyRedisRules::V6_2);
         let failover = |table: &mut PauseTable| {
             let purpose = PausePurpose::DuringFailover;
             table.pause(NOW, purpose, Time::NEVER, PausedActions::WRITE_SET)
@@ -243,20 +243,23 @@ mod tests {
         let mut table = shared();
         failover(&mut table);
         let released = table.unpause(NOW, PausePurpose::ByClientCommand);
-        assert_eq!(released, PauseEffect::Postponed);
+        assert_eq!(released, PauseUpdateOutcome::Postponed);
         assert!(table.is_empty());
         // A short pause of all commands lasts as long as the failover.
         table = shared();
         table.pause_by_client(NOW, Duration::millis(500), PausedActions::ALL_SET);
         failover(&mut table);
-        assert_eq!(table.update(NOW + Duration::secs(60)), PauseEffect::Keep);
+        assert_eq!(
+            table.update(NOW + Duration::secs(60)),
+            PauseUpdateOutcome::Keep
+        );
         assert!(table.all());
         let released = table.unpause(NOW, PausePurpose::DuringFailover);
-        assert_eq!(released, PauseEffect::Postponed);
+        assert_eq!(released, PauseUpdateOutcome::Postponed);
         // An expired pause does not make a later one stricter.
         table.pause_by_client(NOW, Duration::millis(500), PausedActions::ALL_SET);
         let later = NOW + Duration::secs(1);
-        assert_eq!(table.update(later), PauseEffect::Postponed);
+        assert_eq!(table.update(later), PauseUpdateOutcome::Postponed);
         table.pause_by_client(later, Duration::secs(1), PausedActions::WRITE_SET);
         assert!(table.writes() && !table.all());
     }
@@ -269,7 +272,7 @@ mod tests {
         assert!(table.all());
         assert_eq!(
             table.update(NOW + Duration::millis(1_500)),
-            PauseEffect::Keep
+            PauseUpdateOutcome::Keep
         );
         assert!(table.all());
     }

@@ -3,16 +3,16 @@
 use std::fmt;
 use std::num::NonZeroU32;
 
-use crate::valkey::sentinel_messages::HelloId;
+use crate::valkey::sentinel_messages::SentinelHelloId;
 use crate::valkey::{Addr, NodeId, SlotRange, WriteId};
-use rebound_engine::{Hashed, HashedBytes, HashedDraw, hashed};
+use rebound_engine::{HashedBytes, HashedDraw, TraceHashable, hashed};
 
 /// A replication ID. Real ones are 40 random hex digits. These are numbered per node, which makes
 /// them unique without randomness.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplId(NonZeroU32);
 
-impl Hashed for ReplId {
+impl TraceHashable for ReplId {
     #[inline(always)]
     fn put(&self, bytes: &mut HashedBytes, at: usize) -> usize {
         self.word().put(bytes, at)
@@ -59,27 +59,27 @@ impl ReplId {
 /// event moves one.
 #[derive(Copy, Clone, PartialEq, Eq, Hash)]
 #[repr(Rust, packed(4))]
-pub struct Offset(u64);
+pub struct ReplOffset(u64);
 
-impl Hashed for Offset {
+impl TraceHashable for ReplOffset {
     #[inline(always)]
     fn put(&self, bytes: &mut HashedBytes, at: usize) -> usize {
         self.bytes().put(bytes, at)
     }
 
-    fn any(draw: HashedDraw<'_>) -> Offset {
-        Offset(u64::any(draw))
+    fn any(draw: HashedDraw<'_>) -> ReplOffset {
+        ReplOffset(u64::any(draw))
     }
 }
 
-impl From<u64> for Offset {
+impl From<u64> for ReplOffset {
     #[inline]
-    fn from(offset: u64) -> Offset {
-        Offset(offset)
+    fn from(offset: u64) -> ReplOffset {
+        ReplOffset(offset)
     }
 }
 
-impl Offset {
+impl ReplOffset {
     /// Returns the offset in bytes.
     #[inline]
     pub const fn bytes(self) -> u64 {
@@ -87,13 +87,13 @@ impl Offset {
     }
 }
 
-impl fmt::Display for Offset {
+impl fmt::Display for ReplOffset {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.bytes().fmt(f)
     }
 }
 
-impl fmt::Debug for Offset {
+impl fmt::Debug for ReplOffset {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.bytes().fmt(f)
     }
@@ -101,14 +101,14 @@ impl fmt::Debug for Offset {
 
 /// An entry of the replication stream.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct StreamEntry {
+pub struct ReplStreamEntry {
     /// The replication offset after this entry.
-    pub end: Offset,
+    pub end: ReplOffset,
     /// The replicated operation.
     pub op: ReplOp,
 }
 
-hashed!(struct StreamEntry { end, op });
+hashed!(struct ReplStreamEntry { end, op });
 
 /// The ID of a published message, unique within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -121,14 +121,14 @@ impl MessageId {
     const HELLO: u32 = 0xff << 24;
 
     /// Returns the ID under which nodes relay a hello message. `hello` must be below 2^24.
-    pub(crate) const fn of_hello(hello: HelloId) -> MessageId {
+    pub(crate) const fn of_hello(hello: SentinelHelloId) -> MessageId {
         MessageId(hello.0 | MessageId::HELLO)
     }
 
     /// Returns the hello message that this ID stands for, if any.
-    pub(crate) const fn hello(self) -> Option<HelloId> {
+    pub(crate) const fn hello(self) -> Option<SentinelHelloId> {
         if self.0 >= MessageId::HELLO {
-            Some(HelloId(self.0 & !MessageId::HELLO))
+            Some(SentinelHelloId(self.0 & !MessageId::HELLO))
         } else {
             None
         }

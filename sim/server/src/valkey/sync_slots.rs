@@ -9,7 +9,7 @@ use strum::VariantArray;
 
 /// A `CLUSTER SYNCSLOTS` subcommand.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum SyncSlots {
+pub enum SyncSlotsSubcommand {
     /// `ESTABLISH SOURCE node … SLOTSRANGE first last`, the only subcommand that gets a reply.
     Establish {
         /// The sender, which owns the slots.
@@ -33,7 +33,7 @@ pub enum SyncSlots {
     FailoverGranted,
 }
 
-hashed!(enum SyncSlots {
+hashed!(enum SyncSlotsSubcommand {
     Establish { source, slots },
     Ack,
     Snapshot(snapshot),

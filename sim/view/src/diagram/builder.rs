@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::summaries::DiagramSummaries;
-use super::{ArrowOutcome, ArrowStyle, Diagram, HostStatus, NoteStyle, kinds, labels};
+use super::summaries::DiagramEventGroups;
+use super::{ArrowOutcome, ArrowStyle, HostStatus, NoteStyle, SequenceDiagram, kinds, labels};
 use crate::focus::ClusterFocus;
 use crate::format;
-use crate::run::{ChangedHost, CommandView, ConnectAttemptId, NodeView, RunState, SentMessageId};
+use crate::run::{
+    ChangedHost, ConnectAttemptId, RunState, SentMessageId, TrackedCommand, TrackedNodeState,
+};
 use crate::story::{Story, StoryFilter, StoryKind};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent};
@@ -24,7 +26,7 @@ pub(super) struct DiagramEntry {
     /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
     pub order: u64,
     /// `None` for entries that involve no client.
-    pub of: Option<DiagramEntryOwner>,
+    pub of: Option<DiagramEntryClient>,
     /// The number of redirects of the command before this entry, or `u32::MAX` if there is none.
     pub hops_before: u32,
     /// Routine entries are dropped from a condensed diagram unless they are slow or lost.
@@ -34,20 +36,20 @@ pub(super) struct DiagramEntry {
 
 /// The client that an entry belongs to, and the number of its command if that is known.
 #[derive(Copy, Clone)]
-pub(super) struct DiagramEntryOwner {
+pub(super) struct DiagramEntryClient {
     pub client: ClientId,
     number: Option<u32>,
 }
 
-impl DiagramEntryOwner {
-    fn client(client: ClientId) -> DiagramEntryOwner {
+impl DiagramEntryClient {
+    fn client(client: ClientId) -> DiagramEntryClient {
         let number = None;
-        DiagramEntryOwner { client, number }
+        DiagramEntryClient { client, number }
     }
 
-    fn command(client: ClientId, number: u32) -> DiagramEntryOwner {
+    fn command(client: ClientId, number: u32) -> DiagramEntryClient {
         let number = Some(number);
-        DiagramEntryOwner { client, number }
+        DiagramEntryClient { client, number }
     }
 }
 
@@ -60,7 +62,7 @@ impl DiagramEntry {
 }
 
 pub(super) enum DiagramEntryContent {
-    Arrow(PendingArrow),
+    Arrow(UnplacedArrow),
     Note {
         at: Time,
         host: HostRole,
@@ -71,7 +73,7 @@ pub(super) enum DiagramEntryContent {
 }
 
 /// An arrow whose columns are not assigned yet.
-pub(super) struct PendingArrow {
+pub(super) struct UnplacedArrow {
     pub from: HostRole,
     pub to: HostRole,
     pub sent: Time,
@@ -85,7 +87,7 @@ pub(super) struct PendingArrow {
 
 /// The facts about a command that decide whether it is folded.
 #[derive(Copy, Clone)]
-pub(super) struct CommandSummary {
+pub(super) struct CommandFoldingFacts {
     pub hops: u32,
     /// `true` if a node postponed the command.
     pub held: bool,
@@ -93,7 +95,7 @@ pub(super) struct CommandSummary {
     pub outcome: Option<CommandOutcome>,
 }
 
-/// A sink that records a run for a [`Diagram`].
+/// A sink that records a run for a [`SequenceDiagram`].
 pub struct DiagramBuilder {
     pub(super) run: RunState,
     pub(super) filter: StoryFilter,
@@ -106,9 +108,9 @@ pub struct DiagramBuilder {
     /// The latest status of each node.
     statuses: Vec<HostStatus>,
     /// `None` if every node is shown.
-    pub(super) summaries: Option<DiagramSummaries>,
+    pub(super) summaries: Option<DiagramEventGroups>,
     /// The commands that have ended. `finish` adds the open ones.
-    pub(super) commands: BTreeMap<(ClientId, u32), CommandSummary>,
+    pub(super) commands: BTreeMap<(ClientId, u32), CommandFoldingFacts>,
     /// The entry index of each message that is shown.
     sent: BTreeMap<SentMessageId, usize>,
     /// The entry index of each pending connection attempt.
@@ -137,7 +139,7 @@ impl DiagramBuilder {
         let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), focus);
         let summaries = focus
             .filter(|_| filter.condensed)
-            .map(DiagramSummaries::new);
+            .map(DiagramEventGroups::new);
         let run = RunState::new(plan, behaviour);
         let is_detail = |kind: &StoryKind| *kind != StoryKind::Message;
         DiagramBuilder {
@@ -167,7 +169,7 @@ impl DiagramBuilder {
     }
 
     /// Returns the diagram, truncated to `limit` rows. `report` is the recorded run's report.
-    pub fn finish(mut self, report: &RunReport, limit: Option<usize>) -> Diagram {
+    pub fn finish(mut self, report: &RunReport, limit: Option<usize>) -> SequenceDiagram {
         self.add_unfinished();
         self.add_findings(report);
         self.add_summaries();
@@ -178,7 +180,7 @@ impl DiagramBuilder {
         let clients = self.run.clients();
         let followed = clients.filter(|(client, _)| self.follows(*client));
         let open = followed.flat_map(|(client, state)| {
-            let summarize = |command: &CommandView| CommandSummary {
+            let summarize = |command: &TrackedCommand| CommandFoldingFacts {
                 hops: command.hops,
                 held: command.postponed,
                 outcome: None,
@@ -190,7 +192,7 @@ impl DiagramBuilder {
             self.commands.insert((client, number), summary);
             let label = format!("{}: unfinished", labels::command(kind, Some(number)));
             let detail = format!("{label} by the end of the run");
-            let of = Some(DiagramEntryOwner::command(client, number));
+            let of = Some(DiagramEntryClient::command(client, number));
             let look = NoteStyle::Bad;
             self.order += 1;
             self.push_note(
@@ -210,7 +212,7 @@ impl DiagramBuilder {
                 continue;
             }
             let at = Time(finding.at_ns);
-            let of = client.map(DiagramEntryOwner::client);
+            let of = client.map(DiagramEntryClient::client);
             // The operator has no column, so the note spans the diagram.
             let host = client.map_or(HostRole::Operator, HostRole::Client);
             let mut label = format!("FINDING: {}", finding.check.name());
@@ -237,7 +239,7 @@ impl DiagramBuilder {
     fn push_note(
         &mut self,
         kind: StoryKind,
-        of: Option<DiagramEntryOwner>,
+        of: Option<DiagramEntryClient>,
         (host, look): (HostRole, NoteStyle),
         (label, detail): (String, String),
     ) -> Option<usize> {
@@ -293,7 +295,7 @@ impl DiagramBuilder {
         &mut self,
         (from, to): (HostId, HostId),
         sent: Time,
-        of: Option<DiagramEntryOwner>,
+        of: Option<DiagramEntryClient>,
         hops_before: u32,
         (label, detail, look): (String, String, ArrowStyle),
     ) -> usize {
@@ -302,7 +304,7 @@ impl DiagramBuilder {
             of,
             hops_before,
             routine: false,
-            what: DiagramEntryContent::Arrow(PendingArrow {
+            what: DiagramEntryContent::Arrow(UnplacedArrow {
                 from: self.column_of(self.run.names().role(from)),
                 to: self.column_of(self.run.names().role(to)),
                 sent,
@@ -316,7 +318,7 @@ impl DiagramBuilder {
         self.entries.len() - 1
     }
 
-    fn arrow(&mut self, index: usize) -> Option<&mut PendingArrow> {
+    fn arrow(&mut self, index: usize) -> Option<&mut UnplacedArrow> {
         match &mut self.entries.get_mut(index)?.what {
             DiagramEntryContent::Arrow(arrow) => Some(arrow),
             DiagramEntryContent::Note { .. } => None,
@@ -374,7 +376,7 @@ impl DiagramBuilder {
     }
 }
 
-fn status_of(node: &NodeView) -> HostStatus {
+fn status_of(node: &TrackedNodeState) -> HostStatus {
     if !node.up {
         HostStatus::Down
     } else if node.has_fault(FaultKind::Pause) {
@@ -415,7 +417,7 @@ impl Sink for DiagramBuilder {
         let (label, look) =
             labels::message(self.run.names(), sending.message, number, between_nodes);
         let detail = labels::detail(self.run.names(), sending.message);
-        let of = client.map(|client| DiagramEntryOwner { client, number });
+        let of = client.map(|client| DiagramEntryClient { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
         let index = self.push_arrow(
             (from, to),
@@ -445,7 +447,7 @@ impl Sink for DiagramBuilder {
             .story
             .render(&self.run, record, &self.detail_filter)
             .pop();
-        let text = line.map(|line| StoryText {
+        let text = line.map(|line| EventDescription {
             number: line.command,
             words: format!("{} {}", line.who, line.words),
         });
@@ -474,7 +476,7 @@ impl Sink for DiagramBuilder {
                     let names = self.run.names();
                     let other = (from != to).then(|| names.host(to));
                     let (label, look) = labels::fault(kind, of, other.as_deref());
-                    let owner = self.run.client_at(from).map(DiagramEntryOwner::client);
+                    let owner = self.run.client_at(from).map(DiagramEntryClient::client);
                     let host = (names.role(from), look);
                     let entry = self.push_note(StoryKind::Fault, owner, host, (label, line.words));
                     self.path_faults.extend(entry.map(|entry| PathFaultNote {
@@ -502,7 +504,7 @@ struct PathFaultNote {
 }
 
 /// The story's text for a record.
-struct StoryText {
+struct EventDescription {
     /// The command number, if the record is about a command.
     number: Option<u32>,
     words: String,
@@ -552,14 +554,14 @@ impl DiagramBuilder {
         true
     }
 
-    fn net(&mut self, note: &TcpEvent<Message>, text: Option<StoryText>) {
+    fn net(&mut self, note: &TcpEvent<Message>, text: Option<EventDescription>) {
         match *note {
             TcpEvent::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
                 if let Some(line) = text.filter(|_| shown)
                     && let Some(dial) = self.run.links.dial
                 {
-                    let of = self.run.client_at(from).map(DiagramEntryOwner::client);
+                    let of = self.run.client_at(from).map(DiagramEntryClient::client);
                     let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
                     let index = self.push_arrow((from, to), self.run.at(), of, u32::MAX, words);
                     self.entries[index].routine = true;
@@ -586,7 +588,7 @@ impl DiagramBuilder {
                 let shown = how != CloseReason::Fin || !self.filter.condensed;
                 if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names();
-                    let of = self.run.client_at(to).map(DiagramEntryOwner::client);
+                    let of = self.run.client_at(to).map(DiagramEntryClient::client);
                     let label = labels::closed(&names.host(from), how);
                     let host = (names.role(to), NoteStyle::Bad);
                     self.push_note(StoryKind::Connection, of, host, (label, line.words));
@@ -595,7 +597,12 @@ impl DiagramBuilder {
         }
     }
 
-    fn cannot_connect(&mut self, index: usize, why: ConnectFailure, text: Option<StoryText>) {
+    fn cannot_connect(
+        &mut self,
+        index: usize,
+        why: ConnectFailure,
+        text: Option<EventDescription>,
+    ) {
         let refused = why == ConnectFailure::Refused;
         if refused {
             self.mark_arrived(index);
@@ -611,8 +618,14 @@ impl DiagramBuilder {
         }
     }
 
-    /// `linked` is the node's [`linked`](crate::run::NodeView::linked) flag before this record.
-    fn on_node(&mut self, node: NodeId, note: ServerEvent, linked: bool, text: Option<StoryText>) {
+    /// `linked` is the node's [`linked`](crate::run::TrackedNodeState::linked) flag before this record.
+    fn on_node(
+        &mut self,
+        node: NodeId,
+        note: ServerEvent,
+        linked: bool,
+        text: Option<EventDescription>,
+    ) {
         let Some(line) = text else {
             return;
         };
@@ -628,7 +641,7 @@ impl DiagramBuilder {
                 let number = line.number;
                 let label = format!("holds {}", labels::command(command, number));
                 let client = self.run.client_at(peer);
-                let of = client.map(|client| DiagramEntryOwner { client, number });
+                let of = client.map(|client| DiagramEntryClient { client, number });
                 (StoryKind::Gate, of, NoteStyle::Held, label)
             }
             ServerEvent::Gate { .. }
@@ -661,7 +674,7 @@ impl DiagramBuilder {
                 (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Repeated { peer, .. } => {
-                let of = self.run.client_at(peer).map(DiagramEntryOwner::client);
+                let of = self.run.client_at(peer).map(DiagramEntryClient::client);
                 let label = "executes a write again".to_owned();
                 (StoryKind::Gate, of, NoteStyle::State, label)
             }
@@ -686,7 +699,7 @@ impl DiagramBuilder {
         }
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientEvent, text: Option<StoryText>) {
+    fn on_client(&mut self, client: ClientId, note: ClientEvent, text: Option<EventDescription>) {
         match note {
             ClientEvent::Hop {
                 command,
@@ -699,7 +712,7 @@ impl DiagramBuilder {
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
                     let label = labels::hop(self.run.names(), hops, to, bounce);
                     let entry = &mut self.entries[index];
-                    entry.of = Some(DiagramEntryOwner::command(client, command));
+                    entry.of = Some(DiagramEntryClient::command(client, command));
                     entry.hops_before = hops - 1;
                     entry.routine = false;
                     if let DiagramEntryContent::Arrow(arrow) = &mut entry.what {
@@ -714,7 +727,7 @@ impl DiagramBuilder {
                 if let Some(line) = text {
                     let label = format!("ignores redirect to {}", self.run.names().listener(to));
                     let host = (HostRole::Client(client), NoteStyle::State);
-                    let of = Some(DiagramEntryOwner::command(client, command));
+                    let of = Some(DiagramEntryClient::command(client, command));
                     self.push_note(StoryKind::Command, of, host, (label, line.words));
                 }
             }
@@ -734,7 +747,7 @@ impl DiagramBuilder {
                 if let Some(line) = text {
                     let host = (HostRole::Client(client), NoteStyle::State);
                     let label = "loses its subscription".to_owned();
-                    let of = Some(DiagramEntryOwner::client(client));
+                    let of = Some(DiagramEntryClient::client(client));
                     self.push_note(StoryKind::Command, of, host, (label, line.words));
                 }
             }
@@ -762,7 +775,7 @@ impl DiagramBuilder {
         let Some(command) = self.run.client(of.0).command(of.1) else {
             return;
         };
-        let summary = CommandSummary {
+        let summary = CommandFoldingFacts {
             hops,
             held: command.postponed,
             outcome: Some(outcome),
@@ -777,7 +790,7 @@ impl DiagramBuilder {
         let host = (HostRole::Client(of.0), look);
         self.push_note(
             StoryKind::Command,
-            Some(DiagramEntryOwner::command(of.0, of.1)),
+            Some(DiagramEntryClient::command(of.0, of.1)),
             host,
             (label, detail),
         );

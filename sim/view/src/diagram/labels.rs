@@ -10,8 +10,8 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{
     Addr, BusKind, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState,
-    LinkState, ManualFailoverEnd, Message, MigrationStep, NodeId, ProcessEvent, Redirect, ReplOp,
-    Reply, Role,
+    LinkState, ManualFailoverOutcome, Message, MigrationStep, NodeId, ProcessEvent, Redirect,
+    ReplOp, Reply, Role,
 };
 
 /// Truncates `text` to [`Arrow::LABEL`] characters, ending in an ellipsis.
@@ -218,8 +218,8 @@ pub(super) fn cluster(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent)
         }
         ClusterEvent::ManualFailoverStarted { .. } => "pauses writes".to_owned(),
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualFailoverEnd::Over => "manual failover over",
-            ManualFailoverEnd::TimedOut => "manual failover timed out",
+            ManualFailoverOutcome::Over => "manual failover over",
+            ManualFailoverOutcome::TimedOut => "manual failover timed out",
         }
         .to_owned(),
         ClusterEvent::EpochTaken { epoch, .. } => format!("takes epoch {epoch}"),

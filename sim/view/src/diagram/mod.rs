@@ -22,22 +22,22 @@ pub use builder::DiagramBuilder;
 
 /// A sequence diagram. Time runs downwards, row by row, and not to scale.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Diagram {
+pub struct SequenceDiagram {
     /// The scenario, behaviour, seed and verdict.
     pub title: String,
     /// The participating hosts, from left to right.
-    pub columns: Vec<Column>,
+    pub columns: Vec<DiagramLifeline>,
     /// The arrows, which rows refer to by index.
     pub arrows: Vec<Arrow>,
     /// The rows, in time order.
-    pub rows: Vec<Row>,
+    pub rows: Vec<DiagramRow>,
     /// The number of rows dropped from the end by the row limit.
     pub cut: u64,
 }
 
 /// The lifeline of one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Column {
+pub struct DiagramLifeline {
     /// The host's name.
     pub name: String,
     /// Each status of the host with the row at which it starts. The first starts at row 0.
@@ -76,14 +76,14 @@ impl HostStatus {
 
 /// One row of a diagram.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub struct DiagramRow {
     /// The virtual time of the row.
     pub at: Time,
     /// The row's content.
     pub what: DiagramRowContent,
 }
 
-/// The content of a [`Row`]. Arrows are indices into [`Diagram::arrows`].
+/// The content of a [`DiagramRow`]. Arrows are indices into [`SequenceDiagram::arrows`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiagramRowContent {
     /// An arrow that starts and ends in this row.

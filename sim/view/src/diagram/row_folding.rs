@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent, PendingArrow};
+use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent, UnplacedArrow};
 use super::{ArrowOutcome, ArrowStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
@@ -76,7 +76,7 @@ pub(super) fn shown_at(entry: &DiagramEntry) -> Time {
 }
 
 /// Returns `true` if an arrow took at least [`SLOW`] or never arrived.
-pub(super) fn is_slow(arrow: &PendingArrow) -> bool {
+pub(super) fn is_slow(arrow: &UnplacedArrow) -> bool {
     match arrow.fate {
         ArrowOutcome::Arrived(at) => at.since(arrow.sent) >= SLOW,
         ArrowOutcome::Lost | ArrowOutcome::UnderWay => true,
@@ -104,7 +104,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
             .map(CondensedDiagramItem::Entry)
             .collect();
     }
-    let mut folder = DiagramEntryFolder {
+    let mut folder = DiagramCondenser {
         builder,
         items: Vec::new(),
         open: BTreeMap::new(),
@@ -126,7 +126,7 @@ fn slow_commands(entries: &[DiagramEntry]) -> BTreeSet<(ClientId, u32)> {
     slow.filter_map(DiagramEntry::command).collect()
 }
 
-struct DiagramEntryFolder<'r> {
+struct DiagramCondenser<'r> {
     builder: &'r DiagramBuilder,
     items: Vec<CondensedDiagramItem>,
     /// Folds that can still grow, as indices into `items`.
@@ -136,7 +136,7 @@ struct DiagramEntryFolder<'r> {
     last: Option<(usize, u32)>,
 }
 
-impl DiagramEntryFolder<'_> {
+impl DiagramCondenser<'_> {
     fn take(&mut self, index: usize) {
         let entry = &self.builder.entries[index];
         match self.action(entry) {
@@ -162,8 +162,8 @@ impl DiagramEntryFolder<'_> {
         let entries = &self.builder.entries;
         match (&entries[one].what, &entries[other].what) {
             (DiagramEntryContent::Arrow(one), DiagramEntryContent::Arrow(other)) => {
-                let ends = |arrow: &PendingArrow| (arrow.from, arrow.to);
-                let lost = |arrow: &PendingArrow| arrow.fate == ArrowOutcome::Lost;
+                let ends = |arrow: &UnplacedArrow| (arrow.from, arrow.to);
+                let lost = |arrow: &UnplacedArrow| arrow.fate == ArrowOutcome::Lost;
                 ends(one) == ends(other) && one.label == other.label && lost(one) == lost(other)
             }
             (DiagramEntryContent::Arrow(_), DiagramEntryContent::Note { .. })

@@ -5,8 +5,8 @@ use super::columns::columns;
 use super::row_folding::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
 use super::summaries::OTHER_NODES;
 use super::{
-    Arrow, ArrowOutcome, Column, Diagram, DiagramRowContent, FoldedDiagramRows, HostStatus, Note,
-    Row,
+    Arrow, ArrowOutcome, DiagramLifeline, DiagramRow, DiagramRowContent, FoldedDiagramRows,
+    HostStatus, Note, SequenceDiagram,
 };
 use rebound_engine::Time;
 use rebound_sim::results::RunReport;
@@ -19,7 +19,11 @@ struct UnsortedDiagramRow {
     what: DiagramRowContent,
 }
 
-pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<usize>) -> Diagram {
+pub(super) fn build(
+    builder: &DiagramBuilder,
+    report: &RunReport,
+    limit: Option<usize>,
+) -> SequenceDiagram {
     let items = condense(builder);
     let hosts = columns(builder, &items);
     let column_of = |host: HostRole| hosts.iter().position(|h| *h == host);
@@ -94,7 +98,7 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
         .iter()
         .map(|host| column(builder, *host, &drafts))
         .collect();
-    Diagram {
+    SequenceDiagram {
         title: format!(
             "{} under {}, seed {}: {}",
             report.scenario,
@@ -106,7 +110,7 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
         arrows,
         rows: drafts
             .into_iter()
-            .map(|draft| Row {
+            .map(|draft| DiagramRow {
                 at: draft.at,
                 what: draft.what,
             })
@@ -153,11 +157,15 @@ fn folded(
     }
 }
 
-fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[UnsortedDiagramRow]) -> Column {
+fn column(
+    builder: &DiagramBuilder,
+    host: HostRole,
+    drafts: &[UnsortedDiagramRow],
+) -> DiagramLifeline {
     if host == OTHER_NODES {
         // It has no single role, so it is drawn like a client.
         let (name, lives) = ("others".to_owned(), vec![(0, HostStatus::Client)]);
-        return Column { name, lives };
+        return DiagramLifeline { name, lives };
     }
     let name = match host {
         HostRole::Node(node) => builder.run.names().node(node).to_owned(),
@@ -194,5 +202,5 @@ fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[UnsortedDiagramRow
             lives
         }
     };
-    Column { name, lives }
+    DiagramLifeline { name, lives }
 }

@@ -3,7 +3,7 @@
 use super::NoteStyle;
 use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent};
 use crate::focus::ClusterFocus;
-use crate::story::{EventGroupId, EventGrouper, RecordPlacement};
+use crate::story::{EventGroupId, EventGrouper, EventGroupingDecision};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_sim::scenario::HostRole;
@@ -17,16 +17,16 @@ const MAX_NODE_COLUMNS: usize = 6;
 pub(super) const OTHER_NODES: HostRole = HostRole::Node(NodeId(u16::MAX));
 
 /// The groups of a diagram.
-pub(super) struct DiagramSummaries {
+pub(super) struct DiagramEventGroups {
     pub(super) grouper: EventGrouper,
     /// Each group, with the order and the style of its note.
     notes: Vec<(EventGroupId, u64, NoteStyle)>,
 }
 
-impl DiagramSummaries {
-    pub(super) fn new(mut focus: ClusterFocus) -> DiagramSummaries {
+impl DiagramEventGroups {
+    pub(super) fn new(mut focus: ClusterFocus) -> DiagramEventGroups {
         focus.narrow(MAX_NODE_COLUMNS);
-        DiagramSummaries {
+        DiagramEventGroups {
             grouper: EventGrouper::new(focus, false),
             notes: Vec::new(),
         }
@@ -52,22 +52,22 @@ impl DiagramBuilder {
 
     /// Returns `true` if the latest record needs no entry of its own.
     pub(super) fn summarize(&mut self, record: &Record) -> bool {
-        let Some(DiagramSummaries { grouper, notes }) = &mut self.summaries else {
+        let Some(DiagramEventGroups { grouper, notes }) = &mut self.summaries else {
             return false;
         };
         grouper.update_focus(record);
         let is_routine = matches!(record.event, Event::Net(TcpEvent::Connected { .. }));
         let is_selected = !is_routine && self.filter.selects(&self.run, record);
         let placement = grouper.place(&self.run, record, is_selected);
-        if let RecordPlacement::Opens(id) = placement {
+        if let EventGroupingDecision::Opens(id) = placement {
             notes.push((id, self.order, note_style(&record.event)));
         }
-        placement != RecordPlacement::Alone
+        placement != EventGroupingDecision::Alone
     }
 
     /// Adds a note across the diagram for each group, and one that says how to see other nodes.
     pub(super) fn add_summaries(&mut self) {
-        let Some(DiagramSummaries { grouper, notes }) = &mut self.summaries else {
+        let Some(DiagramEventGroups { grouper, notes }) = &mut self.summaries else {
             return;
         };
         let note = |at, order, label: String, look| DiagramEntry {

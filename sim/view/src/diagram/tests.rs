@@ -205,7 +205,7 @@ fn drawn(play: impl Fn(&mut Fixture)) -> Vec<String> {
         };
         format!("{part}{from} -> {to}: {}{lost}", arrow.label)
     };
-    let row = |row: &Row| match &row.what {
+    let row = |row: &DiagramRow| match &row.what {
         DiagramRowContent::Arrow(place) => arrow("", *place),
         DiagramRowContent::Departs(place) => arrow("departs ", *place),
         DiagramRowContent::Arrives(place) => arrow("arrives ", *place),

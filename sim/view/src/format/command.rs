@@ -1,10 +1,10 @@
 //! Formats Valkey commands as text for the readable event log.
 
-use super::{Describe, TextWriter, append, epoch, replid};
+use super::{Describe, DescriptionBuffer, append, epoch, replid};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel::{self, HELLO};
 use rebound_sim::valkey::codec::{self, CommandToken};
-use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlots};
+use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlotsSubcommand};
 
 fn host_and_port(names: DisplayNames<'_>, addr: Addr) -> String {
     names.address(addr).replacen(':', " ", 1)
@@ -12,7 +12,7 @@ fn host_and_port(names: DisplayNames<'_>, addr: Addr) -> String {
 
 /// Formats a command as an operator would type it, without its values.
 impl Describe for Command {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let names = text.names;
         if let Some(description) = describe_special(self, names) {
             return append!(text, description);
@@ -101,18 +101,18 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
 }
 
 /// Describes a message between the source and the target of a slot migration.
-fn sync_slots(message: SyncSlots) -> String {
+fn sync_slots(message: SyncSlotsSubcommand) -> String {
     let what = match message {
-        SyncSlots::Establish { slots, .. } => {
+        SyncSlotsSubcommand::Establish { slots, .. } => {
             return format!("CLUSTER SYNCSLOTS ESTABLISH {slots}");
         }
-        SyncSlots::Snapshot(_) => return "the keys of the slots".to_owned(),
-        SyncSlots::Write(_) => return "a write on one of the slots".to_owned(),
-        SyncSlots::Ack => "ACK",
-        SyncSlots::RequestPause => "REQUEST-PAUSE",
-        SyncSlots::Paused => "PAUSED",
-        SyncSlots::RequestFailover => "REQUEST-FAILOVER",
-        SyncSlots::FailoverGranted => "FAILOVER-GRANTED",
+        SyncSlotsSubcommand::Snapshot(_) => return "the keys of the slots".to_owned(),
+        SyncSlotsSubcommand::Write(_) => return "a write on one of the slots".to_owned(),
+        SyncSlotsSubcommand::Ack => "ACK",
+        SyncSlotsSubcommand::RequestPause => "REQUEST-PAUSE",
+        SyncSlotsSubcommand::Paused => "PAUSED",
+        SyncSlotsSubcommand::RequestFailover => "REQUEST-FAILOVER",
+        SyncSlotsSubcommand::FailoverGranted => "FAILOVER-GRANTED",
     };
     format!("CLUSTER SYNCSLOTS {what}")
 }

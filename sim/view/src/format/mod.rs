@@ -5,7 +5,7 @@ mod fault;
 mod text;
 
 pub(super) use fault::{ends, fault};
-pub(super) use text::{Describe, TextWriter, append};
+pub(super) use text::{Describe, DescriptionBuffer, append};
 
 use std::fmt::Write;
 
@@ -14,7 +14,7 @@ use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel;
 use rebound_sim::valkey::{
-    Addr, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind, ReplId,
+    Addr, Epoch, FailoverEnd, FailoverState, Redirect, RedirectKind, ReplId, ReplOffset,
     ReplicationStatus, Reply, ReplyValuesRef, Role, StoredValue, WriteId,
 };
 
@@ -81,7 +81,7 @@ fn epoch(epoch: Option<Epoch>) -> String {
 
 /// The reply as the server writes it, or a description if it has no short form.
 impl Describe for Reply {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let names = text.names;
         match self {
             Reply::Ok => append!(text, "+OK"),
@@ -145,20 +145,20 @@ impl Describe for Reply {
 }
 
 impl Describe for RedirectKind {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         write!(text.buffer, "{self}").expect("a string takes all");
     }
 }
 
-impl Describe for Offset {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+impl Describe for ReplOffset {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         append!(text, self.bytes());
     }
 }
 
 /// `host:port`.
 impl Describe for Addr {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let entry = text.names.addresses().entry(self);
         append!(text, &*entry.host, ":", u32::from(entry.port));
     }
@@ -194,7 +194,7 @@ fn sentinel_reply(names: DisplayNames<'_>, answer: sentinel::SentinelReply) -> S
 pub(super) struct ReplicationStatusText(pub ReplicationStatus, pub Option<Addr>);
 
 impl Describe for ReplicationStatusText {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let ReplicationStatusText(belief, primary) = self;
         append!(text, RoleText(belief.role, primary));
         match belief.failover {
@@ -213,7 +213,7 @@ impl Describe for ReplicationStatusText {
 pub(super) struct RoleText(pub Role, pub Option<Addr>);
 
 impl Describe for RoleText {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         match self {
             RoleText(Role::Primary, _) => append!(text, "a primary"),
             RoleText(Role::Replica, Some(of)) => {
@@ -295,7 +295,7 @@ pub(super) fn sentinel(
 }
 
 impl Describe for CommandOutcome {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         match self {
             CommandOutcome::Served => append!(text, "is served"),
             CommandOutcome::Error(kind) => append!(text, "fails: ", kind.text()),
@@ -393,7 +393,7 @@ mod tests {
                 ),
                 (Command::ConfigRewrite, "CONFIG REWRITE"),
                 (
-                    Command::Hello(sentinel::HelloId(0)),
+                    Command::Hello(sentinel::SentinelHelloId(0)),
                     "PUBLISH __sentinel__:hello",
                 ),
             ] {

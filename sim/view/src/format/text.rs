@@ -5,7 +5,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::DisplayNames;
 
 /// An output buffer, with the names needed to describe hosts.
-pub(crate) struct TextWriter<'a> {
+pub(crate) struct DescriptionBuffer<'a> {
     pub names: DisplayNames<'a>,
     pub buffer: &'a mut String,
 }
@@ -13,18 +13,18 @@ pub(crate) struct TextWriter<'a> {
 /// A value that has a description in a story.
 pub(crate) trait Describe: Sized {
     /// Appends the description to `text`.
-    fn append_to(self, text: &mut TextWriter<'_>);
+    fn append_to(self, text: &mut DescriptionBuffer<'_>);
 
     /// Returns the description as a new string.
     fn describe(self, names: DisplayNames<'_>) -> String {
         let mut words = String::new();
         let buffer = &mut words;
-        self.append_to(&mut TextWriter { names, buffer });
+        self.append_to(&mut DescriptionBuffer { names, buffer });
         words
     }
 }
 
-/// Appends [`Describe`] values to a [`TextWriter`]: `append!(text, "issues ", name, " #", number)`.
+/// Appends [`Describe`] values to a [`DescriptionBuffer`]: `append!(text, "issues ", name, " #", number)`.
 macro_rules! append {
     ($text:expr, $($phrase:expr),+ $(,)?) => {{
         $($crate::format::Describe::append_to($phrase, $text);)+
@@ -35,31 +35,31 @@ pub(crate) use append;
 
 impl Describe for &str {
     #[inline]
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         text.buffer.push_str(self);
     }
 }
 
 impl Describe for String {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         self.as_str().append_to(text);
     }
 }
 
 impl Describe for Duration {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         self.append_to(text.buffer);
     }
 }
 
 impl Describe for u64 {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         itoa::Buffer::new().format(self).append_to(text);
     }
 }
 
 impl Describe for u32 {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         u64::from(self).append_to(text);
     }
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::command::{CommandStatus, CommandView};
-use super::network::ConnectionView;
-use super::state::{ClientState, ClientSummary, CommandState};
+use super::command::{CommandStatus, TrackedCommand};
+use super::network::TrackedConnection;
+use super::state::{ClientStateReport, ClientStateSummary, OpenCommandReport};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::{ClientId, CommandOutcome};
@@ -13,11 +13,11 @@ use rebound_sim::valkey::{CommandKind, NodeId};
 
 /// A client's connections, open commands and counters.
 #[derive(Clone, Debug, Default)]
-pub struct ClientView {
+pub struct TrackedClientState {
     /// Connection counts per host, indexed by `OPEN` and `DIALLING`.
     hosts: BTreeMap<HostId, [u64; 2]>,
     /// Keyed by command number.
-    commands: BTreeMap<u32, CommandView>,
+    commands: BTreeMap<u32, TrackedCommand>,
     /// The number of commands without an outcome.
     open: u64,
     served: u64,
@@ -29,24 +29,24 @@ pub struct ClientView {
 const OPEN: usize = 0;
 const DIALLING: usize = 1;
 
-impl ClientView {
+impl TrackedClientState {
     /// Returns a command that is open or that the latest record ends.
-    pub fn command(&self, number: u32) -> Option<&CommandView> {
+    pub fn command(&self, number: u32) -> Option<&TrackedCommand> {
         self.commands.get(&number)
     }
 
     /// Returns the open commands, oldest first.
-    pub fn open(&self) -> impl Iterator<Item = &CommandView> {
-        let is_open = |command: &&CommandView| command.outcome.is_none();
+    pub fn open(&self) -> impl Iterator<Item = &TrackedCommand> {
+        let is_open = |command: &&TrackedCommand| command.outcome.is_none();
         self.commands.values().filter(is_open)
     }
 
     /// Returns the oldest command that has made no progress after `since`.
-    pub(crate) fn stalled(&self, since: Time) -> Option<&CommandView> {
+    pub(crate) fn stalled(&self, since: Time) -> Option<&TrackedCommand> {
         self.commands.values().find(|command| command.last <= since)
     }
 
-    pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut CommandView> {
+    pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut TrackedCommand> {
         self.commands.get_mut(&number)
     }
 
@@ -60,7 +60,7 @@ impl ClientView {
         counts[OPEN] += 1;
     }
 
-    pub(super) fn on_disconnect(&mut self, connection: ConnectionView) {
+    pub(super) fn on_disconnect(&mut self, connection: TrackedConnection) {
         let which = if connection.established {
             OPEN
         } else {
@@ -70,7 +70,7 @@ impl ClientView {
     }
 
     pub(super) fn on_issue(&mut self, number: u32, kind: CommandKind, at: Time) {
-        let command = CommandView::issued(number, kind, at);
+        let command = TrackedCommand::issued(number, kind, at);
         if self.commands.insert(number, command).is_none() {
             self.open += 1;
         }
@@ -107,8 +107,8 @@ impl ClientView {
         }
     }
 
-    pub(super) fn state(&self, names: DisplayNames<'_>, client: ClientId) -> ClientState {
-        ClientState {
+    pub(super) fn state(&self, names: DisplayNames<'_>, client: ClientId) -> ClientStateReport {
+        ClientStateReport {
             client: names.client(client),
             connected_to: self.connected_to(names, OPEN),
             connections: self.connections(),
@@ -121,11 +121,11 @@ impl ClientView {
         }
     }
 
-    /// Returns the text of [`ClientState`] without building it. A client can have thousands of open
+    /// Returns the text of [`ClientStateReport`] without building it. A client can have thousands of open
     /// commands, and the text names only the first.
     pub(crate) fn describe(&self, names: DisplayNames<'_>) -> String {
         let first = self.open().next().map(|command| command.state(names));
-        let summary = ClientSummary {
+        let summary = ClientStateSummary {
             connected_to: &self.connected_to(names, OPEN),
             connections: self.connections(),
             dialling: &self.connected_to(names, DIALLING),
@@ -148,8 +148,8 @@ impl ClientView {
     }
 }
 
-impl CommandView {
-    fn state(&self, names: DisplayNames<'_>) -> CommandState {
+impl TrackedCommand {
+    fn state(&self, names: DisplayNames<'_>) -> OpenCommandReport {
         let now = match self.now {
             CommandStatus::Issued => "issued".to_owned(),
             CommandStatus::Passed(node) => format!("passed all gates of {}", names.node(node)),
@@ -174,7 +174,7 @@ impl CommandView {
                 format!("ignores a redirect of {} as out of date", names.node(from))
             }
         };
-        CommandState {
+        OpenCommandReport {
             command: format!("{} #{}", self.kind.name(), self.number),
             issued_at_ns: self.issued_at.nanos(),
             hops: self.hops,

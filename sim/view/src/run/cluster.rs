@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::format;
 use rebound_sim::scenario::DisplayNames;
-use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, SlotClaim};
+use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverOutcome, NodeId, SlotClaim};
 
 /// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ClusterMembershipView {
+pub(crate) struct TrackedClusterState {
     /// Its slots and epoch. `None` outside cluster mode and for real servers.
     claim: Option<SlotClaim>,
     /// Its view of `cluster_state`.
@@ -69,7 +69,7 @@ impl DecisionAboutPeer {
     }
 }
 
-impl ClusterMembershipView {
+impl TrackedClusterState {
     /// Applies a cluster event of node `own`. Returns `true` if the printed state may have changed.
     pub(super) fn on_event(&mut self, own: NodeId, what: ClusterEvent) -> bool {
         match what {
@@ -87,8 +87,8 @@ impl ClusterMembershipView {
             ClusterEvent::ManualFailoverEnded { how } => {
                 self.manual_failover = false;
                 match how {
-                    ManualFailoverEnd::Over => {}
-                    ManualFailoverEnd::TimedOut => self.election = None,
+                    ManualFailoverOutcome::Over => {}
+                    ManualFailoverOutcome::TimedOut => self.election = None,
                 }
             }
             ClusterEvent::EpochTaken { claim, .. } | ClusterEvent::SlotsMoved { claim, .. } => {
@@ -147,13 +147,13 @@ impl ClusterMembershipView {
 
     /// Resets the state after the process dies. The other nodes' flags survive.
     pub(super) fn on_death(&mut self) {
-        *self = ClusterMembershipView {
+        *self = TrackedClusterState {
             flagged_by: std::mem::take(&mut self.flagged_by),
-            ..ClusterMembershipView::default()
+            ..TrackedClusterState::default()
         };
     }
 
-    pub(super) fn state(&self, names: DisplayNames<'_>) -> Option<MemberState> {
+    pub(super) fn state(&self, names: DisplayNames<'_>) -> Option<ClusterStateReport> {
         let claim = self.claim?;
         let by = |wanted| {
             let those = self.flagged_by.iter();
@@ -162,7 +162,7 @@ impl ClusterMembershipView {
                 .map(|(node, _)| names.node(*node).to_owned())
                 .collect()
         };
-        Some(MemberState {
+        Some(ClusterStateReport {
             slots: claim.slots,
             epoch: claim.epoch,
             down: match self.health {
@@ -191,7 +191,8 @@ impl ClusterMembershipView {
 /// A node's cluster state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct MemberState {
+#[serde(rename = "MemberState")]
+pub struct ClusterStateReport {
     /// The number of slots that it claims.
     pub slots: u16,
     /// Its `configEpoch`.
@@ -207,7 +208,7 @@ pub struct MemberState {
     pub failed_for: Vec<String>,
 }
 
-impl MemberState {
+impl ClusterStateReport {
     /// Describes the failure flags, if there are any: `b cannot reach it (PFAIL); c and c2 mark it
     /// as failed (FAIL)`.
     pub(crate) fn describe_flags(&self) -> Option<String> {
@@ -226,7 +227,7 @@ impl MemberState {
     }
 }
 
-impl fmt::Display for MemberState {
+impl fmt::Display for ClusterStateReport {
     /// `5,461 slots, epoch 1, b marks it as failed (FAIL)`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();

@@ -7,7 +7,7 @@ use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{Addr, CommandKind, Gate, GateVerdict, NodeId};
 
-/// The maximum length of [`CommandView::path`].
+/// The maximum length of [`TrackedCommand::path`].
 const HOPS_KEPT: usize = 12;
 
 /// A redirect that a client has followed.
@@ -39,7 +39,7 @@ pub(crate) enum CommandStatus {
 
 /// The reason that a command is at a server's gates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum AttemptKind {
+pub(crate) enum CommandAttemptKind {
     /// The command is new, or the client followed a redirect.
     First,
     /// The client resent the command.
@@ -52,14 +52,14 @@ pub(crate) enum AttemptKind {
 
 /// A delivery: its record number, and the message's ID if its sending was observed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Arrival {
+pub(crate) struct MessageDelivery {
     pub record: u64,
     pub flight: Option<SentMessageId>,
 }
 
 /// A command, tracked from its issue until the record after its end.
 #[derive(Clone, Debug)]
-pub struct CommandView {
+pub struct TrackedCommand {
     /// The client's sequence number for the command.
     pub number: u32,
     /// The command's kind.
@@ -80,16 +80,16 @@ pub struct CommandView {
     pub(crate) last: Time,
     pub(crate) now: CommandStatus,
     /// The latest redirect that the client has received but not followed.
-    pub(super) redirect: Option<Arrival>,
+    pub(super) redirect: Option<MessageDelivery>,
     /// The number of first attempts seen. An attempt beyond `hops + 1` is a resend.
     attempts: u32,
     /// The gate decisions whose replies have not arrived, with their record numbers.
     decisions: VecDeque<(NodeId, u64)>,
 }
 
-impl CommandView {
-    pub(super) fn issued(number: u32, kind: CommandKind, at: Time) -> CommandView {
-        CommandView {
+impl TrackedCommand {
+    pub(super) fn issued(number: u32, kind: CommandKind, at: Time) -> TrackedCommand {
+        TrackedCommand {
             number,
             kind,
             issued_at: at,
@@ -113,18 +113,18 @@ impl CommandView {
         node: NodeId,
         kind: CommandKind,
         verdict: GateVerdict,
-    ) -> AttemptKind {
+    ) -> CommandAttemptKind {
         let resumed = matches!(self.now, CommandStatus::Postponed(by, _) if by == node);
         let ask = if resumed {
-            AttemptKind::Resumed
+            CommandAttemptKind::Resumed
         } else if self.kind != kind {
-            AttemptKind::Part
+            CommandAttemptKind::Part
         } else if self.attempts > self.hops {
-            AttemptKind::Again
+            CommandAttemptKind::Again
         } else {
-            AttemptKind::First
+            CommandAttemptKind::First
         };
-        if matches!(ask, AttemptKind::First | AttemptKind::Again) {
+        if matches!(ask, CommandAttemptKind::First | CommandAttemptKind::Again) {
             self.attempts = self.hops + 1;
         }
         self.last = at;
@@ -161,7 +161,7 @@ impl CommandView {
         (from, to): (NodeId, Addr),
         hops: u32,
         bounce: bool,
-    ) -> Option<Arrival> {
+    ) -> Option<MessageDelivery> {
         self.last = at;
         self.hops = hops;
         self.bounces += u32::from(bounce);

@@ -13,13 +13,15 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-pub use client::ClientView;
-pub use cluster::MemberState;
-pub use command::{CommandView, Hop};
-pub use node::{NodeView, RoleStatus};
-pub use state::{ClientState, CommandState, FaultState, NodeState, StateReport};
+pub use client::TrackedClientState;
+pub use cluster::ClusterStateReport;
+pub use command::{Hop, TrackedCommand};
+pub use node::{ReplicationRoleState, TrackedNodeState};
+pub use state::{
+    ActiveFaultReport, ClientStateReport, NodeStateReport, OpenCommandReport, RunStateReport,
+};
 
-pub(crate) use command::{Arrival, AttemptKind};
+pub(crate) use command::{CommandAttemptKind, MessageDelivery};
 pub(crate) use network::{ConnectAttemptId, SentMessage, SentMessageId};
 
 use std::collections::{BTreeMap, VecDeque};
@@ -27,7 +29,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
 use cluster::DecisionAboutPeer;
-use network::NetworkView;
+use network::TrackedNetworkState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
@@ -52,18 +54,18 @@ pub struct RunState {
     behaviour: &'static Behaviour,
     at: Time,
     records: u64,
-    nodes: Vec<NodeView>,
-    clients: Vec<ClientView>,
+    nodes: Vec<TrackedNodeState>,
+    clients: Vec<TrackedClientState>,
     /// The active faults of paths by the host that connects, oldest first.
-    paths: BTreeMap<HostId, VecDeque<PathFaultView>>,
-    network: NetworkView,
+    paths: BTreeMap<HostId, VecDeque<TrackedPathFault>>,
+    network: TrackedNetworkState,
     changed: Vec<ChangedHost>,
     pub(crate) links: LinksToEarlierRecords,
 }
 
 /// An active fault on the path between two hosts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct PathFaultView {
+struct TrackedPathFault {
     kind: FaultKind,
     to: HostId,
     since: Time,
@@ -80,17 +82,17 @@ pub enum ChangedHost {
 
 /// An application's command at a server's gates.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct CommandAtServerGates {
+pub(crate) struct CommandInAdmission {
     pub number: u32,
     pub hops: u32,
-    pub ask: AttemptKind,
+    pub ask: CommandAttemptKind,
 }
 
 /// Links from the latest record to earlier records. Reset for every record.
 #[derive(Copy, Clone, Debug, Default)]
 pub(crate) struct LinksToEarlierRecords {
     /// For a gate decision about an application's command: that command.
-    pub attempt: Option<CommandAtServerGates>,
+    pub attempt: Option<CommandInAdmission>,
     /// For a delivery: the message, if its sending was observed.
     pub arrived: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
@@ -100,7 +102,7 @@ pub(crate) struct LinksToEarlierRecords {
     /// For a reply: the record number of the gate decision that produced it.
     pub decided_by: Option<u64>,
     /// For a hop: the delivery of its redirect.
-    pub redirect: Option<Arrival>,
+    pub redirect: Option<MessageDelivery>,
     /// For the end of a command: its client and number, so that the next record can remove it.
     ended: Option<(ClientId, u32)>,
 }
@@ -111,7 +113,7 @@ impl RunState {
         let names = plan.names();
         let nodes = plan.nodes.iter().zip(0..).map(|(node, id)| {
             let primary = names.first_primary(NodeId(id));
-            NodeView::at_start(primary, node.behaviour.unwrap_or(behaviour))
+            TrackedNodeState::at_start(primary, node.behaviour.unwrap_or(behaviour))
         });
         RunState {
             plan: plan.clone(),
@@ -120,9 +122,11 @@ impl RunState {
             at: Time::ZERO,
             records: 0,
             nodes: nodes.collect(),
-            clients: (0..plan.clients()).map(|_| ClientView::default()).collect(),
+            clients: (0..plan.clients())
+                .map(|_| TrackedClientState::default())
+                .collect(),
             paths: BTreeMap::new(),
-            network: NetworkView::default(),
+            network: TrackedNetworkState::default(),
             changed: Vec::new(),
             links: LinksToEarlierRecords::default(),
         }
@@ -162,21 +166,21 @@ impl RunState {
     }
 
     /// Returns a node's state. Panics if the plan has no such node.
-    pub fn node(&self, node: NodeId) -> &NodeView {
+    pub fn node(&self, node: NodeId) -> &TrackedNodeState {
         &self.nodes[usize::from(node.0)]
     }
 
-    pub(crate) fn nodes(&self) -> impl Iterator<Item = (NodeId, &NodeView)> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = (NodeId, &TrackedNodeState)> {
         (0..).map(NodeId).zip(&self.nodes)
     }
 
     /// Returns a client's state. Panics if the plan has no such client.
-    pub fn client(&self, client: ClientId) -> &ClientView {
+    pub fn client(&self, client: ClientId) -> &TrackedClientState {
         &self.clients[client.0 as usize]
     }
 
     /// Returns all clients, in ID order.
-    pub fn clients(&self) -> impl Iterator<Item = (ClientId, &ClientView)> {
+    pub fn clients(&self) -> impl Iterator<Item = (ClientId, &TrackedClientState)> {
         (0..).map(ClientId).zip(&self.clients)
     }
 
@@ -185,7 +189,7 @@ impl RunState {
     }
 
     /// Returns the client's oldest command that has made no progress for [`STALLED`].
-    pub(crate) fn stalled(&self, client: ClientId) -> Option<&CommandView> {
+    pub(crate) fn stalled(&self, client: ClientId) -> Option<&TrackedCommand> {
         let since = self.at.0.checked_sub(STALLED.0)?;
         self.client(client).stalled(Time(since))
     }
@@ -299,7 +303,7 @@ impl RunState {
         let Message::Reply { reply, .. } = message else {
             return;
         };
-        let arrival = Arrival {
+        let arrival = MessageDelivery {
             record: self.records,
             flight: self.links.arrived,
         };
@@ -363,7 +367,7 @@ impl RunState {
                 offset,
                 claim,
             } => {
-                let status = RoleStatus {
+                let status = ReplicationRoleState {
                     role,
                     primary,
                     link,
@@ -411,7 +415,7 @@ impl RunState {
             && let Some(command) = client.command_mut(number)
         {
             let ask = command.on_gate(now, node, kind, verdict);
-            self.links.attempt = Some(CommandAtServerGates {
+            self.links.attempt = Some(CommandInAdmission {
                 number,
                 hops: command.hops,
                 ask,
@@ -475,7 +479,7 @@ impl RunState {
                 self.paths
                     .entry(from)
                     .or_default()
-                    .push_back(PathFaultView {
+                    .push_back(TrackedPathFault {
                         kind,
                         to,
                         since: self.at,
@@ -483,7 +487,7 @@ impl RunState {
             }
             FaultKind::Healed => {
                 let paths = self.paths.entry(from).or_default();
-                let ended = |fault: &PathFaultView| (fault.kind, fault.to) == (of, to);
+                let ended = |fault: &TrackedPathFault| (fault.kind, fault.to) == (of, to);
                 if let Some(index) = paths.iter().position(ended) {
                     paths.remove(index);
                 }
@@ -520,7 +524,7 @@ impl RunState {
         }
     }
 
-    fn client_mut_at(&mut self, host: HostId) -> Option<&mut ClientView> {
+    fn client_mut_at(&mut self, host: HostId) -> Option<&mut TrackedClientState> {
         let client = self.client_at(host)?;
         self.clients.get_mut(client.0 as usize)
     }

@@ -16,7 +16,7 @@ pub(crate) struct ConnectAttemptId(pub u32);
 
 /// An established or pending connection.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct ConnectionView {
+pub(crate) struct TrackedConnection {
     pub dial: ConnectAttemptId,
     pub to: HostId,
     pub established: bool,
@@ -34,10 +34,10 @@ type OneWayConnection = (ConnId, HostId);
 
 /// All connections and undelivered messages.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NetworkView {
+pub(crate) struct TrackedNetworkState {
     dials: u32,
     sendings: u32,
-    connections: BTreeMap<ConnId, ConnectionView>,
+    connections: BTreeMap<ConnId, TrackedConnection>,
     /// Pending connection attempts, oldest first.
     dialling: BTreeMap<(HostId, HostId), VecDeque<ConnId>>,
     in_flight: BTreeMap<OneWayConnection, VecDeque<SentMessage>>,
@@ -46,11 +46,11 @@ pub(crate) struct NetworkView {
     lost: Vec<SentMessage>,
 }
 
-impl NetworkView {
+impl TrackedNetworkState {
     pub(super) fn dial(&mut self, conn: ConnId, from: HostId, to: HostId) -> ConnectAttemptId {
         let dial = ConnectAttemptId(self.dials);
         self.dials += 1;
-        let connection = ConnectionView {
+        let connection = TrackedConnection {
             dial,
             to,
             established: false,
@@ -61,7 +61,7 @@ impl NetworkView {
     }
 
     /// Marks an attempt as established. Returns `None` if it is unknown or already established.
-    pub(super) fn connect(&mut self, conn: ConnId, from: HostId) -> Option<ConnectionView> {
+    pub(super) fn connect(&mut self, conn: ConnId, from: HostId) -> Option<TrackedConnection> {
         let connection = self.connections.get_mut(&conn)?;
         if connection.established {
             return None;
@@ -73,7 +73,7 @@ impl NetworkView {
     }
 
     /// Fails the oldest pending attempt between two hosts. The trace does not say which one failed.
-    pub(super) fn fail(&mut self, from: HostId, to: HostId) -> Option<ConnectionView> {
+    pub(super) fn fail(&mut self, from: HostId, to: HostId) -> Option<TrackedConnection> {
         let conn = self.dialling.get_mut(&(from, to))?.pop_front()?;
         self.connections.remove(&conn)
     }
@@ -90,7 +90,7 @@ impl NetworkView {
         &mut self,
         conn: ConnId,
         (sender, learner): (HostId, HostId),
-    ) -> (Option<ConnectionView>, usize) {
+    ) -> (Option<TrackedConnection>, usize) {
         let connection = self.connections.remove(&conn);
         if connection.is_some_and(|connection| !connection.established) {
             self.remove_pending(conn, sender, learner);

@@ -1,7 +1,7 @@
 //! A node's state, reconstructed from the trace.
 
-use super::cluster::ClusterMembershipView;
-use super::state::{FaultState, NodeState};
+use super::cluster::TrackedClusterState;
+use super::state::{ActiveFaultReport, NodeStateReport};
 use crate::format;
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -13,7 +13,7 @@ use rebound_sim::valkey::{
 
 /// A node's replication role and link, as its latest role record reports them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct RoleStatus {
+pub struct ReplicationRoleState {
     /// The node's role.
     pub role: Role,
     /// The address of its primary, if it is a replica.
@@ -24,16 +24,16 @@ pub struct RoleStatus {
 
 /// A node's role, failover state, postponed commands and active faults.
 #[derive(Clone, Debug)]
-pub struct NodeView {
+pub struct TrackedNodeState {
     /// `true` if the process runs and its host is on the network.
     pub up: bool,
     /// The last reported role, which outlives the process. Before the first report, the scenario's.
-    pub is: RoleStatus,
+    pub is: ReplicationRoleState,
     /// The state of its `FAILOVER` command.
     pub failover: FailoverState,
     /// The failover's target.
     pub target: Option<Addr>,
-    pub(super) membership: ClusterMembershipView,
+    pub(super) membership: TrackedClusterState,
     /// The sender of each postponed command.
     pub held: Vec<HostId>,
     /// `true` while a shutdown pauses writes until the replicas have caught up.
@@ -49,18 +49,21 @@ pub struct NodeView {
     /// `true` once the current process has reported its role.
     has_reported: bool,
     /// The current process's previous report.
-    pub(crate) previous_report: Option<RoleStatus>,
+    pub(crate) previous_report: Option<ReplicationRoleState>,
 }
 
-impl NodeView {
-    pub(super) fn at_start(primary: Option<Addr>, behaviour: &'static Behaviour) -> NodeView {
+impl TrackedNodeState {
+    pub(super) fn at_start(
+        primary: Option<Addr>,
+        behaviour: &'static Behaviour,
+    ) -> TrackedNodeState {
         let (role, link) = match primary {
             Some(_) => (Role::Replica, LinkState::Down),
             None => (Role::Primary, LinkState::None),
         };
-        NodeView {
+        TrackedNodeState {
             up: true,
-            is: RoleStatus {
+            is: ReplicationRoleState {
                 role,
                 primary,
                 link,
@@ -72,7 +75,7 @@ impl NodeView {
             previous_report: None,
             failover: FailoverState::NoFailover,
             target: None,
-            membership: ClusterMembershipView::default(),
+            membership: TrackedClusterState::default(),
             held: Vec::new(),
             shuts_down: false,
             loading: false,
@@ -86,7 +89,7 @@ impl NodeView {
     }
 
     /// Returns the role that the current process last reported, if it has reported one.
-    pub fn reported(&self) -> Option<RoleStatus> {
+    pub fn reported(&self) -> Option<ReplicationRoleState> {
         self.has_reported.then_some(self.is)
     }
 
@@ -94,7 +97,7 @@ impl NodeView {
         self.faults.iter().any(|(fault, _)| *fault == kind)
     }
 
-    pub(super) fn on_role(&mut self, status: RoleStatus, replication: (ReplId, u64)) {
+    pub(super) fn on_role(&mut self, status: ReplicationRoleState, replication: (ReplId, u64)) {
         self.previous_report = self.reported();
         if (self.is.role, self.is.primary) != (status.role, status.primary) {
             self.membership.on_role_change();
@@ -201,9 +204,9 @@ impl NodeView {
             .retain(|(kind, _)| !matches!(kind, FaultKind::Pause | FaultKind::Slow));
     }
 
-    pub(super) fn state(&self, names: DisplayNames<'_>, node: NodeId) -> NodeState {
+    pub(super) fn state(&self, names: DisplayNames<'_>, node: NodeId) -> NodeStateReport {
         let link = self.is.link.name();
-        NodeState {
+        NodeStateReport {
             node: names.node(node).to_owned(),
             up: self.up,
             role: self.is.role.name().to_owned(),
@@ -220,7 +223,7 @@ impl NodeView {
             faults: self
                 .faults
                 .iter()
-                .map(|(kind, since)| FaultState {
+                .map(|(kind, since)| ActiveFaultReport {
                     since_ns: since.nanos(),
                     words: format::fault(*kind, None),
                 })

@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{MemberState, RunState};
+use super::{ClusterStateReport, RunState};
 use crate::format;
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -16,7 +16,8 @@ use rebound_sim::valkey::NodeId;
 /// The state of a run at one instant: `rebound replay --state --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct StateReport {
+#[serde(rename = "StateReport")]
+pub struct RunStateReport {
     /// Always `rebound.state/1`.
     pub schema: String,
     /// The scenario's name.
@@ -30,20 +31,21 @@ pub struct StateReport {
     /// The number of trace records up to that time.
     pub records: u64,
     /// All nodes.
-    pub nodes: Vec<NodeState>,
+    pub nodes: Vec<NodeStateReport>,
     /// The selected clients.
-    pub clients: Vec<ClientState>,
+    pub clients: Vec<ClientStateReport>,
 }
 
-impl StateReport {
-    /// The value of [`StateReport::schema`].
+impl RunStateReport {
+    /// The value of [`RunStateReport::schema`].
     pub const SCHEMA: &str = "rebound.state/1";
 }
 
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NodeState {
+#[serde(rename = "NodeState")]
+pub struct NodeStateReport {
     /// The node's name.
     pub node: String,
     /// True if the process runs and its host is on the network.
@@ -66,19 +68,20 @@ pub struct NodeState {
     pub manual_failover: bool,
     /// Its cluster state. Absent outside cluster mode and for real servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster: Option<MemberState>,
+    pub cluster: Option<ClusterStateReport>,
     /// The number of commands that it has postponed.
     pub postponed: u64,
     /// True while it loads data and answers `-LOADING`.
     pub loading: bool,
     /// Its active faults.
-    pub faults: Vec<FaultState>,
+    pub faults: Vec<ActiveFaultReport>,
 }
 
 /// An active fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct FaultState {
+#[serde(rename = "FaultState")]
+pub struct ActiveFaultReport {
     /// The start, in nanoseconds of virtual time.
     pub since_ns: u64,
     /// A description of the fault.
@@ -88,7 +91,8 @@ pub struct FaultState {
 /// The state of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ClientState {
+#[serde(rename = "ClientState")]
+pub struct ClientStateReport {
     /// The client's name, as `group/number`.
     pub client: String,
     /// The nodes to which it has a connection.
@@ -98,7 +102,7 @@ pub struct ClientState {
     /// The nodes to which it is connecting.
     pub dialling: Vec<String>,
     /// Its unfinished commands, oldest first.
-    pub open: Vec<CommandState>,
+    pub open: Vec<OpenCommandReport>,
     /// Commands served so far.
     pub served: u64,
     /// Commands that have failed so far.
@@ -112,7 +116,8 @@ pub struct ClientState {
 /// An unfinished command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CommandState {
+#[serde(rename = "CommandState")]
+pub struct OpenCommandReport {
     /// The command's name and the client's number for it, such as `GET #131`.
     pub command: String,
     /// The time of issue, in nanoseconds of virtual time.
@@ -127,7 +132,7 @@ pub struct CommandState {
 
 impl RunState {
     /// Returns a printable snapshot of a node.
-    pub fn node_state(&self, node: NodeId) -> NodeState {
+    pub fn node_state(&self, node: NodeId) -> NodeStateReport {
         let host = HostId(u32::from(node.0));
         let names = self.names();
         let mut state = self.node(node).state(names, node);
@@ -136,7 +141,7 @@ impl RunState {
     }
 
     /// Returns the active faults of a host's paths, merging those of one kind and start time.
-    fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = FaultState> {
+    fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = ActiveFaultReport> {
         let mut alike: Vec<(FaultKind, Time, Vec<HostId>)> = Vec::new();
         let own = self.plan.node_at(host);
         let paths = self.paths.get(&host).into_iter().flatten();
@@ -150,21 +155,23 @@ impl RunState {
             }
         }
         let names = self.names();
-        alike.into_iter().map(move |(kind, since, to)| FaultState {
-            since_ns: since.nanos(),
-            words: format::fault(kind, Some(&format::ends(names, &to))),
-        })
+        alike
+            .into_iter()
+            .map(move |(kind, since, to)| ActiveFaultReport {
+                since_ns: since.nanos(),
+                words: format::fault(kind, Some(&format::ends(names, &to))),
+            })
     }
 
     /// Returns a printable snapshot of a client.
-    pub fn client_state(&self, client: ClientId) -> ClientState {
+    pub fn client_state(&self, client: ClientId) -> ClientStateReport {
         self.client(client).state(self.names(), client)
     }
 
     /// Returns a snapshot of all nodes and of `clients`.
-    pub fn report(&self, seed: u64, clients: impl Iterator<Item = ClientId>) -> StateReport {
-        StateReport {
-            schema: StateReport::SCHEMA.to_owned(),
+    pub fn report(&self, seed: u64, clients: impl Iterator<Item = ClientId>) -> RunStateReport {
+        RunStateReport {
+            schema: RunStateReport::SCHEMA.to_owned(),
             scenario: self.names().scenario().to_owned(),
             behaviour: self.behaviour.name.to_owned(),
             seed: seed.to_string(),
@@ -179,7 +186,7 @@ impl RunState {
     }
 }
 
-impl fmt::Display for NodeState {
+impl fmt::Display for NodeStateReport {
     /// `a replica of new, failover-in-progress to new, link down, 3 commands postponed`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.up {
@@ -201,7 +208,7 @@ impl fmt::Display for NodeState {
         if let Some(link) = &self.link {
             write!(f, ", link {link}")?;
         }
-        if let Some(cluster) = self.cluster.as_ref().map(MemberState::to_string)
+        if let Some(cluster) = self.cluster.as_ref().map(ClusterStateReport::to_string)
             && !cluster.is_empty()
         {
             write!(f, ", {cluster}")?;
@@ -219,10 +226,10 @@ impl fmt::Display for NodeState {
     }
 }
 
-impl fmt::Display for ClientState {
+impl fmt::Display for ClientStateReport {
     /// `connected to old; GET #131: 12 redirects, 11 bounces, redirected by old to new`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let summary = ClientSummary {
+        let summary = ClientStateSummary {
             connected_to: &self.connected_to,
             connections: self.connections,
             dialling: &self.dialling,
@@ -233,18 +240,18 @@ impl fmt::Display for ClientState {
     }
 }
 
-/// The part of a [`ClientState`] that its text shows.
-pub(super) struct ClientSummary<'a> {
+/// The part of a [`ClientStateReport`] that its text shows.
+pub(super) struct ClientStateSummary<'a> {
     pub(super) connected_to: &'a [String],
     pub(super) connections: u64,
     pub(super) dialling: &'a [String],
     /// The oldest open command.
-    pub(super) first: Option<&'a CommandState>,
+    pub(super) first: Option<&'a OpenCommandReport>,
     /// The number of open commands.
     pub(super) open: u64,
 }
 
-impl fmt::Display for ClientSummary<'_> {
+impl fmt::Display for ClientStateSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if !self.connected_to.is_empty() {
@@ -277,7 +284,7 @@ impl fmt::Display for ClientSummary<'_> {
     }
 }
 
-impl fmt::Display for CommandState {
+impl fmt::Display for OpenCommandReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.command, self.now)?;
         if self.hops > 0 {

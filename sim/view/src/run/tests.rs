@@ -290,12 +290,12 @@ fn only_the_node_that_postponed_a_command_resumes_it() {
     let held = GateVerdict::Postponed(Gate::ClientPause);
     let ask = |run: &RunState| run.links.attempt.map(|attempt| attempt.ask);
     play(&mut run, &[issued(7), gate(0, 7, held)]);
-    assert_eq!(ask(&run), Some(AttemptKind::First));
+    assert_eq!(ask(&run), Some(CommandAttemptKind::First));
     // The client gives up waiting and asks the other node.
     play(&mut run, &[gate(1, 7, held)]);
-    assert_eq!(ask(&run), Some(AttemptKind::Again));
+    assert_eq!(ask(&run), Some(CommandAttemptKind::Again));
     play(&mut run, &[gate(1, 7, GateVerdict::Passed)]);
-    assert_eq!(ask(&run), Some(AttemptKind::Resumed));
+    assert_eq!(ask(&run), Some(CommandAttemptKind::Resumed));
 }
 
 #[test]

@@ -27,7 +27,7 @@ pub(crate) struct EventGroupId(u64);
 
 /// The way in which a view of a large cluster shows a record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RecordPlacement {
+pub(crate) enum EventGroupingDecision {
     /// As in a small cluster.
     Alone,
     /// As the first member of a new group.
@@ -38,7 +38,7 @@ pub(crate) enum RecordPlacement {
 
 /// The hosts on one side of a group's sentence.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum SentenceParty {
+enum EventGroupHosts {
     /// A client, or a node in focus.
     One(HostId),
     /// Nodes outside the focus.
@@ -47,7 +47,7 @@ enum SentenceParty {
     Any,
 }
 
-type EventGroupKey = (SentenceParty, SummaryPhrase, SentenceParty);
+type EventGroupKey = (EventGroupHosts, SummaryPhrase, EventGroupHosts);
 
 /// Similar events that are close in time.
 pub(crate) struct EventGroup {
@@ -106,17 +106,17 @@ impl EventGrouper {
         run: &RunState,
         record: &Record,
         is_selected: bool,
-    ) -> RecordPlacement {
+    ) -> EventGroupingDecision {
         if is_routine_bus_event(run.plan(), &record.event) {
-            return RecordPlacement::Hidden;
+            return EventGroupingDecision::Hidden;
         }
         let (subject, object) = parties(run, &record.event);
         let party = |host| match host {
-            _ if self.is_outside(run, host) => SentenceParty::Others,
-            host => SentenceParty::One(host),
+            _ if self.is_outside(run, host) => EventGroupHosts::Others,
+            host => EventGroupHosts::One(host),
         };
-        let mut sides = (party(subject), object.map_or(SentenceParty::Any, party));
-        let has_outsider = sides.0 == SentenceParty::Others || sides.1 == SentenceParty::Others;
+        let mut sides = (party(subject), object.map_or(EventGroupHosts::Any, party));
+        let has_outsider = sides.0 == EventGroupHosts::Others || sides.1 == EventGroupHosts::Others;
         let mut both = [Some(subject), object].into_iter().flatten();
         let has_client = both.any(|host| run.client_at(host).is_some());
         let (is_grouped, quiet) = match record.event {
@@ -131,25 +131,25 @@ impl EventGrouper {
                     | ClusterEvent::Failed { .. }
                     | ClusterEvent::Reachable { .. },
                 ),
-            ) if sides.0 != SentenceParty::Others => {
+            ) if sides.0 != EventGroupHosts::Others => {
                 // In a partition, every node in focus flags most of the others in focus.
-                sides.1 = SentenceParty::Any;
+                sides.1 = EventGroupHosts::Any;
                 (true, QUIET)
             }
             Event::Node(..) => (has_outsider && !has_client, QUIET),
             Event::Fault { .. } => {
-                sides.1 = SentenceParty::Any;
+                sides.1 = EventGroupHosts::Any;
                 (has_outsider || object.is_some(), Duration::ZERO)
             }
             Event::Client(..) | Event::Sentinel { .. } => (false, QUIET),
         };
         if !is_grouped {
-            return RecordPlacement::Alone;
+            return EventGroupingDecision::Alone;
         }
         // A fault also hits the path from a node to its own bus port.
         let phrase = SummaryPhrase::of(run, &record.event);
         let Some(phrase) = phrase.filter(|_| is_selected && object != Some(subject)) else {
-            return RecordPlacement::Hidden;
+            return EventGroupingDecision::Hidden;
         };
         let (id, placement) = self.group_for((sides.0, phrase, sides.1), run, record);
         if let Some(group) = self.groups.get_mut(&id) {
@@ -167,11 +167,11 @@ impl EventGrouper {
         key: EventGroupKey,
         run: &RunState,
         record: &Record,
-    ) -> (EventGroupId, RecordPlacement) {
+    ) -> (EventGroupId, EventGroupingDecision) {
         if let Some(id) = self.latest.get(&key)
             && self.is_open(*id, record.at)
         {
-            return (*id, RecordPlacement::Hidden);
+            return (*id, EventGroupingDecision::Hidden);
         }
         let id = self.next;
         self.next.0 += 1;
@@ -186,7 +186,7 @@ impl EventGrouper {
             objects: BTreeSet::new(),
         };
         self.groups.insert(id, group);
-        (id, RecordPlacement::Opens(id))
+        (id, EventGroupingDecision::Opens(id))
     }
 
     /// Returns whether an event at `now` could still join a group.
@@ -241,14 +241,14 @@ impl EventGroup {
     }
 }
 
-fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, party: SentenceParty) -> String {
+fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, party: EventGroupHosts) -> String {
     if hosts.len() <= NAMED_HOSTS {
         let names: Vec<&str> = hosts.iter().map(|host| run.host_name(*host)).collect();
         return names.join(" and ");
     }
     let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
     let nodes = hosts.iter().filter(is_node).count();
-    let noun = if party == SentenceParty::Others && nodes < run.plan().nodes.len() {
+    let noun = if party == EventGroupHosts::Others && nodes < run.plan().nodes.len() {
         "other node"
     } else {
         "node"

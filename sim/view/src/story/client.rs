@@ -1,11 +1,11 @@
 //! Describes client trace events as English sentences.
 
-use crate::format::{self, Describe, TextWriter, append};
+use crate::format::{self, Describe, DescriptionBuffer, append};
 use rebound_sim::client::ClientEvent;
 
 /// The sentence after the client's name.
 impl Describe for ClientEvent {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let names = text.names;
         match self {
             ClientEvent::Heard { .. } => append!(text, "receives a message"),

@@ -3,7 +3,7 @@
 use crate::format;
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, ErrorKind, ManualFailoverEnd, MigrationStep, NodeId, SlotRange,
+    ClusterEvent, ClusterHealth, ErrorKind, ManualFailoverOutcome, MigrationStep, NodeId, SlotRange,
 };
 
 /// Returns the sentence that follows the node's name.
@@ -63,8 +63,10 @@ pub(super) fn event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -
             )
         }
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualFailoverEnd::Over => "ends the manual failover".to_owned(),
-            ManualFailoverEnd::TimedOut => "abandons the manual failover: it timed out".to_owned(),
+            ManualFailoverOutcome::Over => "ends the manual failover".to_owned(),
+            ManualFailoverOutcome::TimedOut => {
+                "abandons the manual failover: it timed out".to_owned()
+            }
         },
         ClusterEvent::EpochTaken { epoch, .. } => {
             format!("bumps its epoch to {epoch} without a vote")

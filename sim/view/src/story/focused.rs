@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::bystanders::{EventGroupId, EventGrouper, RecordPlacement};
+use super::bystanders::{EventGroupId, EventGrouper, EventGroupingDecision};
 use super::{Story, StoryFilter, StoryLine, is_handshake};
 use crate::focus::ClusterFocus;
 use crate::run::RunState;
@@ -20,26 +20,26 @@ const MAX_WAITING_LINES: usize = 10_000;
 ///
 /// A summary stands at its first event, so later lines wait until it is complete. Each line is
 /// therefore emitted with the tag of the record that made it due.
-pub struct FocusedStory<T> {
+pub struct FocusedNarrator<T> {
     story: Story,
     filter: StoryFilter,
     /// `None` if every node is shown.
     grouper: Option<EventGrouper>,
-    waiting: VecDeque<(WaitingStoryLine, T)>,
+    waiting: VecDeque<(QueuedStoryLine, T)>,
 }
 
-enum WaitingStoryLine {
+enum QueuedStoryLine {
     Ready(StoryLine),
     Summary(EventGroupId),
 }
 
-impl<T: Copy> FocusedStory<T> {
+impl<T: Copy> FocusedNarrator<T> {
     /// Creates the story of a run of `plan`. `ranked` is the focus from an earlier pass. Without
     /// one, shards come into focus as the run involves them.
     pub fn new(plan: &Arc<Plan>, filter: StoryFilter, ranked: Option<&ClusterFocus>) -> Self {
         let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), ranked);
         let focus = focus.filter(|_| filter.condensed);
-        FocusedStory {
+        FocusedNarrator {
             story: Story::default(),
             filter,
             grouper: focus.map(|focus| EventGrouper::new(focus, true)),
@@ -64,16 +64,16 @@ impl<T: Copy> FocusedStory<T> {
         };
         grouper.update_focus(record);
         match grouper.place(run, record, self.filter.selects(run, record)) {
-            RecordPlacement::Hidden => {}
-            RecordPlacement::Alone if is_first_handshake(run, record) => {}
-            RecordPlacement::Alone => {
+            EventGroupingDecision::Hidden => {}
+            EventGroupingDecision::Alone if is_first_handshake(run, record) => {}
+            EventGroupingDecision::Alone => {
                 let lines = self.story.render(run, record, &self.filter);
                 self.enqueue(lines, tag);
             }
-            RecordPlacement::Opens(id) => {
+            EventGroupingDecision::Opens(id) => {
                 let deferred = self.story.finish(run);
                 self.enqueue(deferred, tag);
-                self.waiting.push_back((WaitingStoryLine::Summary(id), tag));
+                self.waiting.push_back((QueuedStoryLine::Summary(id), tag));
             }
         }
         self.emit_complete(run, record.at, emit);
@@ -102,15 +102,15 @@ impl<T: Copy> FocusedStory<T> {
     }
 
     fn enqueue(&mut self, lines: Vec<StoryLine>, tag: T) {
-        let ready = lines.into_iter().map(WaitingStoryLine::Ready);
+        let ready = lines.into_iter().map(QueuedStoryLine::Ready);
         self.waiting.extend(ready.map(|line| (line, tag)));
     }
 
     fn emit_complete(&mut self, run: &RunState, now: Time, mut emit: impl FnMut(&StoryLine, T)) {
         while let Some((line, tag)) = self.waiting.front() {
             match (line, &mut self.grouper) {
-                (WaitingStoryLine::Ready(line), _) => emit(line, *tag),
-                (WaitingStoryLine::Summary(id), Some(grouper)) => {
+                (QueuedStoryLine::Ready(line), _) => emit(line, *tag),
+                (QueuedStoryLine::Summary(id), Some(grouper)) => {
                     if grouper.is_open(*id, now) && self.waiting.len() < MAX_WAITING_LINES {
                         return;
                     }
@@ -118,7 +118,7 @@ impl<T: Copy> FocusedStory<T> {
                         emit(&group.into_line(run), *tag);
                     }
                 }
-                (WaitingStoryLine::Summary(_), None) => {}
+                (QueuedStoryLine::Summary(_), None) => {}
             }
             self.waiting.pop_front();
         }

@@ -1,7 +1,7 @@
 //! The story of a run: its trace as English sentences, one line per event.
 //!
 //! A [`StoryFilter`] selects the records, and the [`RunState`] supplies the context, such as a
-//! node's previous role. [`StorySink`] connects the three to a run.
+//! node's previous role. [`NarratingSink`] connects the three to a run.
 
 mod bystanders;
 mod client;
@@ -18,10 +18,10 @@ mod tests;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::format::TextWriter;
+use crate::format::DescriptionBuffer;
 use crate::run::RunState;
-pub(crate) use bystanders::{EventGroupId, EventGrouper, RecordPlacement};
-pub use focused::FocusedStory;
+pub(crate) use bystanders::{EventGroupId, EventGrouper, EventGroupingDecision};
+pub use focused::FocusedNarrator;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
@@ -31,9 +31,9 @@ use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, ServerEvent};
 use sentences::EventSentenceWriter;
 pub(crate) use sentences::is_handshake;
-pub use sink::{LineSink, StorySink};
+pub use sink::{NarratingSink, StoryLineOutput};
 pub(crate) use stream_folding::REDIRECTS_SHOWN;
-use stream_folding::{RepeatedEventFolder, StoryFoldDecision};
+use stream_folding::{RepeatedEventCondenser, StoryFoldDecision};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
 /// The category of a story line.
@@ -134,7 +134,7 @@ impl StoryFilter {
         self.accepts(record.at, &scope(run.names(), &record.event), run.names())
     }
 
-    fn accepts(&self, at: Time, scope: &EventScope, names: DisplayNames<'_>) -> bool {
+    fn accepts(&self, at: Time, scope: &EventFilterKey, names: DisplayNames<'_>) -> bool {
         let hosts = [Some(scope.subject), scope.other];
         at >= self.from
             && at < self.until
@@ -188,7 +188,7 @@ pub struct StoryLine {
 }
 
 /// A record's category and hosts, which are enough to filter it.
-struct EventScope {
+struct EventFilterKey {
     kind: StoryKind,
     subject: HostId,
     other: Option<HostId>,
@@ -196,14 +196,14 @@ struct EventScope {
 
 /// A story line whose allocations are reused for the next one.
 #[derive(Clone)]
-struct LineBuffer {
+struct StoryLineBuffer {
     line: StoryLine,
     /// Keeps the allocation of `other` while the line has none.
     spare: String,
 }
 
-impl Default for LineBuffer {
-    fn default() -> LineBuffer {
+impl Default for StoryLineBuffer {
+    fn default() -> StoryLineBuffer {
         let line = StoryLine {
             at_ns: 0,
             kind: StoryKind::Node,
@@ -213,7 +213,7 @@ impl Default for LineBuffer {
             bounce: false,
             words: String::with_capacity(64),
         };
-        LineBuffer {
+        StoryLineBuffer {
             line,
             spare: String::new(),
         }
@@ -226,8 +226,8 @@ impl Default for LineBuffer {
 /// point.
 #[derive(Clone, Default)]
 pub struct Story {
-    condenser: RepeatedEventFolder,
-    line_buffer: LineBuffer,
+    condenser: RepeatedEventCondenser,
+    line_buffer: StoryLineBuffer,
 }
 
 impl Story {
@@ -281,7 +281,7 @@ impl Story {
         text: &str,
         filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let scope = EventScope {
+        let scope = EventFilterKey {
             kind: StoryKind::Log,
             subject: host,
             other: None,
@@ -295,7 +295,7 @@ impl Story {
             kind: scope.kind,
             who: run.host_name(host).to_owned(),
             words: format!("logs: {}", escape(text)),
-            ..LineBuffer::default().line
+            ..StoryLineBuffer::default().line
         });
         lines
     }
@@ -320,7 +320,7 @@ impl Story {
         &mut self,
         run: &RunState,
         record: &Record,
-        scope: &EventScope,
+        scope: &EventFilterKey,
         filter: &StoryFilter,
     ) -> Vec<StoryLine> {
         let action = self.condenser.action(record, run);
@@ -356,17 +356,17 @@ impl Story {
     }
 }
 
-fn concerns_client(run: &RunState, scope: &EventScope) -> bool {
+fn concerns_client(run: &RunState, scope: &EventFilterKey) -> bool {
     let hosts = [Some(scope.subject), scope.other];
     let mut hosts = hosts.into_iter().flatten();
     hosts.any(|host| run.client_at(host).is_some())
 }
 
-fn scope(names: DisplayNames<'_>, event: &Event) -> EventScope {
+fn scope(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
     let client_host = |client: ClientId| names.client_host(client);
-    let scope = |kind, subject, other| EventScope {
+    let scope = |kind, subject, other| EventFilterKey {
         kind,
         subject,
         other,
@@ -454,8 +454,8 @@ pub(super) fn hosts(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
     (scope.subject, scope.other)
 }
 
-fn new_line(run: &RunState, record: &Record, scope: &EventScope, condensed: bool) -> StoryLine {
-    let mut line_buffer = LineBuffer::default();
+fn new_line(run: &RunState, record: &Record, scope: &EventFilterKey, condensed: bool) -> StoryLine {
+    let mut line_buffer = StoryLineBuffer::default();
     write_line(run, record, scope, condensed, &mut line_buffer);
     line_buffer.line
 }
@@ -464,11 +464,11 @@ fn new_line(run: &RunState, record: &Record, scope: &EventScope, condensed: bool
 fn write_line(
     run: &RunState,
     record: &Record,
-    scope: &EventScope,
+    scope: &EventFilterKey,
     condensed: bool,
-    line_buffer: &mut LineBuffer,
+    line_buffer: &mut StoryLineBuffer,
 ) {
-    let LineBuffer { line, spare } = line_buffer;
+    let StoryLineBuffer { line, spare } = line_buffer;
     (line.at_ns, line.kind) = (record.at.nanos(), scope.kind);
     line.who.clear();
     line.who.push_str(run.host_name(scope.subject));
@@ -510,5 +510,5 @@ fn write_line(
     };
     let buffer = &mut line.words;
     buffer.clear();
-    writer.append_to(record, &mut TextWriter { names, buffer });
+    writer.append_to(record, &mut DescriptionBuffer { names, buffer });
 }

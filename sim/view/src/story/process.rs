@@ -1,15 +1,15 @@
 //! Describes process events in English: loading, shutdown, output buffers and address changes.
 
 use rebound_sim::scenario::DisplayNames;
-use rebound_sim::valkey::{LoadedFrom, ProcessEvent};
+use rebound_sim::valkey::{DatasetOrigin, ProcessEvent};
 
 /// Returns the sentence that follows the node's name.
 pub(super) fn event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { from, takes } => {
             let what = match from {
-                LoadedFrom::Disk => "its data from disk",
-                LoadedFrom::Primary => "its primary's snapshot",
+                DatasetOrigin::Disk => "its data from disk",
+                DatasetOrigin::Primary => "its primary's snapshot",
             };
             format!("loads {what}, which takes {takes}; until then it answers -LOADING")
         }

@@ -1,9 +1,11 @@
 //! Describes network, node and fault trace events as English sentences.
 
 use super::{cluster, process};
-use crate::format::{self, Describe, ReplicationStatusText, RoleText, TextWriter, append};
+use crate::format::{self, Describe, DescriptionBuffer, ReplicationStatusText, RoleText, append};
 use crate::large_cluster::is_large_cluster;
-use crate::run::{AttemptKind, CommandAtServerGates, NodeView, RoleStatus, RunState};
+use crate::run::{
+    CommandAttemptKind, CommandInAdmission, ReplicationRoleState, RunState, TrackedNodeState,
+};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::{DisplayNames, Plan, TimelineAction};
@@ -27,7 +29,7 @@ pub(super) struct EventSentenceWriter<'r> {
 
 impl EventSentenceWriter<'_> {
     /// Appends the sentence that follows the subject's name.
-    pub(super) fn append_to(&self, record: &Record, text: &mut TextWriter<'_>) {
+    pub(super) fn append_to(&self, record: &Record, text: &mut DescriptionBuffer<'_>) {
         match record.event {
             Event::Net(ref note) => self.append_net(record.at, note, text),
             Event::Node(node, ref note) => self.append_node(node, note, text),
@@ -46,7 +48,7 @@ impl EventSentenceWriter<'_> {
         }
     }
 
-    fn append_net(&self, at: Time, note: &TcpEvent<Message>, text: &mut TextWriter<'_>) {
+    fn append_net(&self, at: Time, note: &TcpEvent<Message>, text: &mut DescriptionBuffer<'_>) {
         let host = |host| self.run.host_name(host);
         match *note {
             TcpEvent::Dialled { from, to, .. } => {
@@ -81,7 +83,7 @@ impl EventSentenceWriter<'_> {
         }
     }
 
-    fn append_node(&self, node: NodeId, note: &ServerEvent, text: &mut TextWriter<'_>) {
+    fn append_node(&self, node: NodeId, note: &ServerEvent, text: &mut DescriptionBuffer<'_>) {
         let (names, host) = (self.names, |host| self.run.host_name(host));
         match *note {
             ServerEvent::Gate {
@@ -159,7 +161,7 @@ impl EventSentenceWriter<'_> {
             .map_or(String::new(), |link| format!(", link {link}"));
         match node.previous_report {
             None => format!("starts as {is}{link}"),
-            Some(RoleStatus { role, .. }) if role != now.role => match now.role {
+            Some(ReplicationRoleState { role, .. }) if role != now.role => match now.role {
                 Role::Primary => format!("promotes itself: it is {is} now{link}"),
                 Role::Replica => format!("demotes itself: it is {is} now{link}"),
             },
@@ -171,7 +173,7 @@ impl EventSentenceWriter<'_> {
     /// Returns a remark if a role change leaves no primary, or more than one.
     fn primaries(&self, changed: NodeId) -> String {
         let node = self.run.node(changed);
-        let role = |status: RoleStatus| status.role;
+        let role = |status: ReplicationRoleState| status.role;
         let before = node.previous_report.map(role);
         if before.is_none() || before == node.reported().map(role) {
             return String::new();
@@ -202,17 +204,23 @@ impl EventSentenceWriter<'_> {
     }
 
     /// Appends the clause that introduces a gate decision.
-    fn attempt(&self, name: &str, peer: &str, text: &mut TextWriter<'_>) {
-        let Some(CommandAtServerGates { number, ask, .. }) = self.run.links.attempt else {
+    fn attempt(&self, name: &str, peer: &str, text: &mut DescriptionBuffer<'_>) {
+        let Some(CommandInAdmission { number, ask, .. }) = self.run.links.attempt else {
             return append!(text, "handles ", name, " from ", peer);
         };
         match ask {
-            AttemptKind::First => append!(text, "handles ", name, " #", number, " from ", peer),
-            AttemptKind::Part => append!(text, "handles ", name, " of #", number, " from ", peer),
-            AttemptKind::Again => append!(
+            CommandAttemptKind::First => {
+                append!(text, "handles ", name, " #", number, " from ", peer)
+            }
+            CommandAttemptKind::Part => {
+                append!(text, "handles ", name, " of #", number, " from ", peer)
+            }
+            CommandAttemptKind::Again => append!(
                 text, "handles ", name, " #", number, " from ", peer, " again"
             ),
-            AttemptKind::Resumed => append!(text, "retries ", name, " #", number, " of ", peer),
+            CommandAttemptKind::Resumed => {
+                append!(text, "retries ", name, " #", number, " of ", peer)
+            }
         }
     }
 
@@ -223,7 +231,7 @@ impl EventSentenceWriter<'_> {
         kind: CommandKind,
         verdict: GateVerdict,
         belief: ReplicationStatus,
-        text: &mut TextWriter<'_>,
+        text: &mut DescriptionBuffer<'_>,
     ) {
         let (node, name) = (self.run.node(id), self.names.node(id));
         let is = ReplicationStatusText(belief, node.is.primary);
@@ -248,7 +256,7 @@ impl EventSentenceWriter<'_> {
 }
 
 impl Describe for Message {
-    fn append_to(self, text: &mut TextWriter<'_>) {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         match self {
             Message::Request(request) => append!(text, request.command),
             Message::Reply { reply, .. } => append!(text, reply),
@@ -322,8 +330,8 @@ fn why_redirected(
     gate: Gate,
     kind: CommandKind,
     belief: ReplicationStatus,
-    node: &NodeView,
-    text: &mut TextWriter<'_>,
+    node: &TrackedNodeState,
+    text: &mut DescriptionBuffer<'_>,
 ) {
     if gate == Gate::ClusterRedirect {
         return append!(text, "its slot table says so");
@@ -337,7 +345,7 @@ fn why_redirected(
     }
 }
 
-fn why_postponed(gate: Gate, belief: ReplicationStatus, node: &NodeView) -> &'static str {
+fn why_postponed(gate: Gate, belief: ReplicationStatus, node: &TrackedNodeState) -> &'static str {
     match gate {
         Gate::StandaloneRedirect => match belief.failover {
             FailoverState::InProgress => "its failover is in progress",

@@ -8,12 +8,12 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::Behaviour;
 
-use super::{FocusedStory, StoryFilter, StoryLine};
+use super::{FocusedNarrator, StoryFilter, StoryLine};
 use crate::focus::ClusterFocus;
 use crate::run::RunState;
 
-/// The destination of a [`StorySink`]'s lines. A `Vec` collects them.
-pub trait LineSink {
+/// The destination of a [`NarratingSink`]'s lines. A `Vec` collects them.
+pub trait StoryLineOutput {
     /// Takes the next line. `trigger` is the record that made it due, which for a deferred line is
     /// a later one than it describes, and for a summary its first event. It is `None` for server logs and at the end of the run.
     fn line(&mut self, line: &StoryLine, trigger: Option<&Record>);
@@ -24,21 +24,21 @@ pub trait LineSink {
     }
 }
 
-impl LineSink for Vec<StoryLine> {
+impl StoryLineOutput for Vec<StoryLine> {
     fn line(&mut self, line: &StoryLine, _: Option<&Record>) {
         self.push(line.clone());
     }
 }
 
 /// A [`Sink`] that renders the story of a run while it is executed.
-pub struct StorySink<L> {
+pub struct NarratingSink<L> {
     run: RunState,
-    story: FocusedStory<Option<Record>>,
+    story: FocusedNarrator<Option<Record>>,
     /// The destination of the lines.
     pub output: L,
 }
 
-impl<L: LineSink> StorySink<L> {
+impl<L: StoryLineOutput> NarratingSink<L> {
     /// Creates a sink for a run of `plan` under `behaviour`.
     pub fn new(
         plan: &Arc<Plan>,
@@ -46,7 +46,7 @@ impl<L: LineSink> StorySink<L> {
         filter: StoryFilter,
         output: L,
     ) -> Self {
-        StorySink::with_focus(plan, behaviour, filter, None, output)
+        NarratingSink::with_focus(plan, behaviour, filter, None, output)
     }
 
     /// Like [`new`](Self::new), with the focus that an earlier pass over a large cluster chose.
@@ -57,9 +57,9 @@ impl<L: LineSink> StorySink<L> {
         focus: Option<&ClusterFocus>,
         output: L,
     ) -> Self {
-        StorySink {
+        NarratingSink {
             run: RunState::new(plan, behaviour),
-            story: FocusedStory::new(plan, filter, focus),
+            story: FocusedNarrator::new(plan, filter, focus),
             output,
         }
     }
@@ -77,11 +77,11 @@ impl<L: LineSink> StorySink<L> {
     }
 }
 
-fn emit_to(output: &mut impl LineSink) -> impl FnMut(&StoryLine, Option<Record>) {
+fn emit_to(output: &mut impl StoryLineOutput) -> impl FnMut(&StoryLine, Option<Record>) {
     move |line, trigger| output.line(line, trigger.as_ref())
 }
 
-impl<L: LineSink> Sink for StorySink<L> {
+impl<L: StoryLineOutput> Sink for NarratingSink<L> {
     fn record(&mut self, record: &Record) {
         if !self.output.is_closed() {
             self.run.observe(record);

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::sentences::SLOW;
 use super::{StoryKind, StoryLine};
 use crate::format;
-use crate::run::{AttemptKind, RunState};
+use crate::run::{CommandAttemptKind, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
@@ -64,7 +64,7 @@ fn is_long(kind: CommandKind, took: Duration) -> bool {
 
 /// The deferred lines and the counts of folded events.
 #[derive(Clone, Default)]
-pub(super) struct RepeatedEventFolder {
+pub(super) struct RepeatedEventCondenser {
     /// Commands whose redirects have begun to be folded.
     chains: BTreeMap<(ClientId, u32), FoldedRedirects>,
     served: BTreeMap<ClientId, FoldedCommands>,
@@ -72,7 +72,7 @@ pub(super) struct RepeatedEventFolder {
     greeted: BTreeSet<(ClientId, CommandKind)>,
 }
 
-impl RepeatedEventFolder {
+impl RepeatedEventCondenser {
     pub(super) fn action(&mut self, record: &Record, run: &RunState) -> StoryFoldDecision {
         match record.event {
             Event::Client(client, ClientEvent::Issued { command, .. }) => {
@@ -173,13 +173,15 @@ impl RepeatedEventFolder {
             (GateVerdict::Passed, Some(attempt)) => {
                 let held = self.held.contains_key(&(client, attempt.number));
                 match attempt.ask {
-                    AttemptKind::First | AttemptKind::Part if attempt.hops == 0 && held => {
+                    CommandAttemptKind::First | CommandAttemptKind::Part
+                        if attempt.hops == 0 && held =>
+                    {
                         StoryFoldDecision::Defer(client, attempt.number)
                     }
-                    AttemptKind::Part => StoryFoldDecision::Omit,
-                    AttemptKind::First | AttemptKind::Again | AttemptKind::Resumed => {
-                        StoryFoldDecision::Show
-                    }
+                    CommandAttemptKind::Part => StoryFoldDecision::Omit,
+                    CommandAttemptKind::First
+                    | CommandAttemptKind::Again
+                    | CommandAttemptKind::Resumed => StoryFoldDecision::Show,
                 }
             }
             // Not an application's command, so it is part of the connection handshake.

@@ -3,7 +3,7 @@
 use super::data::{StateBandKind, TimelineStateBand};
 use super::templates::TemplateInterner;
 use crate::format;
-use crate::run::{NodeState, NodeView};
+use crate::run::{NodeStateReport, TrackedNodeState};
 use rebound_engine::Time;
 use rebound_sim::check::Shard;
 use rebound_sim::scenario::DisplayNames;
@@ -48,7 +48,13 @@ impl StateBandTracker {
     }
 
     /// Updates a node's bands to its state at `at`.
-    pub(super) fn update_node(&mut self, id: NodeId, node: &NodeView, state: &NodeState, at: Time) {
+    pub(super) fn update_node(
+        &mut self,
+        id: NodeId,
+        node: &TrackedNodeState,
+        state: &NodeStateReport,
+        at: Time,
+    ) {
         self.set_bands(
             self.node_lanes[usize::from(id.0)],
             node_bands(node, state),
@@ -176,7 +182,7 @@ impl StateBandTracker {
 }
 
 /// Returns the kind and label of each band that a node's state calls for.
-fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(StateBandKind, String)> {
+fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBandKind, String)> {
     let mut bands = Vec::new();
     let of = |role: &str| match &state.replica_of {
         Some(primary) => format!("{role} of {primary}"),
@@ -232,7 +238,7 @@ fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(StateBandKind, String)
 }
 
 /// Returns a primary's band, which in a cluster also shows its slots and epoch.
-fn primary(state: &NodeState) -> (StateBandKind, String) {
+fn primary(state: &NodeStateReport) -> (StateBandKind, String) {
     let Some(cluster) = &state.cluster else {
         return (StateBandKind::Primary, "primary".to_owned());
     };

@@ -21,27 +21,27 @@ pub struct Timeline {
     pub left_out: u64,
     /// Nodes, then clients, then Sentinels, then the operator.
     pub lanes: Vec<TimelineLane>,
-    /// The names of event kinds, indexed by [`EventColumns::kind`].
+    /// The names of event kinds, indexed by [`ColumnarEvents::kind`].
     pub kinds: Vec<&'static str>,
-    /// The names of message classes, indexed by [`EventColumns::class`].
+    /// The names of message classes, indexed by [`ColumnarEvents::class`].
     pub classes: Vec<&'static str>,
     /// The text templates that events, states and bands refer to.
-    pub texts: TextTable,
+    pub texts: TextTemplateTable,
     /// All events in the window.
-    pub events: EventColumns,
+    pub events: ColumnarEvents,
     /// The state of each host over time, as text.
-    pub states: StateColumns,
+    pub states: ColumnarHostStates,
     /// The state intervals of nodes and Sentinels.
     pub bands: Vec<TimelineStateBand>,
     /// Messages that never arrived.
     pub undelivered: Vec<UndeliveredMessage>,
     /// The findings, most important first.
-    pub findings: Vec<FindingMark>,
+    pub findings: Vec<TimelineFindingMarker>,
 }
 
 /// The position of a finding on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct FindingMark {
+pub struct TimelineFindingMarker {
     /// The time at which the finding is best seen.
     pub at: u64,
     /// The lane of the affected client, if there is one.
@@ -133,7 +133,7 @@ impl Serialize for MessageClass {
 /// The effect of an event on an application's command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum CommandProgress {
+pub enum CommandEventKind {
     /// Any event that neither issues nor ends a command.
     Other,
     /// The command is issued.
@@ -146,7 +146,7 @@ pub enum CommandProgress {
     Failed,
 }
 
-impl Serialize for CommandProgress {
+impl Serialize for CommandEventKind {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_u8(*self as u8)
     }
@@ -154,14 +154,14 @@ impl Serialize for CommandProgress {
 
 /// Text templates, in which U+0001 is the placeholder for a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct TextTable {
+pub struct TextTemplateTable {
     /// The templates, in order of first use.
     pub sentences: Vec<String>,
 }
 
 /// Events in columnar form, in time order. Index `i` of each column describes event `i`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct EventColumns {
+pub struct ColumnarEvents {
     /// The time, delta-encoded.
     pub since_last: Vec<u64>,
     /// The record number in the trace, delta-encoded.
@@ -177,7 +177,7 @@ pub struct EventColumns {
     /// The latency of a message, or of a command that ends.
     pub took: Vec<u64>,
     /// The effect on a command.
-    pub progress: Vec<CommandProgress>,
+    pub progress: Vec<CommandEventKind>,
     /// The command number plus one, or zero if the event is not about a command.
     pub command: Vec<u64>,
     /// The distance in rows back to the gate decision or redirect that caused the event, or zero if
@@ -197,7 +197,7 @@ pub struct EventColumns {
 }
 
 /// One event, before it is split into columns.
-pub(super) struct EventRow {
+pub(super) struct TimelineEventRow {
     pub at: u64,
     pub number: u64,
     pub kind: StoryKind,
@@ -205,20 +205,20 @@ pub(super) struct EventRow {
     pub lane: u32,
     pub other: Option<u32>,
     pub took: u64,
-    pub progress: CommandProgress,
+    pub progress: CommandEventKind,
     pub command: Option<u32>,
     pub decided_by: Option<u32>,
     pub text: InternedText,
 }
 
-impl EventColumns {
+impl ColumnarEvents {
     /// Returns the number of events.
     #[allow(clippy::len_without_is_empty)] // no caller needs it
     pub fn len(&self) -> u32 {
         self.kind.len() as u32
     }
 
-    pub(super) fn push(&mut self, row: EventRow) {
+    pub(super) fn push(&mut self, row: TimelineEventRow) {
         let index = self.len();
         self.since_last.push(row.at - self.last_at);
         self.last_at = row.at;
@@ -245,7 +245,7 @@ impl EventColumns {
 
 /// Host states in columnar form, ordered by their start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct StateColumns {
+pub struct ColumnarHostStates {
     /// The host's lane.
     pub lane: Vec<u32>,
     /// The number of events before the state begins, delta-encoded.
@@ -258,7 +258,7 @@ pub struct StateColumns {
     last_after: u32,
 }
 
-impl StateColumns {
+impl ColumnarHostStates {
     pub(super) fn push(&mut self, lane: u32, after: u32, text: &InternedText) {
         self.lane.push(lane);
         self.after.push(after - self.last_after);
@@ -279,7 +279,7 @@ pub struct TimelineStateBand {
     pub from: u64,
     /// The end, in nanoseconds.
     pub until: u64,
-    /// The index of the label in the [`TextTable`]. It has no placeholders.
+    /// The index of the label in the [`TextTemplateTable`]. It has no placeholders.
     pub text: u32,
 }
 
@@ -333,6 +333,6 @@ pub struct UndeliveredMessage {
     /// `true` if the message was lost with its connection, `false` if it was in flight when the run
     /// ended.
     pub lost: bool,
-    /// The index of the description in the [`TextTable`]. It has no placeholders.
+    /// The index of the description in the [`TextTemplateTable`]. It has no placeholders.
     pub text: u32,
 }

@@ -9,14 +9,14 @@ pub struct RunDivergence {
     /// The time of the earlier of the two differing events, in nanoseconds.
     pub at: u64,
     /// The next event of the first run, or `None` if it has ended.
-    pub one: Option<EventSummary>,
+    pub one: Option<TimelineEventText>,
     /// The next event of the second run, or `None` if it has ended.
-    pub other: Option<EventSummary>,
+    pub other: Option<TimelineEventText>,
 }
 
 /// An event of a timeline as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EventSummary {
+pub struct TimelineEventText {
     /// The virtual time, in nanoseconds.
     pub at: u64,
     /// The host's name.
@@ -46,7 +46,7 @@ impl RunDivergence {
 
 impl Timeline {
     /// Decodes the event columns into text, in order.
-    fn summaries(&self) -> impl Iterator<Item = EventSummary> {
+    fn summaries(&self) -> impl Iterator<Item = TimelineEventText> {
         let events = &self.events;
         let rows = events
             .since_last
@@ -58,7 +58,7 @@ impl Timeline {
         rows.map(move |((since_last, lane), sentence)| {
             at += since_last;
             let sentence = &self.texts.sentences[*sentence as usize];
-            EventSummary {
+            TimelineEventText {
                 at,
                 who: self.lanes[*lane as usize].name.clone(),
                 what: fill_template(sentence, &mut numbers),

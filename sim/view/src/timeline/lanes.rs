@@ -1,6 +1,6 @@
 //! Assigns each host to a lane (a horizontal track) of the timeline chart.
 
-use super::{FindingMark, TimelineLane, TimelineLaneKind};
+use super::{TimelineFindingMarker, TimelineLane, TimelineLaneKind};
 use crate::focus::ClusterFocus;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::{HostRole, Plan};
@@ -50,7 +50,11 @@ impl TimelineLaneLayout {
     }
 
     /// Returns the lanes in order.
-    pub(super) fn describe(&self, plan: &Plan, findings: &[FindingMark]) -> Vec<TimelineLane> {
+    pub(super) fn describe(
+        &self,
+        plan: &Plan,
+        findings: &[TimelineFindingMarker],
+    ) -> Vec<TimelineLane> {
         let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
         let names = plan.names();
         let client = |client: u32| TimelineLane {

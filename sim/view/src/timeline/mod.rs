@@ -14,11 +14,11 @@ mod templates;
 mod tests;
 
 pub use data::{
-    CommandProgress, EventColumns, FindingMark, MessageClass, StateBandKind, StateColumns,
-    TextTable, TimeWindow, Timeline, TimelineLane, TimelineLaneKind, TimelineStateBand,
-    UndeliveredMessage,
+    ColumnarEvents, ColumnarHostStates, CommandEventKind, MessageClass, StateBandKind,
+    TextTemplateTable, TimeWindow, Timeline, TimelineFindingMarker, TimelineLane, TimelineLaneKind,
+    TimelineStateBand, UndeliveredMessage,
 };
-pub use divergence::{EventSummary, RunDivergence};
+pub use divergence::{RunDivergence, TimelineEventText};
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ use crate::focus::ClusterFocus;
 use crate::format::Describe;
 use crate::run::{ChangedHost, RunState};
 use crate::story::{
-    self, EventGroupId, EventGrouper, RecordPlacement, StoryKind, StoryLine, is_handshake,
+    self, EventGroupId, EventGrouper, EventGroupingDecision, StoryKind, StoryLine, is_handshake,
 };
 use bands::StateBandTracker;
 use lanes::TimelineLaneLayout;
@@ -39,7 +39,7 @@ use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, Reply, ServerEvent};
 
-use sentinel::SentinelView;
+use sentinel::TrackedSentinelState;
 use templates::{InternedText, TemplateInterner};
 
 /// A sink that builds a [`Timeline`] during a run.
@@ -49,12 +49,12 @@ pub struct TimelineBuilder {
     window: TimeWindow,
     left_out: u64,
     texts: TemplateInterner,
-    events: EventColumns,
-    states: StateColumns,
+    events: ColumnarEvents,
+    states: ColumnarHostStates,
     /// The last entry of `states` for each lane.
     latest_states: Vec<Option<InternedText>>,
     bands: StateBandTracker,
-    sentinels: Vec<SentinelView>,
+    sentinels: Vec<TrackedSentinelState>,
     primaries: PrimaryTracker,
     /// The record number of each row.
     records: Vec<u64>,
@@ -92,11 +92,11 @@ impl TimelineBuilder {
             window,
             left_out: 0,
             texts: TemplateInterner::default(),
-            events: EventColumns::default(),
-            states: StateColumns::default(),
+            events: ColumnarEvents::default(),
+            states: ColumnarHostStates::default(),
             latest_states: vec![None; lanes.operator as usize + 1],
             bands: StateBandTracker::new(lanes.operator as usize, lanes.of_nodes.clone()),
-            sentinels: vec![SentinelView::default(); plan.sentinels().count()],
+            sentinels: vec![TrackedSentinelState::default(); plan.sentinels().count()],
             primaries: PrimaryTracker::new(plan),
             records: Vec::new(),
             grouper: focus.map(|focus| EventGrouper::new(focus.clone(), false)),
@@ -142,12 +142,12 @@ impl TimelineBuilder {
             .collect();
         let findings = report.worst_first().into_iter().map(|finding| {
             let client = finding.client_id();
-            FindingMark {
+            TimelineFindingMarker {
                 at: finding.shows_at(),
                 lane: client.map(|client| self.lanes.of(HostRole::Client(client))),
             }
         });
-        let findings: Vec<FindingMark> = findings.collect();
+        let findings: Vec<TimelineFindingMarker> = findings.collect();
         let lanes = self.lanes.describe(self.run.plan(), &findings);
         let bands = self.bands.finish(end, self.run.names(), &mut self.texts);
         Timeline {
@@ -271,13 +271,13 @@ impl TimelineBuilder {
     }
 
     /// Adds a row for a record in the window.
-    fn add(&mut self, record: &Record, placement: RecordPlacement) {
+    fn add(&mut self, record: &Record, placement: EventGroupingDecision) {
         let line = story::render_line(&self.run, record);
         self.records.push(self.run.records());
         let row = self.events.len();
         let mut class = MessageClass::Point;
         let mut took = 0;
-        let mut progress = CommandProgress::Other;
+        let mut progress = CommandEventKind::Other;
         let mut decided_by = self
             .run
             .links
@@ -301,7 +301,7 @@ impl TimelineBuilder {
                     decided_by = Some(arrow);
                 }
             }
-            Event::Client(_, ClientEvent::Issued { .. }) => progress = CommandProgress::Issued,
+            Event::Client(_, ClientEvent::Issued { .. }) => progress = CommandEventKind::Issued,
             Event::Client(
                 _,
                 ClientEvent::Ended {
@@ -313,11 +313,11 @@ impl TimelineBuilder {
             ) => {
                 took = whole.as_nanos();
                 progress = if outcome != CommandOutcome::Served {
-                    CommandProgress::Failed
+                    CommandEventKind::Failed
                 } else if kind.flags().any(Flags::WRITE) {
-                    CommandProgress::Written
+                    CommandEventKind::Written
                 } else {
-                    CommandProgress::Read
+                    CommandEventKind::Read
                 };
             }
             Event::Net(_)
@@ -330,13 +330,13 @@ impl TimelineBuilder {
         let subject = self.lane(subject);
         let other = other.map(|host| self.lane(host));
         let (kind, command) = (line.kind, line.command);
-        let words = if let RecordPlacement::Opens(id) = placement {
+        let words = if let EventGroupingDecision::Opens(id) = placement {
             self.summaries.push((id, row as usize));
             String::new()
         } else {
             self.words_in_lane(line, subject)
         };
-        self.events.push(data::EventRow {
+        self.events.push(data::TimelineEventRow {
             at: record.at.nanos(),
             number: self.run.records(),
             kind,
@@ -377,10 +377,10 @@ impl Sink for TimelineBuilder {
         let placement = self
             .grouper
             .as_mut()
-            .map_or(RecordPlacement::Alone, |grouper| {
+            .map_or(EventGroupingDecision::Alone, |grouper| {
                 grouper.place(&self.run, record, is_in_window && kept)
             });
-        if is_in_window && placement != RecordPlacement::Hidden {
+        if is_in_window && placement != EventGroupingDecision::Hidden {
             if kept {
                 self.add(record, placement);
             } else {
@@ -412,14 +412,16 @@ impl Sink for TimelineBuilder {
                         self.stale_lanes.push(lane);
                     }
                 }
-                ChangedHost::Client(client) if kept && placement != RecordPlacement::Hidden => {
+                ChangedHost::Client(client)
+                    if kept && placement != EventGroupingDecision::Hidden =>
+                {
                     self.update_client(client);
                 }
                 ChangedHost::Client(_) => {}
             }
         }
         // One fault can change thousands of paths, so hidden records wait for the end of the instant.
-        if placement != RecordPlacement::Hidden {
+        if placement != EventGroupingDecision::Hidden {
             self.update_stale_lanes(kept);
         }
     }

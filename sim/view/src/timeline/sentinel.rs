@@ -6,7 +6,7 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 
 /// A Sentinel's state, reconstructed from its events.
 #[derive(Clone, Debug, Default)]
-pub(super) struct SentinelView {
+pub(super) struct TrackedSentinelState {
     /// The hosts that it considers down, with `true` for `ODOWN` and `false` for `SDOWN`.
     down: Vec<(InstanceId, bool)>,
     /// A description of its part in the current failover.
@@ -16,7 +16,7 @@ pub(super) struct SentinelView {
     tilt: bool,
 }
 
-impl SentinelView {
+impl TrackedSentinelState {
     /// Applies an event that the Sentinel logged `about` a host.
     pub(super) fn observe(
         &mut self,
@@ -65,9 +65,9 @@ impl SentinelView {
                 self.fault = Some((StateBandKind::Fault, "its process is stopped"))
             }
             SentinelEvent::Dies => {
-                *self = SentinelView {
+                *self = TrackedSentinelState {
                     fault: Some((StateBandKind::Absent, "down")),
-                    ..SentinelView::default()
+                    ..TrackedSentinelState::default()
                 };
             }
             SentinelEvent::HostDown => {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::data::TextTable;
+use super::data::TextTemplateTable;
 
 /// The placeholder for a number in a template.
 const PLACEHOLDER: char = '\u{1}';
@@ -66,8 +66,8 @@ impl TemplateInterner {
         })
     }
 
-    pub(super) fn finish(self) -> TextTable {
-        TextTable {
+    pub(super) fn finish(self) -> TextTemplateTable {
+        TextTemplateTable {
             sentences: self.sentences,
         }
     }

@@ -156,12 +156,12 @@ fn commands_are_followed_to_their_ends() {
         let progress = events.progress.iter();
         progress.filter(|progress| wanted == **progress).count() as u64
     };
-    assert_eq!(count(CommandProgress::Issued), report.commands.issued);
-    assert_eq!(count(CommandProgress::Failed), report.commands.failed);
-    let served = count(CommandProgress::Read) + count(CommandProgress::Written);
+    assert_eq!(count(CommandEventKind::Issued), report.commands.issued);
+    assert_eq!(count(CommandEventKind::Failed), report.commands.failed);
+    let served = count(CommandEventKind::Read) + count(CommandEventKind::Written);
     assert_eq!(served, report.commands.served);
     let ends = events.progress.iter().zip(&events.took);
-    let took = ends.filter(|(progress, _)| **progress == CommandProgress::Written);
+    let took = ends.filter(|(progress, _)| **progress == CommandEventKind::Written);
     assert!(took.clone().count() > 0 && took.clone().all(|(_, took)| *took > 0));
 }
 

@@ -1,12 +1,14 @@
 //! `rebound conform --defects`: injects known bugs into the model, one at a time, and tests whether
 //! the comparison with real servers detects each.
 
-use rebound_conform::virtual_time::{DistributionComparison, MetricRow, RunSource, SequentialTest};
+use rebound_conform::virtual_time::{
+    DistributionComparison, GroupSequentialTest, MetricComparisonRow, SeededRunProvider,
+};
 use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::runs::{ScenarioOnRealServer, SeededRuns};
+use super::runs::{LazySeedRuns, ScenarioOnRealServer};
 use crate::exit::{Exit, Failure};
 
 /// A defect that changes no metric in this many seeds is left to other scenarios.
@@ -27,16 +29,16 @@ pub struct DefectDetection {
     /// The first scenario that detects it, if any does.
     pub scenario: Option<String>,
     /// A row that differs with the defect and agrees without it.
-    pub row: Option<MetricRow>,
+    pub row: Option<MetricComparisonRow>,
 }
 
 /// Tries each defect that no earlier scenario has detected, and updates `detections`. `baseline` is
 /// the comparison with the `sound` model.
 pub(super) fn detect(
     trial: &mut ScenarioOnRealServer<'_>,
-    sound: &mut SeededRuns,
+    sound: &mut LazySeedRuns,
     baseline: &DistributionComparison,
-    test: SequentialTest,
+    test: GroupSequentialTest,
     detections: &mut Vec<DefectDetection>,
 ) -> Result<(), Failure> {
     for defect in InjectedDefect::ALL {
@@ -86,7 +88,7 @@ pub(super) fn detect(
 }
 
 /// Returns whether `row`'s metric agrees in `baseline`, or occurs on neither of its sides.
-fn agrees(baseline: &DistributionComparison, row: &MetricRow) -> bool {
+fn agrees(baseline: &DistributionComparison, row: &MetricComparisonRow) -> bool {
     let mut rows = baseline.rows.iter();
     let same = rows.find(|other| (&other.subject, &other.kind) == (&row.subject, &row.kind));
     same.is_none_or(|same| same.p_value > SOUND_P_VALUE)

@@ -2,14 +2,16 @@
 //! kind, and minimises the first scenario of each kind.
 
 use rebound_batch::{Seeds, files};
-use rebound_conform::virtual_time::{DistributionComparison, MetricRow, SequentialTest};
+use rebound_conform::virtual_time::{
+    DistributionComparison, GroupSequentialTest, MetricComparisonRow,
+};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{HostedComparisons, PROGRESS};
-use crate::commands::conform::random::{MinimalScenario, RandomRun, name, plan};
+use super::{PROGRESS, VirtualTimeComparer};
+use crate::commands::conform::random::{MinimalScenario, RandomScenarioResult, name, plan};
 use crate::commands::conform::report::{ConformResults, ConformRun};
 use crate::commands::conform::stories::LiveAndModelEvents;
 use crate::exit::{Exit, Failure};
@@ -18,7 +20,8 @@ use crate::panic::catch;
 
 /// The random scenarios whose first differing row is of one kind, on one server.
 #[derive(Serialize, JsonSchema)]
-pub struct DifferenceKind {
+#[serde(rename = "DifferenceKind")]
+pub struct MismatchGroup {
     /// The kind of that row.
     pub kind: String,
     /// The server's short version name.
@@ -37,7 +40,7 @@ struct RandomScenarioCase {
     behaviour: &'static Behaviour,
 }
 
-impl HostedComparisons<'_> {
+impl VirtualTimeComparer<'_> {
     /// Compares the scenario of each seed on all servers before the next seed.
     pub(super) fn fleet(
         &self,
@@ -70,7 +73,8 @@ impl HostedComparisons<'_> {
             let outcome = self.trial(server, &plan).and_then(|mut trial| {
                 for behaviour in self.behaviours(server) {
                     let mut model = trial.model(behaviour);
-                    let stage = SequentialTest::screening().run(&mut trial.real, &mut model)?;
+                    let stage =
+                        GroupSequentialTest::screening().run(&mut trial.real, &mut model)?;
                     compared.push((behaviour, trial.result(behaviour, stage.clone()), stage));
                 }
                 Ok(())
@@ -96,28 +100,28 @@ impl HostedComparisons<'_> {
         scenario: &Value,
         mut run: ConformRun,
         compared: &DistributionComparison,
-        kinds: &mut Vec<DifferenceKind>,
+        kinds: &mut Vec<MismatchGroup>,
     ) -> Result<ConformRun, Failure> {
         let (seed, label) = (case.seed, run.agreement.label.clone());
         let Some(first) = compared.differences().next() else {
             let outliers = compared.rows.iter().filter(|row| row.has_outlier);
-            run.random = Some(RandomRun {
+            run.random = Some(RandomScenarioResult {
                 seed,
-                once: outliers.map(MetricRow::what).collect(),
+                once: outliers.map(MetricComparisonRow::what).collect(),
                 smallest: None,
             });
             return Ok(run);
         };
         let key = (&first.kind, &label, case.behaviour.name);
         let is_same =
-            |known: &&mut DifferenceKind| (&known.kind, &known.label, known.behaviour) == key;
+            |known: &&mut MismatchGroup| (&known.kind, &known.label, known.behaviour) == key;
         let mut scenario = scenario.clone();
         if let Some(known) = kinds.iter_mut().find(is_same) {
             known.seeds.push(seed);
         } else {
-            let test = SequentialTest::screening().at_most(compared.real_runs);
+            let test = GroupSequentialTest::screening().at_most(compared.real_runs);
             scenario = self.minimise(case, scenario, &first.kind, test, &mut run)?;
-            kinds.push(DifferenceKind {
+            kinds.push(MismatchGroup {
                 kind: first.kind.clone(),
                 label: label.clone(),
                 behaviour: case.behaviour.name,
@@ -147,7 +151,7 @@ impl HostedComparisons<'_> {
             };
             smallest.save(folder, &stem, &run.table(true))?;
         }
-        run.random = Some(RandomRun {
+        run.random = Some(RandomScenarioResult {
             seed,
             once: Vec::new(),
             smallest: Some(smallest),
@@ -162,7 +166,7 @@ impl HostedComparisons<'_> {
         case: RandomScenarioCase,
         scenario: Value,
         kind: &str,
-        test: SequentialTest,
+        test: GroupSequentialTest,
         best: &mut ConformRun,
     ) -> Result<Value, Failure> {
         let mut differs = |smaller: &Value| {

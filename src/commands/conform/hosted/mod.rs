@@ -7,23 +7,23 @@ mod runs;
 mod servers;
 
 pub use defects::DefectDetection;
-pub use fleet::DifferenceKind;
-pub use servers::HostedServers;
+pub use fleet::MismatchGroup;
+pub use servers::VirtualTimeBinaries;
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_conform::live::verdict::judge_findings_by_runs;
 use rebound_conform::live::with_faults_of_seed;
-use rebound_conform::virtual_time::SequentialTest;
+use rebound_conform::virtual_time::GroupSequentialTest;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
-use super::list::UnsupportedPart;
-use super::repeated::RepeatedRuns;
+use super::list::LiveUnsupportedFeature;
+use super::repeated::RepeatedRunComparison;
 use super::report::ConformResults;
 use super::scenarios::load_selected;
 use crate::exit::{Exit, Failure};
@@ -38,9 +38,9 @@ const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
 const SEEDS: u64 = 1_000;
 
 /// The options that all comparisons of one command share.
-struct HostedComparisons<'a> {
+struct VirtualTimeComparer<'a> {
     arguments: &'a Arguments,
-    servers: &'a HostedServers,
+    servers: &'a VirtualTimeBinaries,
     /// The values of `--behaviour`.
     forced: &'a [&'static Behaviour],
     seeds: Range<u64>,
@@ -52,11 +52,11 @@ struct HostedComparisons<'a> {
 /// If a scenario or an option is invalid.
 pub fn run(
     arguments: &Arguments,
-    servers: &HostedServers,
+    servers: &VirtualTimeBinaries,
     forced: &[&'static Behaviour],
     out: &Output,
 ) -> Result<ConformResults, Failure> {
-    let comparisons = HostedComparisons {
+    let comparisons = VirtualTimeComparer {
         arguments,
         servers,
         forced,
@@ -79,7 +79,7 @@ fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
         let first = arguments.seed.unwrap_or(0).min(u64::MAX - SEEDS);
         return Ok(first..first + SEEDS);
     };
-    let needed = SequentialTest::MIN_SEEDS.max(arguments.repeat.into());
+    let needed = GroupSequentialTest::MIN_SEEDS.max(arguments.repeat.into());
     if seeds.count() < needed {
         return Err(Failure::usage(format!(
             "--seeds {seeds}: too few for the comparison; expected at least {needed} seeds"
@@ -88,7 +88,7 @@ fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
     Ok(seeds.0.clone())
 }
 
-impl HostedComparisons<'_> {
+impl VirtualTimeComparer<'_> {
     /// Returns the behaviours that a server is compared with.
     fn behaviours(&self, server: usize) -> Vec<&'static Behaviour> {
         match self.forced {
@@ -107,7 +107,7 @@ impl HostedComparisons<'_> {
     ) -> Result<(), Failure> {
         match outcome {
             Err(failure) if failure.exit == Exit::Usage => {
-                results.skipped.push(UnsupportedPart {
+                results.skipped.push(LiveUnsupportedFeature {
                     place: format!("{scenario} on {}", self.servers.binaries[server].label),
                     why: failure.message,
                 });
@@ -150,7 +150,7 @@ impl HostedComparisons<'_> {
         let arguments = self.arguments;
         let fixed = arguments.seed.map(|seed| with_faults_of_seed(plan, seed));
         let mut trial = self.trial(server, fixed.as_ref().unwrap_or(plan))?;
-        let test = SequentialTest::at_least(arguments.repeat as usize);
+        let test = GroupSequentialTest::at_least(arguments.repeat as usize);
         for behaviour in self.behaviours(server) {
             let mut model = trial.model(behaviour);
             let compared = test.run(&mut trial.real, &mut model)?;
@@ -166,7 +166,7 @@ impl HostedComparisons<'_> {
                 run.findings = judge_findings_by_runs(&report, plan, trial.real.executed());
             }
             if arguments.repeat > 1 {
-                results.together.push(RepeatedRuns::of(&run));
+                results.together.push(RepeatedRunComparison::of(&run));
             }
             results.runs.push(run);
         }

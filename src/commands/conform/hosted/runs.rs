@@ -7,37 +7,37 @@ use rebound_conform::ModelAgreement;
 use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
 use rebound_conform::virtual_time::{
-    ComparablePlan, DistributionComparison, RunMetrics, RunSource,
+    DistributionComparison, ModelVsRealPlan, RunMetrics, SeededRunProvider,
 };
 use rebound_sim::results::{CheckId, can_judge};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::servers::HostedServers;
-use crate::commands::conform::list::UnsupportedPart;
+use super::servers::VirtualTimeBinaries;
+use crate::commands::conform::list::LiveUnsupportedFeature;
 use crate::commands::conform::report::ConformRun;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::interrupted;
 use crate::panic::catch;
 
 /// The runs of a plan under one behaviour, which are executed in parallel when first needed.
-pub struct SeededRuns {
-    pub plan: ComparablePlan,
+pub struct LazySeedRuns {
+    pub plan: ModelVsRealPlan,
     pub behaviour: &'static Behaviour,
     pub seeds: Range<u64>,
     jobs: usize,
     runs: Vec<RunMetrics>,
 }
 
-impl SeededRuns {
+impl LazySeedRuns {
     /// Returns all runs so far.
     pub fn executed(&self) -> &[RunMetrics] {
         &self.runs
     }
 }
 
-impl RunSource for SeededRuns {
+impl SeededRunProvider for LazySeedRuns {
     type Error = Failure;
 
     fn first(&mut self, count: usize) -> Result<&[RunMetrics], Failure> {
@@ -65,8 +65,8 @@ impl RunSource for SeededRuns {
 /// One scenario on one server, whose runs serve any number of comparisons.
 pub struct ScenarioOnRealServer<'a> {
     pub binary: &'a ServerBinary,
-    pub real: SeededRuns,
-    left_out: Vec<UnsupportedPart>,
+    pub real: LazySeedRuns,
+    left_out: Vec<LiveUnsupportedFeature>,
 }
 
 impl<'a> ScenarioOnRealServer<'a> {
@@ -75,7 +75,7 @@ impl<'a> ScenarioOnRealServer<'a> {
     /// # Errors
     /// If the model cannot run the scenario as real servers do.
     pub fn new(
-        servers: &'a HostedServers,
+        servers: &'a VirtualTimeBinaries,
         server: usize,
         plan: &Plan,
         seeds: Range<u64>,
@@ -84,8 +84,8 @@ impl<'a> ScenarioOnRealServer<'a> {
         let (binary, mut plan) = (&servers.binaries[server], plan.clone());
         let (behaviour, left_out) = servers.assign(server, &mut plan)?;
         let cannot = |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
-        let real = SeededRuns {
-            plan: ComparablePlan::new(&plan, &binary.label).map_err(cannot)?,
+        let real = LazySeedRuns {
+            plan: ModelVsRealPlan::new(&plan, &binary.label).map_err(cannot)?,
             behaviour,
             seeds,
             jobs,
@@ -99,8 +99,8 @@ impl<'a> ScenarioOnRealServer<'a> {
     }
 
     /// Returns the model's side under `behaviour`.
-    pub fn model(&self, behaviour: &'static Behaviour) -> SeededRuns {
-        SeededRuns {
+    pub fn model(&self, behaviour: &'static Behaviour) -> LazySeedRuns {
+        LazySeedRuns {
             plan: self.real.plan.clone(),
             behaviour,
             seeds: self.real.seeds.clone(),
@@ -122,7 +122,7 @@ impl<'a> ScenarioOnRealServer<'a> {
             observations: compared.observations(),
         };
         let not_judged = CheckId::ALL.into_iter().filter(|id| !can_judge(plan, *id));
-        let not_judged = not_judged.map(|check| UnsupportedPart {
+        let not_judged = not_judged.map(|check| LiveUnsupportedFeature {
             place: check.name().to_owned(),
             why: "cannot be observed from outside a server".to_owned(),
         });

@@ -9,7 +9,7 @@ use rebound_host::ServerBinarySelection;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::commands::conform::list::UnsupportedPart;
+use crate::commands::conform::list::LiveUnsupportedFeature;
 use crate::exit::Failure;
 use crate::output::print_message;
 
@@ -17,7 +17,7 @@ use crate::output::print_message;
 type BinaryAssignment = (usize, Vec<(String, usize)>);
 
 /// The values of `--server`, all of which can run in virtual time.
-pub struct HostedServers {
+pub struct VirtualTimeBinaries {
     pub(super) binaries: Vec<ServerBinary>,
     /// The paths as given. A server takes its mode from its file name, so links are not resolved.
     programs: Vec<PathBuf>,
@@ -25,14 +25,17 @@ pub struct HostedServers {
     probed: RefCell<BTreeMap<BinaryAssignment, &'static Behaviour>>,
 }
 
-impl HostedServers {
+impl VirtualTimeBinaries {
     /// Checks that `binaries`, which were found at `paths`, can run in virtual time.
     ///
     /// # Errors
     /// If the platform or a binary does not allow that.
-    pub fn probe(paths: &[PathBuf], binaries: &[ServerBinary]) -> Result<HostedServers, Failure> {
+    pub fn probe(
+        paths: &[PathBuf],
+        binaries: &[ServerBinary],
+    ) -> Result<VirtualTimeBinaries, Failure> {
         let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
-        let servers = HostedServers {
+        let servers = VirtualTimeBinaries {
             binaries: binaries.to_vec(),
             programs: paths.iter().map(absolute).collect(),
             probed: RefCell::default(),
@@ -70,7 +73,7 @@ impl HostedServers {
         &self,
         server: usize,
         plan: &mut Plan,
-    ) -> Result<(&'static Behaviour, Vec<UnsupportedPart>), Failure> {
+    ) -> Result<(&'static Behaviour, Vec<LiveUnsupportedFeature>), Failure> {
         let (mut overrides, mut left_out) = (Vec::new(), Vec::new());
         let default = self.binaries[server].behaviour;
         for index in 0..plan.nodes.len() {
@@ -95,7 +98,7 @@ impl HostedServers {
             };
             plan.nodes[index].behaviour = None;
             let place = format!("nodes[{index}].behaviour");
-            left_out.push(UnsupportedPart { place, why });
+            left_out.push(LiveUnsupportedFeature { place, why });
         }
         Ok((self.behaviour((server, overrides))?, left_out))
     }

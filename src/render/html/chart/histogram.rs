@@ -16,7 +16,7 @@ pub struct HistogramBin {
 }
 
 /// One series of a histogram.
-pub struct BinSeries<'a> {
+pub struct HistogramSeries<'a> {
     /// The name of the counted items, for tooltips.
     pub name: &'a str,
     /// The CSS class that sets the colour.
@@ -47,7 +47,11 @@ const RIGHT: f64 = 6.0;
 const ZERO_BAR: f64 = 36.0;
 
 /// Draws a histogram. The series stand side by side in each bin.
-pub fn histogram(width: ChartWidth, axes: HistogramAxes<'_>, series: &[BinSeries<'_>]) -> Svg {
+pub fn histogram(
+    width: ChartWidth,
+    axes: HistogramAxes<'_>,
+    series: &[HistogramSeries<'_>],
+) -> Svg {
     let mut svg = Svg::new(width.units(), TOP + PLOT + BELOW);
     let all = || series.iter().flat_map(|kind| &kind.columns);
     let max = all().map(|column| column.count).max().unwrap_or(0);

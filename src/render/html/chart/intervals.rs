@@ -4,7 +4,7 @@ use super::axis;
 use crate::render::html::svg::{Svg, TextAnchor, text_width, truncate_to};
 
 /// One row of the plot.
-pub struct IntervalPlotRow<'a> {
+pub struct ForestPlotRow<'a> {
     /// The row's label.
     pub name: &'a str,
     pub mean: f64,
@@ -24,7 +24,7 @@ const ROW: f64 = 36.0;
 const EDGE: f64 = 8.0;
 
 /// Draws the plot at panel size. `tick` formats the axis values.
-pub fn intervals(differences: &[IntervalPlotRow<'_>], tick: impl Fn(f64) -> String) -> Svg {
+pub fn intervals(differences: &[ForestPlotRow<'_>], tick: impl Fn(f64) -> String) -> Svg {
     let height = ROW * differences.len() as f64;
     let mut svg = Svg::new(WIDTH, height + 30.0);
     let finite = |value: f64| if value.is_finite() { value } else { 0.0 };

@@ -2,10 +2,10 @@
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    BehaviourColumn, IntervalMethod, Metric, MetricUnit, ScenarioComparison,
+    BehaviourResults, ConfidenceMethod, Metric, MetricUnit, ScenarioComparison,
 };
 
-use crate::render::html::chart::{IntervalPlotRow, intervals};
+use crate::render::html::chart::{ForestPlotRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::conclusion::NEGLIGIBLE;
 use crate::render::text::comparison::rows::{
@@ -13,7 +13,7 @@ use crate::render::text::comparison::rows::{
 };
 
 /// Renders one forest plot for each metric in which any behaviour differs.
-pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup {
+pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Markup {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Markup::default();
     };
@@ -57,11 +57,11 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
     )
 }
 
-fn panel(metric: Metric, others: &[BehaviourColumn], before: f64) -> Markup {
-    let rows: Vec<IntervalPlotRow<'_>> = others
+fn panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Markup {
+    let rows: Vec<ForestPlotRow<'_>> = others
         .iter()
         .filter_map(|other| Some((other.behaviour.as_str(), against_first(other, metric)?)))
-        .map(|(name, d)| IntervalPlotRow {
+        .map(|(name, d)| ForestPlotRow {
             name,
             mean: d.mean,
             low: d.low,

@@ -1,7 +1,7 @@
 //! The summary of a comparison: flagged runs by check and behaviour, the conclusion, and the
 //! commands that replay the worst runs.
 
-use rebound_batch::compare::{CheckFindings, CompareReport, ScenarioComparison};
+use rebound_batch::compare::{CheckFindingCounts, CompareReport, ScenarioComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, anchor, command, markup};
 use crate::render::report::command_line;
@@ -67,7 +67,7 @@ fn worst_run(
     scenario: &ScenarioComparison,
     behaviour: &str,
     check: &str,
-    found: &CheckFindings,
+    found: &CheckFindingCounts,
     id: &str,
 ) -> Vec<Cell> {
     let seed = &found.worst_seed;

@@ -1,25 +1,25 @@
 //! Collects served and failed command counts and step times for the chart in a run's report.
 
-use rebound_batch::compare::{BinnedActivity, TimedStep};
+use rebound_batch::compare::{CommandTimeSeries, ExecutedTimelineStep};
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{RunReport, TimeBins};
 use rebound_sim::trace::{Event, Record, Sink};
 
 use crate::render::html::Markup;
-use crate::render::report::commands_over_time::{self, CommandActivity};
+use crate::render::report::commands_over_time::{self, CommandRateFigure};
 
 const MAX_BINS: usize = 256;
 
 /// A sink that counts served and failed commands by time, and records when steps run.
 #[derive(Default)]
-pub struct RunActivitySink {
+pub struct CommandRateCollector {
     served: TimeBins<MAX_BINS>,
     failed: TimeBins<MAX_BINS>,
     steps: Vec<(usize, Time)>,
 }
 
-impl Sink for RunActivitySink {
+impl Sink for CommandRateCollector {
     fn record(&mut self, record: &Record) {
         if let Event::Client(_, ClientEvent::Ended { outcome, .. }) = record.event {
             if outcome == CommandOutcome::Served {
@@ -35,7 +35,7 @@ impl Sink for RunActivitySink {
     }
 }
 
-impl RunActivitySink {
+impl CommandRateCollector {
     /// Renders the page's section. `report` is that of the run that this sink observed.
     pub fn section(&self, report: &RunReport) -> Markup {
         let mut covered = TimeBins::<MAX_BINS>::default();
@@ -50,16 +50,16 @@ impl RunActivitySink {
         });
         let steps = self.steps.iter().filter_map(|(index, at)| {
             let step = report.steps.get(*index)?;
-            Some(TimedStep::new(*index, &step.action, at.nanos()))
+            Some(ExecutedTimelineStep::new(*index, &step.action, at.nanos()))
         });
-        commands_over_time::section(&[CommandActivity {
+        commands_over_time::section(&[CommandRateFigure {
             name: "All clients",
-            activity: &BinnedActivity {
+            activity: &CommandTimeSeries {
                 bin_ns: covered.width_ns(),
                 covered_ns: covered.sums().to_vec(),
                 served,
                 failed,
-                ..BinnedActivity::default()
+                ..CommandTimeSeries::default()
             },
             steps: &steps.collect::<Vec<_>>(),
         }])

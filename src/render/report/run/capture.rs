@@ -1,6 +1,6 @@
 //! Executes a run and collects the data for its HTML report.
 
-use rebound_batch::CauseReport;
+use rebound_batch::RootCauseReport;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
@@ -9,10 +9,10 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
-use super::activity::RunActivitySink;
+use super::activity::CommandRateCollector;
 use super::logs::ServerLogs;
 use crate::exit::Failure;
-use crate::render::diagram::{self, AffectedClientTracker};
+use crate::render::diagram::{self, DiagramClientPicker};
 use crate::render::focus;
 use crate::render::text::summary::warnings;
 use rebound_batch::verify::RunSpec;
@@ -21,13 +21,13 @@ use rebound_batch::verify::RunSpec;
 pub struct RunPageData {
     pub report: RunReport,
     /// The parts that need the scenario, or the reason that they are missing.
-    pub details: Result<RunDetails, String>,
+    pub details: Result<RunPageDetails, String>,
     /// The root cause analysis, if it was requested.
-    pub cause: Option<CauseReport>,
+    pub cause: Option<RootCauseReport>,
 }
 
 /// The parts of a run's page that come from executing its scenario.
-pub struct RunDetails {
+pub struct RunPageDetails {
     /// The scenario's `description` field.
     pub description: Option<String>,
     /// The scenario's `source` field.
@@ -43,7 +43,7 @@ pub struct RunDetails {
     /// The logs of real servers.
     pub logs: ServerLogs,
     /// The commands and steps over time.
-    pub activity: RunActivitySink,
+    pub activity: CommandRateCollector,
 }
 
 /// The sequence diagram of one client's story.
@@ -73,19 +73,19 @@ pub fn capture_with_focus(
     window: TimeWindow,
     focus: Option<ClusterFocus>,
 ) -> Result<RunPageData, Failure> {
-    let mut sink = RunPageSink {
+    let mut sink = RunPageCollector {
         names: case.names(),
         builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
-        affected: AffectedClientTracker::default(),
+        affected: DiagramClientPicker::default(),
         logs: ServerLogs::default(),
-        activity: RunActivitySink::default(),
+        activity: CommandRateCollector::default(),
     };
     let report = case.run(&mut sink)?;
     let worst = report.worst_first();
     let worst = worst.iter().find_map(|finding| finding.client_id());
     let client = worst.or_else(|| sink.affected.client(case));
     let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
-    let details = RunDetails {
+    let details = RunPageDetails {
         description: written("description"),
         source: written("source"),
         warnings: warnings::of_run(case, None, &report),
@@ -173,15 +173,15 @@ pub fn story(
 const STORY_ROWS: usize = 60;
 
 /// A sink that feeds the timeline, the choice of client, the server logs and the chart of commands.
-struct RunPageSink<'a> {
+struct RunPageCollector<'a> {
     names: DisplayNames<'a>,
     builder: TimelineBuilder,
-    affected: AffectedClientTracker,
+    affected: DiagramClientPicker,
     logs: ServerLogs,
-    activity: RunActivitySink,
+    activity: CommandRateCollector,
 }
 
-impl Sink for RunPageSink<'_> {
+impl Sink for RunPageCollector<'_> {
     fn wants(&self) -> TraceLevel {
         self.builder.wants()
     }

@@ -1,6 +1,6 @@
 //! The root cause section of a run's page.
 
-use rebound_batch::CauseReport;
+use rebound_batch::RootCauseReport;
 
 use super::timeline_fragment;
 use crate::render::html::{Markup, markup};
@@ -8,7 +8,7 @@ use crate::render::text::format::{count, instant};
 
 /// Renders the turning points, linked to the timeline, and the steps without which the finding
 /// disappears.
-pub fn section(cause: &CauseReport) -> Markup {
+pub fn section(cause: &RootCauseReport) -> Markup {
     let mut html = markup!(
         "<section>\n<h2 id=\"cause\">Cause of {}</h2>\n",
         cause.same.to_string()

@@ -8,12 +8,12 @@ mod side_by_side;
 mod summary;
 mod timeline;
 
-use capture::RunDetails;
+use capture::RunPageDetails;
 pub use capture::{RunPageData, capture, capture_verified};
 pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use percent_encoding::utf8_percent_encode;
-use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
 
 use super::baseline;
@@ -23,7 +23,7 @@ use crate::render::text::format::{
 };
 
 /// Renders the page.
-pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
+pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
     let report = &run.report;
     let details = run.details.as_ref();
     let title = format::run_title(report);
@@ -32,7 +32,8 @@ pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
         report.verdict.name(),
         found_by(report)
     );
-    let with_details = |part: &dyn Fn(&RunDetails) -> Markup| details.map(part).unwrap_or_default();
+    let with_details =
+        |part: &dyn Fn(&RunPageDetails) -> Markup| details.map(part).unwrap_or_default();
     let body = [
         with_details(&|_| markup!("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n")),
         html::heading(&title, &verdict),
@@ -59,7 +60,7 @@ pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
 }
 
 /// Renders the note that says how to see the nodes that have no lane.
-fn summarized_nodes(details: &RunDetails) -> Markup {
+fn summarized_nodes(details: &RunPageDetails) -> Markup {
     details
         .focus
         .as_ref()
@@ -73,7 +74,7 @@ fn summarized_nodes(details: &RunDetails) -> Markup {
 }
 
 /// Renders the scenario's description and source.
-fn about(details: &RunDetails) -> Markup {
+fn about(details: &RunPageDetails) -> Markup {
     let description =
         (details.description.as_ref()).map(|it| markup!("<p class=\"about\">{}</p>\n", it));
     let source = details.source.as_ref().map(|source| {

@@ -3,7 +3,7 @@
 
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
-use rebound_view::{EventSummary, RunDivergence, TimeWindow, Timeline};
+use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
 use super::capture::{RunPageData, capture_with_focus, story, verified};
 use super::{about, facts, summary, timeline, timeline_fragment};
@@ -132,11 +132,11 @@ fn timeline_of(run: &RunPageData) -> Option<&Timeline> {
 }
 
 /// Describes a run's first event after it diverges at `at`.
-fn describe_next(event: Option<&EventSummary>, at: u64) -> Markup {
+fn describe_next(event: Option<&TimelineEventText>, at: u64) -> Markup {
     match event {
         None => markup!("nothing more happens."),
         Some(event) if event.at == at => markup!("<strong>{}</strong> {}.", event.who, event.what),
-        Some(EventSummary { at, who, what }) => {
+        Some(TimelineEventText { at, who, what }) => {
             markup!("<strong>{}</strong> {}, at {}.", who, what, instant(*at))
         }
     }

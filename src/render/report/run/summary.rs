@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rebound_sim::results::{CauseGroup, Finding, RunReport, Verdict};
+use rebound_sim::results::{Finding, FindingsOfCause, RunReport, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
 use super::link;
@@ -61,7 +61,7 @@ pub fn causes(run: &RunPageData) -> Markup {
 }
 
 /// Renders a cause by its worst finding, with the replay command.
-fn cause(alike: &CauseGroup<'_>, has_timeline: bool) -> Markup {
+fn cause(alike: &FindingsOfCause<'_>, has_timeline: bool) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
     let mut html = markup!(

@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use rebound_view::Timeline;
 
-use crate::render::html::{Markup, Page, markup};
+use crate::render::html::{HtmlPage, Markup, markup};
 use crate::render::report::assets;
 use crate::render::text::format::{grouped, instant};
 
@@ -66,7 +66,7 @@ pub fn page<'a>(
     let packed: Vec<_> = packed.collect();
     let data = (!packed.is_empty()).then(|| serde_json::json!({ "pictures": packed }).to_string());
     let scripts = data.as_ref().map_or(&[][..], |_| &SCRIPTS);
-    let page = Page {
+    let page = HtmlPage {
         title,
         body: body.into_iter().collect(),
         data,

@@ -1,14 +1,16 @@
 //! The charts of a sweep's HTML report: verdicts, redirect chains, outages and a heat map.
 
 use itertools::Itertools;
-use rebound_sim::results::{HeatMap, HeatMapRow, HistogramBucket, SweepDetailReport, SweepReport};
+use rebound_sim::results::{
+    HeatMapRow, HistogramBucket, RedirectHeatMap, SweepDetailReport, SweepReport,
+};
 use rebound_sim::scenario::shell_word;
 use serde::Serialize;
 
 use super::summary::replay_line;
 use crate::render::html::chart::{
-    AxisUnit, BarSegment, BinSeries, ChartFigure, HeatMapData, HistogramAxes, HistogramBin, figure,
-    heat_map, histogram, range, share_bar,
+    AxisUnit, BarSegment, ChartAnnotations, HeatMapData, HistogramAxes, HistogramBin,
+    HistogramSeries, figure, heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{grouped, share, short_span};
@@ -117,7 +119,7 @@ fn histogram_figure(
             )
         })
         .collect();
-    let series = kinds.iter().map(|(name, class, columns)| BinSeries {
+    let series = kinds.iter().map(|(name, class, columns)| HistogramSeries {
         name: match axes.unit {
             AxisUnit::Count => "commands",
             AxisUnit::Nanos => name,
@@ -125,8 +127,8 @@ fn histogram_figure(
         class,
         columns: columns.clone(),
     });
-    let series: Vec<BinSeries<'_>> = series.collect();
-    let frame = ChartFigure {
+    let series: Vec<HistogramSeries<'_>> = series.collect();
+    let frame = ChartAnnotations {
         name,
         caption: markup!("{} {}", caption, legend),
         table: &table,
@@ -184,13 +186,13 @@ pub fn without_detail(report: &SweepReport) -> Markup {
 #[derive(Serialize)]
 struct HeatMapScriptData<'a> {
     #[serde(flatten)]
-    map: &'a HeatMap,
+    map: &'a RedirectHeatMap,
     /// For each row, the command that replays its worst seed.
     stories: Vec<String>,
 }
 
 /// Returns the JSON for the heat map's script.
-pub fn map_data(report: &SweepReport, map: &HeatMap) -> Option<String> {
+pub fn map_data(report: &SweepReport, map: &RedirectHeatMap) -> Option<String> {
     let stories = map
         .rows
         .iter()
@@ -208,7 +210,7 @@ fn worst_seed(row: &HeatMapRow) -> &str {
 }
 
 /// Renders the heat map of redirects by seed and time.
-pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
+pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
     let section = |body: Markup| html::section("Redirects over time", &body);
     let any = map
         .rows
@@ -251,7 +253,7 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
         each,
         which_seed
     );
-    let frame = ChartFigure {
+    let frame = ChartAnnotations {
         name: "Redirects by seed and time",
         caption,
         table: &table,
@@ -277,7 +279,7 @@ fn seed(text: &str) -> u64 {
 
 /// Returns the heat map's table. It has each row's total and peak, since all cells would be
 /// unreadable.
-fn rows_as_table(report: &SweepReport, map: &HeatMap) -> Table {
+fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
     let mut table = Table::new("Redirects by seed, and when most of them happened")
         .number("From seed")
         .number("Runs")

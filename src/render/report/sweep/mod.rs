@@ -4,14 +4,14 @@ mod charts;
 mod flagged_vs_clean;
 mod summary;
 
-use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::SweepReport;
 
 use super::{assets, baseline};
 pub use summary::verdict;
 
 /// Renders the page.
-pub fn page(report: &SweepReport, since: &[TrackedFinding]) -> String {
+pub fn page(report: &SweepReport, since: &[FindingWithStatus]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(detail),

@@ -1,7 +1,7 @@
 //! The text sections of a sweep's page: verdict, totals, findings by check, and the worst seeds.
 
 use itertools::Itertools;
-use rebound_sim::results::{SeedList, SweepReport, Verdict};
+use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -158,7 +158,7 @@ pub fn worst(report: &SweepReport) -> Markup {
     section
 }
 
-fn lowest(what: &str, seeds: &SeedList) -> Markup {
+fn lowest(what: &str, seeds: &TruncatedSeedList) -> Markup {
     if seeds.count == 0 {
         return markup!("<p>No run was {}.</p>\n", what);
     }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::compare::{BehaviourColumn, Metric, MetricUnit, ScenarioComparison};
+use rebound_batch::compare::{BehaviourResults, Metric, MetricUnit, ScenarioComparison};
 use rebound_sim::results::VerdictCounts;
 
 use super::rows::{ComparisonRow, change, spread, sum};
@@ -90,7 +90,7 @@ pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
     sentences.collect()
 }
 
-fn describe_problems(column: &BehaviourColumn) -> String {
+fn describe_problems(column: &BehaviourResults) -> String {
     let runs = column.verdicts.total();
     let most = |metric| spread(column, metric).max;
     let mut parts = Vec::new();
@@ -146,7 +146,7 @@ fn describe_problems(column: &BehaviourColumn) -> String {
 }
 
 /// Lists the costs that exceed the baseline's significantly and by more than [`NEGLIGIBLE`].
-fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
+fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String {
     let against = &first.behaviour;
     let Some(differences) = &column.against_first else {
         return format!("Its cost relative to {against} is unknown");

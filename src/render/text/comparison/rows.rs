@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::compare::{
-    BehaviourColumn, DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison,
+    BehaviourResults, DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison,
 };
 
 use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
@@ -36,7 +36,7 @@ impl ComparisonRow {
 
 /// The statistics shown for a metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum ShownStatistics {
+enum MetricAggregation {
     /// The share of the runs.
     Share,
     /// Mean, median, 99th percentile and maximum.
@@ -46,13 +46,13 @@ enum ShownStatistics {
     Sum,
 }
 
-fn statistics_of(metric: Metric) -> ShownStatistics {
+fn statistics_of(metric: Metric) -> MetricAggregation {
     match metric {
         Metric::Flagged
         | Metric::LostWriteRuns
         | Metric::TwoPrimariesRuns
-        | Metric::StaleReadRuns => ShownStatistics::Share,
-        Metric::Hops | Metric::Bounces => ShownStatistics::Spread,
+        | Metric::StaleReadRuns => MetricAggregation::Share,
+        Metric::Hops | Metric::Bounces => MetricAggregation::Spread,
         Metric::FlaggedClients
         | Metric::LongestChain
         | Metric::Failed
@@ -63,14 +63,14 @@ fn statistics_of(metric: Metric) -> ShownStatistics {
         | Metric::WriteOutage
         | Metric::Connections
         | Metric::BusiestNode
-        | Metric::Rush => ShownStatistics::MeanAndMax,
+        | Metric::Rush => MetricAggregation::MeanAndMax,
         Metric::Unfinished
         | Metric::DuplicateWrites
         | Metric::FullResyncs
         | Metric::PartialResyncs
         | Metric::LostWrites
         | Metric::TwoPrimaries
-        | Metric::StaleReads => ShownStatistics::Sum,
+        | Metric::StaleReads => MetricAggregation::Sum,
     }
 }
 
@@ -83,9 +83,9 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         if !(columns.iter()).all(|column| column.figures.contains_key(metric.name())) {
             continue;
         }
-        let spread = |column: &BehaviourColumn| spread(column, metric);
+        let spread = |column: &BehaviourResults| spread(column, metric);
         let unit = metric.unit();
-        let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourColumn) -> (f64, String)| {
+        let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourResults) -> (f64, String)| {
             let (values, cells) = columns.iter().map(cell).unzip();
             rows.push(ComparisonRow {
                 label: format!("{}{statistic}", metric.words()),
@@ -96,21 +96,21 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let whole = |n: u64| (n as f64, value(unit, n));
         let average = |n: f64| (n, mean(unit, n));
         match statistics_of(metric) {
-            ShownStatistics::Share => row("", &|column| {
+            MetricAggregation::Share => row("", &|column| {
                 let (part, runs) = (sum(column, metric), column.verdicts.total());
                 (part as f64, share(part, runs))
             }),
-            ShownStatistics::Spread => {
+            MetricAggregation::Spread => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", p50", &|column| whole(spread(column).p50));
                 row(", p99", &|column| whole(spread(column).p99));
                 row(", max", &|column| whole(spread(column).max));
             }
-            ShownStatistics::MeanAndMax => {
+            MetricAggregation::MeanAndMax => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", max", &|column| whole(spread(column).max));
             }
-            ShownStatistics::Sum => row(", all runs", &|column| whole(sum(column, metric))),
+            MetricAggregation::Sum => row(", all runs", &|column| whole(sum(column, metric))),
         }
         if metric == Metric::WriteOutage {
             rows.extend(client_outages(columns));
@@ -122,19 +122,19 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 }
 
 /// Returns the distribution of `metric` over the runs of one behaviour.
-pub fn spread(column: &BehaviourColumn, metric: Metric) -> DistributionSummary {
+pub fn spread(column: &BehaviourResults, metric: Metric) -> DistributionSummary {
     let spread = column.figures.get(metric.name());
     spread.copied().unwrap_or_default()
 }
 
 /// Returns the sum of `metric` over all runs.
-pub fn sum(column: &BehaviourColumn, metric: Metric) -> u64 {
+pub fn sum(column: &BehaviourResults, metric: Metric) -> u64 {
     (spread(column, metric).mean * column.verdicts.total() as f64).round() as u64
 }
 
 /// Returns percentiles of the outages over all clients of all runs.
-fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
-    let row = |name: &str, of: fn(&BehaviourColumn) -> u64| {
+fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
+    let row = |name: &str, of: fn(&BehaviourResults) -> u64| {
         let label = format!("a client's {name}");
         ComparisonRow::new(label, MetricUnit::Nanos, columns.iter().map(of))
     };
@@ -148,7 +148,7 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
-fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
+fn service(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
     type LatencyGetter = fn(&LatencyOutageReport) -> u64;
     let latencies: [(&str, LatencyGetter); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
@@ -190,10 +190,10 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 }
 
 /// Returns a row for each error code.
-fn errors(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
+fn errors(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
     let codes: BTreeSet<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
     let row = |code: &String| {
-        let count = |column: &BehaviourColumn| column.errors.get(code).copied().unwrap_or(0);
+        let count = |column: &BehaviourResults| column.errors.get(code).copied().unwrap_or(0);
         let label = format!("{code} errors, all runs");
         ComparisonRow::new(label, MetricUnit::Count, columns.iter().map(count))
     };
@@ -204,7 +204,7 @@ fn errors(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let others = scenario.behaviours.get(1..).unwrap_or_default();
     let row = |metric: Metric| {
-        let cell = |column: &BehaviourColumn| {
+        let cell = |column: &BehaviourResults| {
             against_first(column, metric).map_or_else(String::new, |d| difference(metric, d))
         };
         ComparisonRow {
@@ -217,12 +217,12 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 }
 
 /// Returns the difference of a column from the first one in `metric`, if the report has it.
-pub fn against_first(column: &BehaviourColumn, metric: Metric) -> Option<MeanDifference> {
+pub fn against_first(column: &BehaviourResults, metric: Metric) -> Option<MeanDifference> {
     column.against_first.as_ref()?.get(metric.name()).copied()
 }
 
 /// Returns the metrics in which any of `others` differs from the first column.
-pub fn differing_metrics(others: &[BehaviourColumn]) -> Vec<Metric> {
+pub fn differing_metrics(others: &[BehaviourResults]) -> Vec<Metric> {
     let differs = |metric: &Metric| {
         let mut all = others.iter().filter_map(|it| against_first(it, *metric));
         all.any(|d| d.mean != 0.0 || d.low != 0.0 || d.high != 0.0)

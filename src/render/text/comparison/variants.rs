@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    CompareReport, Metric, SuggestedChange, VariantComparison, VariantEffect, VariantFigure,
-    VariantSummary,
+    CompareReport, Metric, SuggestedChange, VariantComparison, VariantMetricStats,
+    VariantMetricVerdict, VariantSummary,
 };
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
@@ -77,7 +77,7 @@ pub fn rows(variants: &VariantComparison) -> Vec<ComparisonRow> {
     variants.rows.iter().enumerate().map(row).collect()
 }
 
-fn cell(metric: Metric, figure: Option<&VariantFigure>) -> String {
+fn cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
     let Some(figure) = figure else {
         return "not counted".to_owned();
     };
@@ -124,7 +124,7 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
             .map_or_else(String::new, |it| format!(" ({})", difference(metric, it)));
         Some(format!("{} {from} to {to}{interval}", name(metric)))
     };
-    let list = |heading: &str, effect: VariantEffect, among: &[Metric]| {
+    let list = |heading: &str, effect: VariantMetricVerdict, among: &[Metric]| {
         let affected = among.iter().filter(|it| row.effect(**it) == Some(effect));
         let items: Vec<String> = affected.filter_map(|it| describe(*it)).collect();
         (!items.is_empty()).then(|| format!("{heading}: {}.", items.join(", ")))
@@ -133,9 +133,9 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
     let higher = change.map_or("Higher", |_| "Measured cost");
     let uncertain = if verbose { &metrics[..] } else { &COLUMNS };
     let mut effects: Vec<String> = [
-        list("Lower", VariantEffect::Lower, &metrics),
-        list(higher, VariantEffect::Higher, &metrics),
-        list("Within noise", VariantEffect::WithinNoise, uncertain),
+        list("Lower", VariantMetricVerdict::Lower, &metrics),
+        list(higher, VariantMetricVerdict::Higher, &metrics),
+        list("Within noise", VariantMetricVerdict::WithinNoise, uncertain),
     ]
     .into_iter()
     .flatten()

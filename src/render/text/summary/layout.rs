@@ -15,12 +15,12 @@ pub fn paragraph(text: &str, indent: &str) -> String {
 
 /// The parts of a report, in the order in which they are printed.
 #[derive(Default)]
-pub struct ScreenLayout {
+pub struct OneScreenReport {
     /// An optional part has a rank. Parts with a low rank get room first.
     parts: Vec<(Option<u8>, String)>,
 }
 
-impl ScreenLayout {
+impl OneScreenReport {
     /// Adds a part that is always printed.
     pub fn required(&mut self, text: impl Into<String>) {
         self.parts.push((None, text.into()));
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn optional_parts_get_room_by_rank_and_keep_their_order() {
-        let mut layout = ScreenLayout::default();
+        let mut layout = OneScreenReport::default();
         layout.optional(2, "c\n");
         layout.optional(1, "too\nlong\nto\nfit\n");
         layout.optional(0, "a\n");

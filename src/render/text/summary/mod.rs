@@ -4,5 +4,5 @@ mod layout;
 mod opening;
 pub mod warnings;
 
-pub use layout::{ScreenLayout, paragraph};
+pub use layout::{OneScreenReport, paragraph};
 pub use opening::{SummaryOpening, step_count};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetStop, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport, StepOutcome,
-    StepReport, StepSummary, SweepReport,
+    BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
+    StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
 
 use crate::render::text::format::{SummaryFigures, count, counts, grouped, share, short_span};
@@ -37,7 +37,7 @@ impl SummaryOpening {
             );
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
-        let totals = ApplicationImpact {
+        let totals = ClientImpactFigures {
             figures: SummaryFigures::of_run(report),
             groups: &report.groups,
             findings: &report.findings_total,
@@ -71,7 +71,7 @@ impl SummaryOpening {
         let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
-        let totals = ApplicationImpact {
+        let totals = ClientImpactFigures {
             figures: SummaryFigures::of_sweep(report),
             groups: &report.groups,
             findings: &report.findings,
@@ -110,7 +110,7 @@ fn were(count: u64) -> &'static str {
 }
 
 /// Says how far a run got and which setting to raise, as the rest of a sentence about the run.
-fn describe_stop(stop: &BudgetStop) -> String {
+fn describe_stop(stop: &BudgetExhaustion) -> String {
     let (at, planned) = (short_span(stop.at_ns), short_span(stop.planned_ns));
     let progress = if stop.at_ns < stop.planned_ns {
         format!("stopped at {at} of {planned}")
@@ -171,7 +171,7 @@ fn step_name(index: usize, action: &str) -> String {
 }
 
 /// Says in how many seeds a step took effect, and why it did not in one of the others.
-pub fn step_count(step: &StepSummary) -> String {
+pub fn step_count(step: &StepSweepSummary) -> String {
     let example = step.example.as_ref();
     format!(
         "{} took effect in {} of {}.{}",
@@ -186,7 +186,7 @@ pub fn step_count(step: &StepSummary) -> String {
 }
 
 /// The results of a run or a sweep from which its impact is described.
-struct ApplicationImpact<'a> {
+struct ClientImpactFigures<'a> {
     figures: SummaryFigures<'a>,
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
@@ -197,7 +197,7 @@ struct ApplicationImpact<'a> {
     is_complete: bool,
 }
 
-impl ApplicationImpact<'_> {
+impl ClientImpactFigures<'_> {
     fn impact(&self) -> String {
         let (commands, writes) = (self.figures.commands, self.figures.writes);
         if self.figures.clients.total == 0 {

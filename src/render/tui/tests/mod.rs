@@ -12,7 +12,7 @@ use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::ServerEvent;
 use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
-use super::app::{LoopControl, RecordPaneMode, TuiApp};
+use super::app::{LoopControl, TracePaneMode, TuiApp};
 use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::{Recording, RecordingWindow};
@@ -343,7 +343,7 @@ fn times_words_and_the_story_are_found_both_ways() {
     assert_eq!(app.position(), bounce);
     assert!(app.notice.as_ref().is_some_and(|notice| notice.bad));
     keys(&mut app, "<Esc>s");
-    assert_eq!(app.list_mode, RecordPaneMode::Story);
+    assert_eq!(app.list_mode, TracePaneMode::Story);
     assert_eq!(keys(&mut app, "?q"), LoopControl::Continue);
     assert_eq!(keys(&mut app, "q"), LoopControl::Quit);
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_sim::scenario::{ScenarioOverride, parse};
 use serde_json::Value;
 
-use crate::compare::variants::{ScenarioVariant, StepReplacement, SuggestedChange};
+use crate::compare::variants::{ScenarioVariant, SuggestedChange, TimelineStepEdit};
 
 /// A change that may help, with its short name.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ impl CandidateChange {
     /// Creates a change of the timeline, unless there is no edit.
     pub fn of_steps(
         label: &str,
-        edits: impl Iterator<Item = StepReplacement>,
+        edits: impl Iterator<Item = TimelineStepEdit>,
         description: &str,
         cost: &str,
     ) -> Option<CandidateChange> {

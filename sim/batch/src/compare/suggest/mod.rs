@@ -20,8 +20,8 @@ use rebound_sim::results::RunReport;
 use super::metrics::{Metric, RunMetrics};
 use super::report::{CompareReport, ScenarioComparison};
 use super::variants::{
-    DiscardedChange, MIN_SEEDS, ScenarioVariant, SuggestionSearch, VariantEffect, VariantSummary,
-    VariantTally, assemble, pool_for,
+    DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,
+    VariantSummary, VariantTally, assemble, pool_for,
 };
 use crate::error::Error;
 use crate::pool::Pool;
@@ -41,14 +41,14 @@ const MAX_SEEDS: u64 = 1_000;
 type RunsBySeed = BTreeMap<u64, (RunReport, RunMetrics)>;
 
 /// A change with its runs so far.
-struct ChangeTrial {
+struct SuggestionTrial {
     candidate: CandidateChange,
     variant: ScenarioVariant,
     runs: RunsBySeed,
 }
 
 /// A change that ran on all seeds.
-struct RankedChange {
+struct RankedSuggestion {
     scenario: ScenarioComparison,
     summary: VariantSummary,
     /// The score of its significant effects.
@@ -57,10 +57,10 @@ struct RankedChange {
 }
 
 /// The state of [`suggest`] after the baseline has run.
-struct ChangeSearch {
+struct SuggestionSearcher {
     pool: Pool,
     baseline: RunsBySeed,
-    discarded: Vec<DiscardedChange>,
+    discarded: Vec<DiscardedSuggestion>,
 }
 
 /// Tries the changes that apply to `baseline`, and reports the promising ones, the best first.
@@ -79,7 +79,7 @@ pub fn suggest(
     let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
     let before = tally(baseline, &runs);
     let first_row = before.report(None);
-    let mut search = ChangeSearch {
+    let mut search = SuggestionSearcher {
         pool,
         baseline: runs,
         discarded: Vec::new(),
@@ -87,7 +87,7 @@ pub fn suggest(
     let mut candidates = steps::candidates(baseline);
     candidates.extend(settings::candidates(baseline, &first_row.0.behaviours[0]));
     let trials = candidates.into_iter();
-    let trials = trials.filter_map(|candidate| ChangeTrial::new(candidate, baseline));
+    let trials = trials.filter_map(|candidate| SuggestionTrial::new(candidate, baseline));
 
     let screening = search.worst_seeds((seeds.count() / MIN_SEEDS).min(4) as usize);
     let screened = search.run(trials.collect(), &screening)?;
@@ -95,7 +95,7 @@ pub fn suggest(
     let mut finalists = search.select(screened, room);
     let pair = finalists.split_first().and_then(|(best, others)| {
         others.iter().find_map(|other| {
-            let both = ChangeTrial::new(best.candidate.combined(&other.candidate)?, baseline)?;
+            let both = SuggestionTrial::new(best.candidate.combined(&other.candidate)?, baseline)?;
             Some((both, [best, other].map(|it| it.candidate.label.clone())))
         })
     });
@@ -105,13 +105,13 @@ pub fn suggest(
 
     let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
     let ranked = finalists.iter().map(|trial| search.judge(trial, &before));
-    let mut ranked: Vec<RankedChange> = ranked.collect();
+    let mut ranked: Vec<RankedSuggestion> = ranked.collect();
     ranked.sort_by_key(|it| Reverse((it.is_recommended, it.gain)));
     if let Some((label, parts)) = both_label.zip(parts) {
         search.place_combination(&mut ranked, &label, &parts);
     }
     let rows = ranked.into_iter().map(|it| (it.scenario, it.summary));
-    let search = SuggestionSearch {
+    let search = SuggestionScreening {
         screening_seeds: screening.iter().map(u64::to_string).collect(),
         discarded: search.discarded,
     };
@@ -170,11 +170,11 @@ fn incompleteness(original: &RunReport, changed: &RunReport) -> Option<String> {
     Some(format!("\"{}\" did not take effect", step.action))
 }
 
-impl ChangeTrial {
+impl SuggestionTrial {
     /// Returns `None` if the changed scenario is invalid, or the change is already in place.
-    fn new(candidate: CandidateChange, baseline: &ScenarioVariant) -> Option<ChangeTrial> {
+    fn new(candidate: CandidateChange, baseline: &ScenarioVariant) -> Option<SuggestionTrial> {
         let variant = candidate.apply(baseline)?;
-        (variant.plan.written != baseline.plan.written).then(|| ChangeTrial {
+        (variant.plan.written != baseline.plan.written).then(|| SuggestionTrial {
             candidate,
             variant,
             runs: RunsBySeed::new(),
@@ -182,9 +182,9 @@ impl ChangeTrial {
     }
 }
 
-impl ChangeSearch {
+impl SuggestionSearcher {
     fn discard(&mut self, label: &str, reason: &str) {
-        self.discarded.push(DiscardedChange {
+        self.discarded.push(DiscardedSuggestion {
             label: label.to_owned(),
             reason: reason.to_owned(),
         });
@@ -204,9 +204,9 @@ impl ChangeSearch {
     /// complete, and discards the others.
     fn run(
         &mut self,
-        mut trials: Vec<ChangeTrial>,
+        mut trials: Vec<SuggestionTrial>,
         seeds: &[u64],
-    ) -> Result<Vec<ChangeTrial>, Error> {
+    ) -> Result<Vec<SuggestionTrial>, Error> {
         let jobs: Vec<(usize, u64)> = (0..trials.len())
             .flat_map(|index| seeds.iter().map(move |seed| (index, *seed)))
             .filter(|(index, seed)| !trials[*index].runs.contains_key(seed))
@@ -240,7 +240,7 @@ impl ChangeSearch {
     }
 
     /// Scores a trial on the seeds that it ran, by the metrics that `counts` accepts.
-    fn gain(&self, trial: &ChangeTrial, counts: impl Fn(Metric) -> bool) -> i128 {
+    fn gain(&self, trial: &SuggestionTrial, counts: impl Fn(Metric) -> bool) -> i128 {
         score(trial.runs.len(), |metric| {
             let value = |run: &(RunReport, RunMetrics)| i128::from(run.1.value(metric));
             let before = trial.runs.keys().map(|seed| value(&self.baseline[seed]));
@@ -249,7 +249,7 @@ impl ChangeSearch {
     }
 
     /// Returns at most `room` trials that promise a gain, the best first, and discards the others.
-    fn select(&mut self, mut trials: Vec<ChangeTrial>, room: usize) -> Vec<ChangeTrial> {
+    fn select(&mut self, mut trials: Vec<SuggestionTrial>, room: usize) -> Vec<SuggestionTrial> {
         trials.sort_by_cached_key(|trial| Reverse(self.gain(trial, |_| true)));
         let mut finalists = Vec::new();
         for trial in trials {
@@ -264,20 +264,20 @@ impl ChangeSearch {
         finalists
     }
 
-    fn judge(&self, trial: &ChangeTrial, baseline: &VariantTally<'_>) -> RankedChange {
+    fn judge(&self, trial: &SuggestionTrial, baseline: &VariantTally<'_>) -> RankedSuggestion {
         let (scenario, mut summary) = tally(&trial.variant, &trial.runs).report(Some(baseline));
         let gain = self.gain(trial, |metric| {
             matches!(
                 summary.effect(metric),
-                Some(VariantEffect::Lower | VariantEffect::Higher)
+                Some(VariantMetricVerdict::Lower | VariantMetricVerdict::Higher)
             )
         });
-        let is_recommended =
-            gain >= MIN_GAIN && summary.effect(Metric::LostWrites) != Some(VariantEffect::Higher);
+        let is_recommended = gain >= MIN_GAIN
+            && summary.effect(Metric::LostWrites) != Some(VariantMetricVerdict::Higher);
         let mut change = trial.candidate.change.clone();
         change.recommended = is_recommended;
         summary.change = Some(change);
-        RankedChange {
+        RankedSuggestion {
             scenario,
             summary,
             gain,
@@ -289,7 +289,7 @@ impl ChangeSearch {
     /// clearly better than both.
     fn place_combination(
         &mut self,
-        ranked: &mut Vec<RankedChange>,
+        ranked: &mut Vec<RankedSuggestion>,
         label: &str,
         parts: &[String; 2],
     ) {

@@ -8,7 +8,7 @@ use rebound_sim::valkey::{BaseVersion, Config};
 use super::change::CandidateChange;
 use super::features::{has_shutdown_failover, oldest_version};
 use crate::compare::metrics::Metric;
-use crate::compare::report::BehaviourColumn;
+use crate::compare::report::BehaviourResults;
 use crate::compare::variants::ScenarioVariant;
 
 const FALSE_ALARM_COST: &str = "A stall of that length, such as a slow command, causes a failover.";
@@ -16,7 +16,7 @@ const FALSE_ALARM_COST: &str = "A stall of that length, such as a slow command, 
 /// Returns the changes of settings that apply to `baseline`, given its `results`.
 pub(super) fn candidates(
     baseline: &ScenarioVariant,
-    results: &BehaviourColumn,
+    results: &BehaviourResults,
 ) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let mut all = replication(plan, results);
@@ -38,7 +38,7 @@ fn any_node(plan: &Plan, predicate: impl Fn(&Config) -> bool) -> bool {
     plan.nodes.iter().any(|node| predicate(&node.config))
 }
 
-fn occurred(results: &BehaviourColumn, metric: Metric) -> bool {
+fn occurred(results: &BehaviourResults, metric: Metric) -> bool {
     (results.figures.get(metric.name())).is_some_and(|it| it.max > 0)
 }
 
@@ -49,7 +49,7 @@ fn shorter_detection(timeout: Duration) -> Option<u64> {
         .find(|millis| Duration::millis(*millis) < timeout)
 }
 
-fn replication(plan: &Plan, results: &BehaviourColumn) -> Vec<CandidateChange> {
+fn replication(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> {
     let mut all = Vec::new();
     if plan.nodes.iter().all(|node| node.replica_of.is_none()) {
         return all;
@@ -122,7 +122,7 @@ fn sentinel(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     all
 }
 
-fn cluster(baseline: &ScenarioVariant, results: &BehaviourColumn) -> Vec<CandidateChange> {
+fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let mut all = Vec::new();
     let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
@@ -166,7 +166,7 @@ fn client_setting(
         .then(|| CandidateChange::of_settings(text, overrides, description, cost))
 }
 
-fn client_timeouts(plan: &Plan, results: &BehaviourColumn) -> Vec<CandidateChange> {
+fn client_timeouts(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> {
     let has_errors = occurred(results, Metric::Failed);
     let second = Duration::secs(1);
     let all = [

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::change::CandidateChange;
 use super::features::{has_coordinated_failover, has_shutdown_failover};
-use crate::compare::variants::{ScenarioVariant, StepReplacement};
+use crate::compare::variants::{ScenarioVariant, TimelineStepEdit};
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
 const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";
@@ -31,7 +31,7 @@ const PAUSE_COST: &str = "Writes to the old primary block until its clients move
 const HAND_OVER_COST: &str = "Writes pause until the replica has caught up.";
 
 /// An action that is inserted before a step.
-struct PrecedingAction {
+struct SuggestedPreparation {
     action: Value,
     /// The time until the next action.
     duration: Duration,
@@ -39,18 +39,18 @@ struct PrecedingAction {
     demotes: Option<String>,
 }
 
-impl PrecedingAction {
-    fn new(action: Value, duration: Duration) -> PrecedingAction {
-        PrecedingAction {
+impl SuggestedPreparation {
+    fn new(action: Value, duration: Duration) -> SuggestedPreparation {
+        SuggestedPreparation {
             action,
             duration,
             demotes: None,
         }
     }
 
-    fn until_demoted(self, node: &str) -> PrecedingAction {
+    fn until_demoted(self, node: &str) -> SuggestedPreparation {
         let demotes = Some(node.to_owned());
-        PrecedingAction { demotes, ..self }
+        SuggestedPreparation { demotes, ..self }
     }
 }
 
@@ -58,8 +58,8 @@ fn command(node: &str, text: &str) -> Value {
     json!({"command": {"node": node, "run": [text]}})
 }
 
-fn pause(node: &str) -> PrecedingAction {
-    PrecedingAction::new(command(node, PAUSE), CATCH_UP)
+fn pause(node: &str) -> SuggestedPreparation {
+    SuggestedPreparation::new(command(node, PAUSE), CATCH_UP)
 }
 
 /// Returns the position of the step's first command that starts with `prefix`, and its words in
@@ -158,7 +158,7 @@ impl TimelineJson<'_> {
     /// A step with a fixed time keeps it, since later steps rely on it, and the actions run
     /// earlier. Otherwise the first action takes the step's trigger, and the rest follow in
     /// sequence.
-    fn precede(&self, index: usize, actions: Vec<PrecedingAction>) -> StepReplacement {
+    fn precede(&self, index: usize, actions: Vec<SuggestedPreparation>) -> TimelineStepEdit {
         let original = &self.steps[index];
         let mut steps = Vec::new();
         if let Some(at) = fixed_time(original) {
@@ -166,7 +166,7 @@ impl TimelineJson<'_> {
             // An early step leaves less room, and its clients need time to connect.
             let room = lead.min(at.as_nanos() / 2);
             let mut time = at.as_nanos() - room;
-            for PrecedingAction {
+            for SuggestedPreparation {
                 action, duration, ..
             } in actions
             {
@@ -174,7 +174,7 @@ impl TimelineJson<'_> {
                 time += duration.as_nanos().min((at.as_nanos() - time) / 2);
             }
             steps.push(original.clone());
-            return StepReplacement { index, steps };
+            return TimelineStepEdit { index, steps };
         }
         let mut next = original.clone();
         for preceding in actions {
@@ -193,7 +193,7 @@ impl TimelineJson<'_> {
             next["may_fail"] = true.into();
         }
         steps.push(next);
-        StepReplacement { index, steps }
+        TimelineStepEdit { index, steps }
     }
 
     /// Returns the edits that replace each command that starts with `prefix` by the result of
@@ -202,13 +202,13 @@ impl TimelineJson<'_> {
         &self,
         prefix: &[&str],
         rewrite: impl Fn(usize, &[String]) -> Option<String>,
-    ) -> impl Iterator<Item = StepReplacement> {
+    ) -> impl Iterator<Item = TimelineStepEdit> {
         (self.steps.iter().enumerate()).filter_map(move |(index, step)| {
             let (position, words) = find_command(step, prefix)?;
             let mut step = step.clone();
             step["do"]["command"]["run"][position] = rewrite(index, &words)?.into();
             let steps = vec![step];
-            Some(StepReplacement { index, steps })
+            Some(TimelineStepEdit { index, steps })
         })
     }
 
@@ -278,7 +278,7 @@ impl TimelineJson<'_> {
                 None => step["do"]["sentinel"]["failover"] = "coordinated".into(),
             }
             let steps = vec![step];
-            StepReplacement { index, steps }
+            TimelineStepEdit { index, steps }
         });
         CandidateChange::of_steps(
             "coordinated failover",
@@ -317,7 +317,7 @@ impl TimelineJson<'_> {
     fn before_stops(
         &self,
         (label, description, cost): (&str, &str, &str),
-        actions: impl Fn(&str, &str) -> Vec<PrecedingAction>,
+        actions: impl Fn(&str, &str) -> Vec<SuggestedPreparation>,
     ) -> Option<CandidateChange> {
         let is_monitored = |node| (self.plan.sentinel.as_ref()).is_none_or(|it| it.primary == node);
         let stops = self.primary_stops().into_iter();
@@ -334,7 +334,7 @@ impl TimelineJson<'_> {
         let text = ("fail over before stopping", description, HAND_OVER_COST);
         self.before_stops(text, |primary, replica| {
             let failover = command(replica, "CLUSTER FAILOVER");
-            vec![PrecedingAction::new(failover, PROMOTION).until_demoted(primary)]
+            vec![SuggestedPreparation::new(failover, PROMOTION).until_demoted(primary)]
         })
     }
 
@@ -345,8 +345,8 @@ impl TimelineJson<'_> {
         self.before_stops(text, |primary, _| {
             let failover = command(primary, "FAILOVER TIMEOUT 5000");
             vec![
-                PrecedingAction::new(failover, PROMOTION),
-                PrecedingAction::new(command(primary, "CONFIG REWRITE"), CATCH_UP),
+                SuggestedPreparation::new(failover, PROMOTION),
+                SuggestedPreparation::new(command(primary, "CONFIG REWRITE"), CATCH_UP),
             ]
         })
     }
@@ -355,7 +355,7 @@ impl TimelineJson<'_> {
         let service = self.plan.written["sentinel"]["service"].as_str();
         let classic = format!("SENTINEL FAILOVER {}", service.unwrap_or(MONITORED));
         let failover =
-            |text: &str, duration| PrecedingAction::new(command("sentinel/0", text), duration);
+            |text: &str, duration| SuggestedPreparation::new(command("sentinel/0", text), duration);
         let coordinated = self.before_stops(
             (
                 "coordinated failover first",

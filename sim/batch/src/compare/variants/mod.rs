@@ -11,7 +11,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::metrics::RunMetrics;
-use super::report::{CompareReport, IntervalMethod, ScenarioComparison};
+use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
 use crate::error::Error;
@@ -19,8 +19,8 @@ use crate::memory_limit;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 pub use report::{
-    DiscardedChange, StepReplacement, SuggestedChange, SuggestionSearch, TimedStep,
-    VariantComparison, VariantEffect, VariantFigure, VariantSummary,
+    DiscardedSuggestion, ExecutedTimelineStep, SuggestedChange, SuggestionScreening,
+    TimelineStepEdit, VariantComparison, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 pub(super) use tally::{MIN_SEEDS, VariantTally};
 
@@ -100,14 +100,14 @@ pub fn compare_variants(
 pub(super) fn assemble(
     seeds: &Seeds,
     rows: impl Iterator<Item = (ScenarioComparison, VariantSummary)>,
-    search: Option<SuggestionSearch>,
+    search: Option<SuggestionScreening>,
 ) -> CompareReport {
     let (scenarios, rows) = rows.unzip();
     CompareReport {
         schema: CompareReport::SCHEMA.to_owned(),
         model: MODEL.to_owned(),
         seeds: seeds.span(seeds.count()),
-        intervals: IntervalMethod::default(),
+        intervals: ConfidenceMethod::default(),
         scenarios,
         variants: Some(VariantComparison { rows, search }),
     }

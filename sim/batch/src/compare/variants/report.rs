@@ -19,7 +19,7 @@ pub struct VariantComparison {
     pub rows: Vec<VariantSummary>,
     /// The search of `--suggest`. Missing in other comparisons.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub search: Option<SuggestionSearch>,
+    pub search: Option<SuggestionScreening>,
 }
 
 /// The results of one variant of a scenario.
@@ -31,9 +31,9 @@ pub struct VariantSummary {
     pub label: String,
     /// Each metric by name. Times are in nanoseconds. Lost writes are missing if their check is
     /// off.
-    pub figures: BTreeMap<String, VariantFigure>,
+    pub figures: BTreeMap<String, VariantMetricStats>,
     /// The timeline steps that ran, in the order of their mean times.
-    pub steps: Vec<TimedStep>,
+    pub steps: Vec<ExecutedTimelineStep>,
     /// The change that `--suggest` made. Missing for the baseline and in other comparisons.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<SuggestedChange>,
@@ -41,12 +41,12 @@ pub struct VariantSummary {
 
 impl VariantSummary {
     /// Returns the figure of `metric`, if it was measured.
-    pub fn figure(&self, metric: Metric) -> Option<&VariantFigure> {
+    pub fn figure(&self, metric: Metric) -> Option<&VariantMetricStats> {
         self.figures.get(metric.name())
     }
 
     /// Returns the effect on `metric`, if both this variant and the baseline measured it.
-    pub fn effect(&self, metric: Metric) -> Option<VariantEffect> {
+    pub fn effect(&self, metric: Metric) -> Option<VariantMetricVerdict> {
         self.figure(metric)?.effect
     }
 }
@@ -55,7 +55,8 @@ impl VariantSummary {
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct VariantFigure {
+#[serde(rename = "VariantFigure")]
+pub struct VariantMetricStats {
     /// The mean per run.
     pub mean: f64,
     /// The lower end of the mean's confidence interval.
@@ -65,14 +66,15 @@ pub struct VariantFigure {
     /// The mean paired difference from the baseline. Null for the baseline.
     pub against_first: Option<MeanDifference>,
     /// The conclusion from that difference. Null for the baseline.
-    pub effect: Option<VariantEffect>,
+    pub effect: Option<VariantMetricVerdict>,
 }
 
 /// The conclusion from the difference between a variant and the baseline in one metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
-pub enum VariantEffect {
+#[serde(rename = "VariantEffect")]
+pub enum VariantMetricVerdict {
     /// The variant's mean is significantly lower.
     Lower,
     /// The variant's mean is significantly higher.
@@ -87,7 +89,8 @@ pub enum VariantEffect {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct TimedStep {
+#[serde(rename = "TimedStep")]
+pub struct ExecutedTimelineStep {
     /// The step's index in `timeline`.
     pub index: usize,
     /// The step's action, such as `FAILOVER TO new 6379 on old`.
@@ -96,10 +99,10 @@ pub struct TimedStep {
     pub at_ns: u64,
 }
 
-impl TimedStep {
+impl ExecutedTimelineStep {
     /// Creates the record of a step.
-    pub fn new(index: usize, action: &str, at_ns: u64) -> TimedStep {
-        TimedStep {
+    pub fn new(index: usize, action: &str, at_ns: u64) -> ExecutedTimelineStep {
+        ExecutedTimelineStep {
             index,
             action: action.to_owned(),
             at_ns,
@@ -121,14 +124,15 @@ pub struct SuggestedChange {
     /// The settings, as `KEY=VALUE` for `--set`.
     pub overrides: Vec<String>,
     /// The edits of the timeline, in ascending order.
-    pub timeline: Vec<StepReplacement>,
+    pub timeline: Vec<TimelineStepEdit>,
 }
 
 /// An edit of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct StepReplacement {
+#[serde(rename = "StepReplacement")]
+pub struct TimelineStepEdit {
     /// The index of a step in the unchanged `timeline`.
     pub index: usize,
     /// The steps that replace it, as a scenario file writes them.
@@ -139,18 +143,20 @@ pub struct StepReplacement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct SuggestionSearch {
+#[serde(rename = "SuggestionSearch")]
+pub struct SuggestionScreening {
     /// The seeds on which every change ran, as decimal strings: the baseline's worst.
     pub screening_seeds: Vec<String>,
     /// The changes that were not ranked.
-    pub discarded: Vec<DiscardedChange>,
+    pub discarded: Vec<DiscardedSuggestion>,
 }
 
 /// A change that was tried and not ranked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct DiscardedChange {
+#[serde(rename = "DiscardedChange")]
+pub struct DiscardedSuggestion {
     /// Its short name.
     pub label: String,
     /// The reason, such as `no gain`.

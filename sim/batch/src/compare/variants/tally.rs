@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use rebound_sim::results::{CheckId, RunReport};
 
 use super::ScenarioVariant;
-use super::report::{TimedStep, VariantEffect, VariantFigure, VariantSummary};
+use super::report::{
+    ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
+};
 use crate::compare::bootstrap::intervals;
 use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
-use crate::compare::table::{Comparison, signed};
+use crate::compare::table::{BehaviourComparison, signed};
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
@@ -21,7 +23,7 @@ const BOOTSTRAP_SEEDS: usize = 10;
 /// The runs of one variant.
 pub(in crate::compare) struct VariantTally<'a> {
     variant: &'a ScenarioVariant,
-    comparison: Comparison,
+    comparison: BehaviourComparison,
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<i64>>,
     /// The sum of the times at which each step ran, and the number of those runs.
@@ -33,7 +35,7 @@ impl<'a> VariantTally<'a> {
     pub fn new(variant: &'a ScenarioVariant) -> VariantTally<'a> {
         VariantTally {
             variant,
-            comparison: Comparison::new(&[variant.behaviour]),
+            comparison: BehaviourComparison::new(&[variant.behaviour]),
             values: vec![Vec::new(); Metric::ALL.len()],
             step_times: BTreeMap::new(),
             counts_lost_writes: true,
@@ -68,9 +70,9 @@ impl<'a> VariantTally<'a> {
         let timed = scenario.behaviours[0].steps.iter().filter_map(|step| {
             let (sum, runs) = self.step_times.get(&step.index)?;
             let at_ns = (sum / u128::from(*runs)) as u64;
-            Some(TimedStep::new(step.index, &step.action, at_ns))
+            Some(ExecutedTimelineStep::new(step.index, &step.action, at_ns))
         });
-        let mut steps: Vec<TimedStep> = timed.collect();
+        let mut steps: Vec<ExecutedTimelineStep> = timed.collect();
         steps.sort_by_key(|step| step.at_ns);
         let summary = VariantSummary {
             label: self.variant.label.clone(),
@@ -81,7 +83,7 @@ impl<'a> VariantTally<'a> {
         (scenario, summary)
     }
 
-    fn figures(&self, baseline: Option<&VariantTally<'_>>) -> BTreeMap<String, VariantFigure> {
+    fn figures(&self, baseline: Option<&VariantTally<'_>>) -> BTreeMap<String, VariantMetricStats> {
         let before = baseline.map_or(&[][..], |baseline| &baseline.values);
         let differences: Vec<Vec<i64>> = (self.values.iter().zip(before))
             .map(|(after, before)| after.iter().zip(before).map(|(a, b)| a - b).collect())
@@ -91,7 +93,7 @@ impl<'a> VariantTally<'a> {
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
             let against_first = (baseline.filter(|it| it.measures(metric))).map(|_| paired[index]);
-            let figure = VariantFigure {
+            let figure = VariantMetricStats {
                 mean,
                 low,
                 high,
@@ -107,7 +109,7 @@ impl<'a> VariantTally<'a> {
 }
 
 /// Judges the `differences` from the baseline's values `before`, given their `interval`.
-fn effect(before: &[i64], differences: &[i64], interval: MeanDifference) -> VariantEffect {
+fn effect(before: &[i64], differences: &[i64], interval: MeanDifference) -> VariantMetricVerdict {
     let sum = |values: &[i64]| values.iter().copied().map(i128::from).sum::<i128>();
     let rises = differences.iter().any(|it| *it > 0);
     let falls = differences.iter().any(|it| *it < 0);
@@ -116,13 +118,13 @@ fn effect(before: &[i64], differences: &[i64], interval: MeanDifference) -> Vari
         && (differences.len() >= BOOTSTRAP_SEEDS || rises != falls);
     let total = sum(differences);
     if (rises || falls) && !is_significant {
-        VariantEffect::WithinNoise
+        VariantMetricVerdict::WithinNoise
     } else if total.abs() * 100 <= sum(before) {
-        VariantEffect::Negligible
+        VariantMetricVerdict::Negligible
     } else if total < 0 {
-        VariantEffect::Lower
+        VariantMetricVerdict::Lower
     } else {
-        VariantEffect::Higher
+        VariantMetricVerdict::Higher
     }
 }
 
@@ -133,13 +135,16 @@ mod tests {
     #[test]
     fn a_difference_counts_only_if_enough_seeds_agree() {
         for (differences, expected) in [
-            (vec![-50, -40, -60, -55, -45], VariantEffect::Lower),
-            (vec![50, 40, 60, 55, 45], VariantEffect::Higher),
-            (vec![-50, -40, -60, -55], VariantEffect::WithinNoise),
-            (vec![-50, -40, -60, -55, 1], VariantEffect::WithinNoise),
-            (vec![-50, 0, 0, 0, 0], VariantEffect::WithinNoise),
-            (vec![-1; 5], VariantEffect::Negligible),
-            (vec![0], VariantEffect::Negligible),
+            (vec![-50, -40, -60, -55, -45], VariantMetricVerdict::Lower),
+            (vec![50, 40, 60, 55, 45], VariantMetricVerdict::Higher),
+            (vec![-50, -40, -60, -55], VariantMetricVerdict::WithinNoise),
+            (
+                vec![-50, -40, -60, -55, 1],
+                VariantMetricVerdict::WithinNoise,
+            ),
+            (vec![-50, 0, 0, 0, 0], VariantMetricVerdict::WithinNoise),
+            (vec![-1; 5], VariantMetricVerdict::Negligible),
+            (vec![0], VariantMetricVerdict::Negligible),
         ] {
             let before = vec![100; differences.len()];
             let interval = intervals(std::slice::from_ref(&differences))[0];

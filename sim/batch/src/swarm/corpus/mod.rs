@@ -13,10 +13,11 @@ use std::sync::Arc;
 use rebound_engine::Duration;
 use rebound_generate::Draw;
 use rebound_generate::swarm::{
-    FaultInjection, FaultInjector, InjectionTargetNode, StableRoleInterval, SwarmFaultKind,
+    FaultInjection, FaultInjectionGenerator, FaultTargetSelector, StableRoleInterval,
+    SwarmFaultKind,
 };
 
-use super::coverage::{AbstractServerStates, AbstractStateSequence};
+use super::coverage::{AbstractDeploymentState, AbstractStateSequence};
 use super::trial::FaultSearchTrial;
 
 /// The maximum number of entries, which bounds the memory of a search.
@@ -37,7 +38,7 @@ struct CorpusEntry {
     depth: usize,
     in_failover: bool,
     /// The injections not yet tried here. The list is refilled when it runs out.
-    untried: Vec<(SwarmFaultKind, InjectionTargetNode)>,
+    untried: Vec<(SwarmFaultKind, FaultTargetSelector)>,
     /// The number of trials that returned here. `gains` of them found something new.
     tries: u64,
     gains: u64,
@@ -45,7 +46,7 @@ struct CorpusEntry {
 
 #[derive(Default)]
 pub(super) struct Corpus {
-    indices: BTreeMap<AbstractServerStates, usize>,
+    indices: BTreeMap<AbstractDeploymentState, usize>,
     entries: Vec<CorpusEntry>,
 }
 
@@ -102,7 +103,7 @@ impl Corpus {
     /// can be injected. The remaining budget goes to other states of the same run.
     pub(super) fn follow(
         &mut self,
-        swarm: &FaultInjector,
+        swarm: &FaultInjectionGenerator,
         draw: &mut Draw,
     ) -> Option<FaultSearchTrial> {
         let index = self.choose(swarm.budget(), draw)?;
@@ -186,12 +187,12 @@ impl CorpusEntry {
     /// Picks an injection that has not been tried here.
     fn next(
         &mut self,
-        swarm: &FaultInjector,
+        swarm: &FaultInjectionGenerator,
         draw: &mut Draw,
-    ) -> Option<(SwarmFaultKind, InjectionTargetNode)> {
+    ) -> Option<(SwarmFaultKind, FaultTargetSelector)> {
         if self.untried.is_empty() {
             let at_both =
-                |feature: &SwarmFaultKind| InjectionTargetNode::BOTH.map(|side| (*feature, side));
+                |feature: &SwarmFaultKind| FaultTargetSelector::BOTH.map(|side| (*feature, side));
             self.untried = swarm.features().iter().flat_map(at_both).collect();
         }
         let last = self.untried.len().checked_sub(1)?;

@@ -11,7 +11,7 @@ use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::tests::options;
 
 /// Returns a search of one failover, with the corpus of its plain run.
-fn begun(budget: u32) -> (Fuzzer, FaultInjector, Corpus) {
+fn begun(budget: u32) -> (Fuzzer, FaultInjectionGenerator, Corpus) {
     let options = options("0..1", FaultSearchStrategy::Coverage);
     let plan = &options.plan;
     let mut fuzzer = Fuzzer::new(plan, plan.behaviour, options.guide, budget, 0..1);
@@ -19,7 +19,7 @@ fn begun(budget: u32) -> (Fuzzer, FaultInjector, Corpus) {
     let mut corpus = Corpus::default();
     let route = fuzzer.run(&plain).expect("a run").visited.route;
     corpus.add(&plain, &route, true);
-    (fuzzer, FaultInjector::new(plan, budget), corpus)
+    (fuzzer, FaultInjectionGenerator::new(plan, budget), corpus)
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn trials_return_to_states_that_need_injections() {
 fn no_injection_repeats_in_a_state_until_all_were_tried() {
     let (_, swarm, mut corpus) = begun(1);
     let draw = &mut Draw::of(0, "test");
-    let all = swarm.features().len() * InjectionTargetNode::BOTH.len();
+    let all = swarm.features().len() * FaultTargetSelector::BOTH.len();
     let tried = (0..all).map(|_| corpus.entries[0].next(&swarm, draw));
     assert_eq!(tried.collect::<BTreeSet<_>>().len(), all);
 }

@@ -11,7 +11,7 @@ use super::point::{CoveragePhase, InFlightMessageKind};
 
 /// The abstract state of one node.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct NodeSummary {
+struct AbstractNodeState {
     is_dead: bool,
     role: Role,
     /// True if the node started in the other role.
@@ -32,9 +32,9 @@ enum ReplicaElectionProgress {
 
 /// The abstract state of all servers. The search treats scenes with equal states as equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct AbstractServerStates {
+pub(crate) struct AbstractDeploymentState {
     /// Sorted, so that states which differ only by a permutation of nodes are equal.
-    parts: Vec<NodeSummary>,
+    parts: Vec<AbstractNodeState>,
     in_flight: InFlightMessageKind,
     /// The latest decision of a Sentinel.
     decided: Option<SentinelEvent>,
@@ -43,7 +43,7 @@ pub(crate) struct AbstractServerStates {
     phase: CoveragePhase,
 }
 
-impl AbstractServerStates {
+impl AbstractDeploymentState {
     /// Returns whether a failover or an election is in progress.
     pub(crate) fn in_failover(&self) -> bool {
         match self.phase {
@@ -61,7 +61,7 @@ impl AbstractServerStates {
 }
 
 /// The scenes of a run, in order.
-pub(crate) type AbstractStateSequence = Vec<(AbstractServerStates, StableRoleInterval)>;
+pub(crate) type AbstractStateSequence = Vec<(AbstractDeploymentState, StableRoleInterval)>;
 
 /// A run with more scenes than this is repeating itself.
 const MAX_SCENES: usize = 100;
@@ -69,7 +69,7 @@ const MAX_SCENES: usize = 100;
 /// The tracker of a run's abstract state.
 pub(super) struct AbstractStateTracker<'p> {
     plan: &'p Plan,
-    parts: Vec<NodeSummary>,
+    parts: Vec<AbstractNodeState>,
     /// The template for the next scene.
     scene: StableRoleInterval,
     /// A bit for each Sentinel that is attempting a failover.
@@ -86,11 +86,11 @@ pub(super) struct AbstractStateTracker<'p> {
 impl<'p> AbstractStateTracker<'p> {
     pub(super) fn new(plan: &'p Plan) -> AbstractStateTracker<'p> {
         let parts = plan.nodes.iter().map(|node| match node.replica_of {
-            None => NodeSummary::default(),
-            Some(_) => NodeSummary {
+            None => AbstractNodeState::default(),
+            Some(_) => AbstractNodeState {
                 role: Role::Replica,
                 link: LinkState::Up,
-                ..NodeSummary::default()
+                ..AbstractNodeState::default()
             },
         });
         let mut servers = AbstractStateTracker {
@@ -179,11 +179,11 @@ impl<'p> AbstractStateTracker<'p> {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
                 let part = &mut self.parts[usize::from(to.0)];
-                *part = NodeSummary {
+                *part = AbstractNodeState {
                     is_dead: true,
                     role: part.role,
                     has_changed: part.has_changed,
-                    ..NodeSummary::default()
+                    ..AbstractNodeState::default()
                 };
             }
             FaultKind::Cut
@@ -248,7 +248,7 @@ impl<'p> AbstractStateTracker<'p> {
         }
         let mut parts = self.parts.clone();
         parts.sort_unstable();
-        let state = AbstractServerStates {
+        let state = AbstractDeploymentState {
             parts,
             in_flight: self.in_flight,
             decided: self.decided,
@@ -287,7 +287,7 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     fn phase_now(&self) -> CoveragePhase {
-        let any = |is: fn(&NodeSummary) -> bool| self.parts.iter().any(is);
+        let any = |is: fn(&AbstractNodeState) -> bool| self.parts.iter().any(is);
         if any(|part| part.failover == FailoverState::InProgress) {
             return CoveragePhase::InProgress;
         } else if any(|part| part.failover == FailoverState::WaitForSync) {

@@ -2,17 +2,17 @@
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;
-use rebound_sim::valkey::{Behaviour, Demotion, Gate, RedirectDuringFailover, Role};
+use rebound_sim::valkey::{Behaviour, DemotionTiming, Gate, RedirectDuringFailover, Role};
 use strum::VariantArray;
 
 use super::CoveragePoint;
 use super::point::{
-    CommandAccess, CoverageEvent, CoverageMessage, CoveragePhase, GateAction, InFlightMessageKind,
-    ReceiverRole,
+    CommandReadWriteKind, CommandRefusalKind, CoverageEventKind, CoverageMessage, CoveragePhase,
+    InFlightMessageKind, ReceiverRole,
 };
 
 /// The properties of a scenario that rule out coverage points.
-pub(crate) struct ReachableCoverage {
+pub(crate) struct CoverageConstraints {
     /// The run's behaviour and those of individual nodes.
     behaviours: Vec<&'static Behaviour>,
     primaries: usize,
@@ -24,10 +24,10 @@ pub(crate) struct ReachableCoverage {
     passwords: bool,
 }
 
-impl ReachableCoverage {
-    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> ReachableCoverage {
+impl CoverageConstraints {
+    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> CoverageConstraints {
         let own = plan.nodes.iter().filter_map(|node| node.behaviour);
-        ReachableCoverage {
+        CoverageConstraints {
             behaviours: own.chain([behaviour]).collect(),
             primaries: (plan.nodes.iter())
                 .filter(|node| node.replica_of.is_none())
@@ -79,56 +79,64 @@ impl ReachableCoverage {
     }
 
     /// Returns the possible events.
-    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = CoverageEvent> {
-        CoverageEvent::all().filter(|event_kind| match *event_kind {
-            CoverageEvent::Decided(_, None, _) => true,
-            CoverageEvent::Decided(role, Some((gate, outcome)), purpose) => {
+    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = CoverageEventKind> {
+        CoverageEventKind::all().filter(|event_kind| match *event_kind {
+            CoverageEventKind::Decided(_, None, _) => true,
+            CoverageEventKind::Decided(role, Some((gate, outcome)), purpose) => {
                 let mut behaviours = self.behaviours.iter();
                 behaviours.any(|one| one.gates.contains(&gate))
                     && self.stops(gate, outcome, role, purpose)
             }
-            CoverageEvent::Arrived(receiver, message_class) => {
+            CoverageEventKind::Arrived(receiver, message_class) => {
                 self.arrives(receiver, message_class)
             }
             // The trace records a shutdown as a crash.
-            CoverageEvent::Began(kind) => kind != FaultKind::Shutdown,
-            CoverageEvent::Changed => true,
+            CoverageEventKind::Began(kind) => kind != FaultKind::Shutdown,
+            CoverageEventKind::Changed => true,
         })
     }
 
     /// Returns whether `event_kind` can occur in `phase`. Nothing occurs at a primary while there is
     /// none.
-    pub(crate) fn can_be(&self, event_kind: CoverageEvent, phase: CoveragePhase) -> bool {
+    pub(crate) fn can_be(&self, event_kind: CoverageEventKind, phase: CoveragePhase) -> bool {
         let at_primary = matches!(
             event_kind,
-            CoverageEvent::Decided(Role::Primary, ..)
-                | CoverageEvent::Arrived(ReceiverRole::Primary, _)
+            CoverageEventKind::Decided(Role::Primary, ..)
+                | CoverageEventKind::Arrived(ReceiverRole::Primary, _)
         );
         phase != CoveragePhase::TooFewPrimaries || !at_primary || self.primaries > 1
     }
 
     /// Returns whether `gate` can have this outcome for such a command on a node in this role.
-    fn stops(&self, gate: Gate, outcome: GateAction, role: Role, purpose: CommandAccess) -> bool {
-        let rejects = outcome == GateAction::Rejects;
+    fn stops(
+        &self,
+        gate: Gate,
+        outcome: CommandRefusalKind,
+        role: Role,
+        purpose: CommandReadWriteKind,
+    ) -> bool {
+        let rejects = outcome == CommandRefusalKind::Rejects;
         let is_replica = role == Role::Replica;
         match gate {
-            Gate::NoMulti => rejects && purpose == CommandAccess::Otherwise,
+            Gate::NoMulti => rejects && purpose == CommandReadWriteKind::Otherwise,
             Gate::StandaloneRedirect => {
                 let mut behaviours = self.behaviours.iter();
                 let postpones =
                     behaviours.any(|one| one.while_in_progress == RedirectDuringFailover::Postpone);
-                let fits = outcome == GateAction::Redirects
-                    || outcome == GateAction::Postpones && postpones;
+                let fits = outcome == CommandRefusalKind::Redirects
+                    || outcome == CommandRefusalKind::Postpones && postpones;
                 fits && is_replica && !self.cluster
             }
             Gate::MinReplicas => {
-                rejects && role == Role::Primary && purpose != CommandAccess::Reads
+                rejects && role == Role::Primary && purpose != CommandReadWriteKind::Reads
             }
-            Gate::ReadOnlyReplica => rejects && is_replica && purpose != CommandAccess::Reads,
+            Gate::ReadOnlyReplica => {
+                rejects && is_replica && purpose != CommandReadWriteKind::Reads
+            }
             Gate::StaleData => rejects && is_replica,
             Gate::PubSubContext | Gate::Loading | Gate::UnknownCommand => rejects,
-            Gate::ClientPause => outcome == GateAction::Postpones,
-            Gate::ClusterRedirect => self.cluster && outcome != GateAction::Postpones,
+            Gate::ClientPause => outcome == CommandRefusalKind::Postpones,
+            Gate::ClusterRedirect => self.cluster && outcome != CommandRefusalKind::Postpones,
             Gate::Authentication => rejects && self.passwords,
         }
     }
@@ -161,7 +169,7 @@ impl ReachableCoverage {
     /// Returns whether a primary connects to its target before it demotes itself.
     fn dials_first(&self) -> bool {
         let mut behaviours = self.behaviours.iter();
-        behaviours.any(|one| one.demotion == Demotion::WhenConnected)
+        behaviours.any(|one| one.demotion == DemotionTiming::WhenConnected)
     }
 
     fn asks_sentinel(&self, receiver: ReceiverRole) -> bool {

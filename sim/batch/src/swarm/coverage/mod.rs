@@ -9,8 +9,8 @@ mod sink;
 
 pub use report::{CoverageReport, UncoveredEvents};
 
-pub(crate) use abstract_state::{AbstractServerStates, AbstractStateSequence};
-pub(crate) use domain::ReachableCoverage;
+pub(crate) use abstract_state::{AbstractDeploymentState, AbstractStateSequence};
+pub(crate) use domain::CoverageConstraints;
 pub(crate) use sink::CoverageSink;
 
 use point::{CoveragePoint, POINTS};

@@ -79,7 +79,7 @@ pub(crate) enum CoverageMessage {
 /// The action of a gate that stops a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum GateAction {
+pub(crate) enum CommandRefusalKind {
     Redirects,
     Postpones,
     Rejects,
@@ -88,7 +88,7 @@ pub(crate) enum GateAction {
 /// The access class of a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum CommandAccess {
+pub(crate) enum CommandReadWriteKind {
     Reads,
     Writes,
     Otherwise,
@@ -96,9 +96,13 @@ pub(crate) enum CommandAccess {
 
 /// A kind of event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum CoverageEvent {
+pub(crate) enum CoverageEventKind {
     /// A node handles a command, which a gate may stop.
-    Decided(Role, Option<(Gate, GateAction)>, CommandAccess),
+    Decided(
+        Role,
+        Option<(Gate, CommandRefusalKind)>,
+        CommandReadWriteKind,
+    ),
     /// A message arrives.
     Arrived(ReceiverRole, CoverageMessage),
     /// A fault begins.
@@ -113,55 +117,56 @@ pub(crate) struct CoveragePoint(pub(super) usize);
 
 const ROLES: [Role; 2] = [Role::Primary, Role::Replica];
 /// The number of gate results, including a pass.
-const GATE_RESULTS: usize = 1 + Gate::COUNT * GateAction::COUNT;
-const DECIDED: usize = ROLES.len() * GATE_RESULTS * CommandAccess::COUNT;
+const GATE_RESULTS: usize = 1 + Gate::COUNT * CommandRefusalKind::COUNT;
+const DECIDED: usize = ROLES.len() * GATE_RESULTS * CommandReadWriteKind::COUNT;
 const ARRIVED: usize = ReceiverRole::COUNT * CoverageMessage::COUNT;
 /// The number of kinds of event.
 const EVENT_KINDS: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// The number of coverage points.
 pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlightMessageKind::COUNT * EVENT_KINDS;
 
-impl CoverageEvent {
+impl CoverageEventKind {
     /// Returns all kinds of event, in the order of their numbers.
-    pub(crate) fn all() -> impl Iterator<Item = CoverageEvent> {
+    pub(crate) fn all() -> impl Iterator<Item = CoverageEventKind> {
         let gates = Gate::ALL.into_iter().flat_map(|gate| {
-            let outcomes = GateAction::VARIANTS.iter();
+            let outcomes = CommandRefusalKind::VARIANTS.iter();
             outcomes.map(move |outcome| Some((gate, *outcome)))
         });
         let ends: Vec<_> = std::iter::once(None).chain(gates).collect();
         let decided = ROLES.into_iter().flat_map(move |role| {
             let ends = ends.clone().into_iter();
             ends.flat_map(move |end| {
-                let purposes = CommandAccess::VARIANTS.iter();
-                purposes.map(move |purpose| CoverageEvent::Decided(role, end, *purpose))
+                let purposes = CommandReadWriteKind::VARIANTS.iter();
+                purposes.map(move |purpose| CoverageEventKind::Decided(role, end, *purpose))
             })
         });
         let arrived = ReceiverRole::VARIANTS.iter().flat_map(|receiver| {
             let message_class = CoverageMessage::VARIANTS.iter();
-            message_class.map(|message_class| CoverageEvent::Arrived(*receiver, *message_class))
+            message_class.map(|message_class| CoverageEventKind::Arrived(*receiver, *message_class))
         });
         let began = FaultKind::VARIANTS
             .iter()
-            .map(|kind| CoverageEvent::Began(*kind));
+            .map(|kind| CoverageEventKind::Began(*kind));
         decided
             .chain(arrived)
             .chain(began)
-            .chain([CoverageEvent::Changed])
+            .chain([CoverageEventKind::Changed])
     }
 
     fn number(self) -> usize {
         match self {
-            CoverageEvent::Decided(role, end, purpose) => {
+            CoverageEventKind::Decided(role, end, purpose) => {
                 let end = end.map_or(0, |(gate, outcome)| {
-                    1 + gate as usize * GateAction::COUNT + outcome as usize
+                    1 + gate as usize * CommandRefusalKind::COUNT + outcome as usize
                 });
-                (role as usize * GATE_RESULTS + end) * CommandAccess::COUNT + purpose as usize
+                (role as usize * GATE_RESULTS + end) * CommandReadWriteKind::COUNT
+                    + purpose as usize
             }
-            CoverageEvent::Arrived(receiver, message_class) => {
+            CoverageEventKind::Arrived(receiver, message_class) => {
                 DECIDED + receiver as usize * CoverageMessage::COUNT + message_class as usize
             }
-            CoverageEvent::Began(kind) => DECIDED + ARRIVED + kind as usize,
-            CoverageEvent::Changed => EVENT_KINDS - 1,
+            CoverageEventKind::Began(kind) => DECIDED + ARRIVED + kind as usize,
+            CoverageEventKind::Changed => EVENT_KINDS - 1,
         }
     }
 
@@ -183,7 +188,7 @@ mod tests {
 
     #[test]
     fn every_point_has_a_number_of_its_own() {
-        let all: Vec<CoverageEvent> = CoverageEvent::all().collect();
+        let all: Vec<CoverageEventKind> = CoverageEventKind::all().collect();
         assert_eq!(all.len(), EVENT_KINDS);
         let mut number = 0;
         for phase in CoveragePhase::VARIANTS {

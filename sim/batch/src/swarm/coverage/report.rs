@@ -7,8 +7,10 @@ use rebound_sim::valkey::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::point::{CoverageEvent, CoverageMessage, CoveragePhase, GateAction, ReceiverRole};
-use super::{Coverage, ReachableCoverage};
+use super::point::{
+    CommandRefusalKind, CoverageEventKind, CoverageMessage, CoveragePhase, ReceiverRole,
+};
+use super::{Coverage, CoverageConstraints};
 
 /// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,7 +43,7 @@ impl Coverage {
     /// Returns the report for a scenario with this domain.
     pub(crate) fn report(
         &self,
-        domain: &ReachableCoverage,
+        domain: &CoverageConstraints,
         seeds_without_new: u64,
     ) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();
@@ -95,18 +97,20 @@ fn describe_phase(phase: CoveragePhase) -> &'static str {
 }
 
 /// Describes an event, ignoring the command's access class.
-fn describe_event(event_kind: CoverageEvent) -> String {
+fn describe_event(event_kind: CoverageEventKind) -> String {
     match event_kind {
-        CoverageEvent::Decided(role, None, _) => format!("a command passes at a {}", role.name()),
-        CoverageEvent::Decided(role, Some((gate, outcome)), _) => {
+        CoverageEventKind::Decided(role, None, _) => {
+            format!("a command passes at a {}", role.name())
+        }
+        CoverageEventKind::Decided(role, Some((gate, outcome)), _) => {
             let does = match outcome {
-                GateAction::Redirects => "redirects",
-                GateAction::Postpones => "postpones",
-                GateAction::Rejects => "rejects",
+                CommandRefusalKind::Redirects => "redirects",
+                CommandRefusalKind::Postpones => "postpones",
+                CommandRefusalKind::Rejects => "rejects",
             };
             format!("{} {does} at a {}", gate.name(), role.name())
         }
-        CoverageEvent::Arrived(receiver, message_class) => {
+        CoverageEventKind::Arrived(receiver, message_class) => {
             let at = match receiver {
                 ReceiverRole::Client => "client",
                 ReceiverRole::Primary => Role::Primary.name(),
@@ -115,8 +119,8 @@ fn describe_event(event_kind: CoverageEvent) -> String {
             };
             format!("{} reaches a {at}", describe_message(message_class))
         }
-        CoverageEvent::Began(kind) => describe_fault(kind).to_owned(),
-        CoverageEvent::Changed => "anything".to_owned(),
+        CoverageEventKind::Began(kind) => describe_fault(kind).to_owned(),
+        CoverageEventKind::Changed => "anything".to_owned(),
     }
 }
 

@@ -10,7 +10,8 @@ use rebound_sim::valkey::{
 
 use super::abstract_state::AbstractStateTracker;
 use super::point::{
-    CommandAccess, CoverageEvent, CoverageMessage, GateAction, InFlightMessageKind, ReceiverRole,
+    CommandReadWriteKind, CommandRefusalKind, CoverageEventKind, CoverageMessage,
+    InFlightMessageKind, ReceiverRole,
 };
 use super::{Coverage, RunCoverage};
 
@@ -43,7 +44,7 @@ impl<'p> CoverageSink<'p> {
     }
 
     #[inline]
-    fn visit(&mut self, event_kind: CoverageEvent) {
+    fn visit(&mut self, event_kind: CoverageEventKind) {
         let point = event_kind.point(self.servers.phase, self.servers.in_flight);
         self.points.insert(point);
     }
@@ -53,7 +54,7 @@ impl<'p> CoverageSink<'p> {
         let most = self.in_flight.iter().map(|(_, what)| *what).max();
         self.servers.in_flight = most.unwrap_or_default();
         self.servers.changed(at, trigger);
-        self.visit(CoverageEvent::Changed);
+        self.visit(CoverageEventKind::Changed);
     }
 
     fn net(&mut self, at: Time, note: &TcpEvent<Message>) {
@@ -71,7 +72,7 @@ impl<'p> CoverageSink<'p> {
                 };
                 // The message still counts as in flight, because a fault at this instant would hit
                 // it.
-                self.visit(CoverageEvent::Arrived(receiver, classify(message)));
+                self.visit(CoverageEventKind::Arrived(receiver, classify(message)));
                 let mut in_transit = self.in_flight.iter();
                 let is_it =
                     |(way, what): &(_, _)| way == conn && Some(*what) == critical_class(message);
@@ -115,24 +116,30 @@ impl Sink for CoverageSink<'_> {
             ) => {
                 let end = match verdict {
                     GateVerdict::Passed => None,
-                    GateVerdict::Redirected(gate, _) => Some((*gate, GateAction::Redirects)),
-                    GateVerdict::Postponed(gate) => Some((*gate, GateAction::Postpones)),
-                    GateVerdict::Rejected(gate, _) => Some((*gate, GateAction::Rejects)),
+                    GateVerdict::Redirected(gate, _) => {
+                        Some((*gate, CommandRefusalKind::Redirects))
+                    }
+                    GateVerdict::Postponed(gate) => Some((*gate, CommandRefusalKind::Postpones)),
+                    GateVerdict::Rejected(gate, _) => Some((*gate, CommandRefusalKind::Rejects)),
                 };
-                return self.visit(CoverageEvent::Decided(belief.role, end, purpose(*command)));
+                return self.visit(CoverageEventKind::Decided(
+                    belief.role,
+                    end,
+                    purpose(*command),
+                ));
             }
             Event::Node(node, note) => self.servers.node(at, *node, note),
             Event::Sentinel {
                 by, what, about, ..
             } => self.servers.sentinel(at, *by, *what, *about),
             Event::Fault { kind, from, to, .. } => {
-                self.visit(CoverageEvent::Began(*kind));
+                self.visit(CoverageEventKind::Began(*kind));
                 if let [Some(from), Some(to)] = [*from, *to].map(|host| self.plan.node_at(host)) {
                     self.servers.fault(at, *kind, [from, to]);
                 }
             }
         }
-        self.visit(CoverageEvent::Changed);
+        self.visit(CoverageEventKind::Changed);
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {
@@ -146,13 +153,13 @@ impl Sink for CoverageSink<'_> {
     }
 }
 
-fn purpose(command: CommandKind) -> CommandAccess {
+fn purpose(command: CommandKind) -> CommandReadWriteKind {
     if command.flags().any(Flags::WRITE) {
-        CommandAccess::Writes
+        CommandReadWriteKind::Writes
     } else if command.flags().any(Flags::READ) {
-        CommandAccess::Reads
+        CommandReadWriteKind::Reads
     } else {
-        CommandAccess::Otherwise
+        CommandReadWriteKind::Otherwise
     }
 }
 

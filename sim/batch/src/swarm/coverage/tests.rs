@@ -7,14 +7,15 @@ use rebound_sim::scenario::parse;
 use rebound_sim::world::ScenarioRunner;
 use strum::VariantArray;
 
-use super::point::{CoverageEvent, CoveragePhase, InFlightMessageKind};
+use super::point::{CoverageEventKind, CoveragePhase, InFlightMessageKind};
 use super::*;
 
 #[test]
 fn runs_stay_within_the_domain() {
     let all = CoveragePhase::VARIANTS.iter().flat_map(|phase| {
         let in_flight = InFlightMessageKind::VARIANTS.iter();
-        in_flight.flat_map(move |what| CoverageEvent::all().map(move |seen| (seen, *phase, *what)))
+        in_flight
+            .flat_map(move |what| CoverageEventKind::all().map(move |seen| (seen, *phase, *what)))
     });
     let names: BTreeMap<CoveragePoint, _> = all
         .map(|(seen, phase, what)| (seen.point(phase, what), (seen, phase, what)))
@@ -28,7 +29,7 @@ fn runs_stay_within_the_domain() {
         let mut sink = CoverageSink::new(&plan);
         runner.run(seed, &mut sink);
         let visited = sink.visited().points;
-        let domain = ReachableCoverage::new(&plan, behaviour);
+        let domain = CoverageConstraints::new(&plan, behaviour);
         let points: BTreeSet<CoveragePoint> = domain.points().collect();
         let unknown = names
             .keys()

@@ -8,17 +8,17 @@ use tokio::net::TcpStream;
 use super::relay::{read, write_all};
 use crate::answer::Resp;
 
-pub struct DirectConnection {
+pub struct LiveAdminConnection {
     stream: TcpStream,
     decoder: RespDecoder,
 }
 
-impl DirectConnection {
+impl LiveAdminConnection {
     /// Connects to `port` on loopback.
-    pub async fn open(port: u16) -> std::io::Result<DirectConnection> {
+    pub async fn open(port: u16) -> std::io::Result<LiveAdminConnection> {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
         stream.set_nodelay(true)?;
-        Ok(DirectConnection {
+        Ok(LiveAdminConnection {
             stream,
             decoder: RespDecoder::default(),
         })
@@ -58,7 +58,7 @@ impl DirectConnection {
         self.read_reply().await
     }
 
-    /// Like [`DirectConnection::request`], and returns the text of the reply if it is a bulk string.
+    /// Like [`LiveAdminConnection::request`], and returns the text of the reply if it is a bulk string.
     pub(crate) async fn request_text(&mut self, text: &str) -> std::io::Result<Option<String>> {
         let Resp::Bulk(bytes) = self.request(text).await? else {
             return Ok(None);
@@ -96,7 +96,7 @@ mod tests {
             write_all(&stream, replies).await.expect("a reader");
         };
         let client = async {
-            let mut conn = DirectConnection::open(port).await.expect("a connection");
+            let mut conn = LiveAdminConnection::open(port).await.expect("a connection");
             let commands = ["MULTI", "FAILOVER", "EXEC"].map(|word| vec![word.to_owned()]);
             conn.send(&commands).await.expect("a server");
             let mut replies = Vec::new();

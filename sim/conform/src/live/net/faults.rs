@@ -9,13 +9,13 @@ use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{PathFault, Plan};
 use tokio::sync::Notify;
 
-struct ActiveFault {
+struct ActiveNetworkFault {
     number: u64,
     paths: Vec<(HostId, HostId)>,
     what: PathFault,
 }
 
-struct OpenConnection {
+struct ResettableConnection {
     number: u64,
     ends: (HostId, HostId),
     reset: Rc<Notify>,
@@ -24,8 +24,8 @@ struct OpenConnection {
 /// The active faults and the open connections of all paths.
 #[derive(Default)]
 pub struct LiveNetworkFaults {
-    faults: RefCell<Vec<ActiveFault>>,
-    links: RefCell<Vec<OpenConnection>>,
+    faults: RefCell<Vec<ActiveNetworkFault>>,
+    links: RefCell<Vec<ResettableConnection>>,
     refusing: RefCell<Vec<HostId>>,
     next: Cell<u64>,
     changed: Notify,
@@ -62,7 +62,7 @@ impl LiveNetworkFaults {
     /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::remove_fault`].
     pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
         let number = self.number();
-        self.faults.borrow_mut().push(ActiveFault {
+        self.faults.borrow_mut().push(ActiveNetworkFault {
             number,
             paths,
             what,
@@ -124,7 +124,7 @@ impl LiveNetworkFaults {
     pub fn open(&self, from: HostId, to: HostId) -> ConnectionGuard<'_> {
         let number = self.number();
         let reset = Rc::new(Notify::new());
-        self.links.borrow_mut().push(OpenConnection {
+        self.links.borrow_mut().push(ResettableConnection {
             number,
             ends: (from, to),
             reset: reset.clone(),

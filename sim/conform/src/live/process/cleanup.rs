@@ -46,7 +46,7 @@ pub fn ended(process: Pid) {
 
 /// A temporary directory for the servers of one run.
 #[derive(Debug)]
-pub struct ServerDirectory {
+pub struct ServerTempDir {
     folder: Option<tempfile::TempDir>,
     /// Locked while the directory is in use.
     _in_use: Option<File>,
@@ -75,9 +75,9 @@ fn remove_abandoned() {
     }
 }
 
-impl ServerDirectory {
+impl ServerTempDir {
     /// Creates a temporary directory. The first call also removes abandoned ones.
-    pub fn new() -> Result<ServerDirectory, LiveError> {
+    pub fn new() -> Result<ServerTempDir, LiveError> {
         static FIRST: Once = Once::new();
         FIRST.call_once(remove_abandoned);
         let mut registry = registry();
@@ -89,7 +89,7 @@ impl ServerDirectory {
         // Where locking is unsupported, the directory is never treated as abandoned.
         let in_use = File::create(folder.path().join(IN_USE)).ok();
         let in_use = in_use.filter(|file| file.lock().is_ok());
-        Ok(ServerDirectory {
+        Ok(ServerTempDir {
             folder: Some(folder),
             _in_use: in_use,
         })
@@ -103,7 +103,7 @@ impl ServerDirectory {
     }
 }
 
-impl Drop for ServerDirectory {
+impl Drop for ServerTempDir {
     fn drop(&mut self) {
         if let Some(folder) = self.folder.take() {
             let path = folder.path().to_owned();

@@ -19,7 +19,7 @@ use crate::live::trampoline;
 
 /// A server's place in the topology at its first start.
 #[derive(Clone, Debug)]
-pub enum InitialTopology {
+pub enum InitialServerRole {
     /// The port of its primary, or `None` if it is a primary.
     Following(Option<u16>),
     /// The content of its `nodes.conf`.
@@ -52,7 +52,7 @@ impl LiveProcess {
         (plan, node): (&Plan, NodeId),
         root: &Path,
         ports: ServerPorts,
-        begins: InitialTopology,
+        begins: InitialServerRole,
     ) -> Result<LiveProcess, LiveError> {
         let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
@@ -65,15 +65,15 @@ impl LiveProcess {
         // Speed up the initial sync. The configured delay is set afterwards.
         let mut first_arguments = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
         match (begins, ports.bus) {
-            (InitialTopology::Following(Some(primary)), _) => {
+            (InitialServerRole::Following(Some(primary)), _) => {
                 lines.push(format!("replicaof 127.0.0.1 {primary}"));
             }
-            (InitialTopology::InCluster(nodes), Some(bus)) => {
+            (InitialServerRole::InCluster(nodes), Some(bus)) => {
                 lines.extend(cluster_config::directives(&plan.config, ports, bus, binary));
                 first_arguments.extend(cluster_config::startup_arguments(&plan.config));
                 write_file(&folder, "nodes.conf", &nodes)?;
             }
-            (InitialTopology::Following(None), _) | (InitialTopology::InCluster(_), None) => {}
+            (InitialServerRole::Following(None), _) | (InitialServerRole::InCluster(_), None) => {}
         }
         write_file(&folder, "server.conf", &(lines.join("\n") + "\n"))?;
         Ok(LiveProcess {

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use rebound_sim::valkey::NodeId;
 
-use super::tcp::{self, ProxyRoute};
+use super::tcp::{self, ProxyConnectionParams};
 use crate::live::context::{LiveRunState, bus_proxy_name, node_letter};
 use crate::live::net::listener::ProxyListener;
 use crate::recording::RecordedEvent;
@@ -23,7 +23,7 @@ pub(crate) async fn serve(context: Rc<LiveRunState>, node: NodeId, listener: Pro
             from: Some(node_letter(from)),
         };
         context.record_line(bus_proxy_name(node), event);
-        Some(ProxyRoute {
+        Some(ProxyConnectionParams {
             number: links,
             ends: (context.plan.bus_host(from), context.plan.bus_host(node)),
             recorded_as: Some(bus_proxy_name(node)),

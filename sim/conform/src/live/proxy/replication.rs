@@ -12,12 +12,12 @@ use rebound_sim::valkey::{FailoverState, NodeId, Role};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, mpsc};
 
-use super::tcp::{self, ProxyRoute};
+use super::tcp::{self, ProxyConnectionParams};
 use crate::answer::Resp;
 use crate::live::context::node_letter;
 use crate::live::net::listener::ProxyListener;
 use crate::live::net::relay::{EmulatedPathDirection, collect, deliver, write_all};
-use crate::live::timeline::{LiveTimeline, ReplySignal};
+use crate::live::timeline::{LiveTimelineExecutor, ReplySignal};
 use crate::recording::{ProxyDirection, RecordedEvent};
 
 /// A request or a reply in a replication handshake.
@@ -28,7 +28,7 @@ enum ReplicationHandshakeMessage {
 }
 
 /// The handshake state of a proxied replication connection.
-struct ReplicationConnection {
+struct ProxiedHandshakeState {
     number: u32,
     from: NodeId,
     to: NodeId,
@@ -63,7 +63,7 @@ fn recorded_prefix(bytes: &[u8]) -> String {
 }
 
 /// Accepts connections from other servers and Sentinels until the run ends.
-pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: ProxyListener) {
+pub async fn serve(timeline: Rc<LiveTimelineExecutor>, node: NodeId, mut listener: ProxyListener) {
     let mut links = 0;
     let proxy_name = format!("P{}", node_letter(node));
     let context = timeline.context.clone();
@@ -83,7 +83,7 @@ pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: Proxy
         };
         if let Some(sentinel) = context.connecting_sentinel(peer.ip()) {
             let ends = (context.plan.sentinel_host(sentinel), context.host(node));
-            let link = ProxyRoute::unrecorded(ends, context.node(node).ports.own);
+            let link = ProxyConnectionParams::unrecorded(ends, context.node(node).ports.own);
             tokio::task::spawn_local(tcp::forward_connection(context.clone(), link, stream));
             continue;
         }
@@ -102,11 +102,11 @@ pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: Proxy
 /// Records a new connection. If it comes from a primary that was sent `FAILOVER`, that primary has
 /// just become a replica.
 fn open_connection(
-    timeline: &LiveTimeline,
+    timeline: &LiveTimelineExecutor,
     number: u32,
     from: NodeId,
     to: NodeId,
-) -> ReplicationConnection {
+) -> ProxiedHandshakeState {
     let context = &timeline.context;
     let told_apart = context.node(from).ports.from.is_some();
     let event = RecordedEvent::PxAccept {
@@ -128,7 +128,7 @@ fn open_connection(
         }
         triggered.extend(timeline.role(from, Role::Replica, context.now()));
     }
-    ReplicationConnection {
+    ProxiedHandshakeState {
         number,
         from,
         to,
@@ -154,13 +154,13 @@ async fn await_replies(answers: Vec<ReplySignal>) {
 }
 
 async fn forward_connection(
-    timeline: Rc<LiveTimeline>,
-    link: ReplicationConnection,
+    timeline: Rc<LiveTimelineExecutor>,
+    link: ProxiedHandshakeState,
     near: TcpStream,
 ) {
     let context = &timeline.context;
     let proxy_name = format!("P{}", node_letter(link.to));
-    let route = ProxyRoute {
+    let route = ProxyConnectionParams {
         number: link.number,
         ends: (context.host(link.from), context.host(link.to)),
         recorded_as: Some(proxy_name.clone()),
@@ -181,8 +181,8 @@ async fn forward_connection(
 }
 
 async fn forward_lane(
-    timeline: &LiveTimeline,
-    link: &ReplicationConnection,
+    timeline: &LiveTimelineExecutor,
+    link: &ProxiedHandshakeState,
     proxy_name: &str,
     lane: EmulatedPathDirection<'_>,
     from: (Vec<u8>, &TcpStream),
@@ -241,7 +241,7 @@ async fn forward_lane(
 }
 
 /// Parses the handshake requests in `bytes`.
-fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
+fn parse_requests(link: &ProxiedHandshakeState, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
     let mut decoder = link.requests.borrow_mut();
     decoder.push(bytes);
     let mut items = Vec::new();
@@ -271,7 +271,7 @@ fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<Replication
 }
 
 /// Parses the handshake replies in `bytes`.
-fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
+fn parse_replies(link: &ProxiedHandshakeState, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
     let mut items = Vec::new();
     if link.streams.get() {
         return items;
@@ -296,8 +296,8 @@ fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<ReplicationH
 
 /// Fires the triggers that wait for a node to send these items, before they are forwarded.
 fn before_forwarding(
-    timeline: &LiveTimeline,
-    link: &ReplicationConnection,
+    timeline: &LiveTimelineExecutor,
+    link: &ProxiedHandshakeState,
     items: &[ReplicationHandshakeMessage],
 ) -> Vec<ReplySignal> {
     let mut due = Vec::new();
@@ -329,8 +329,8 @@ fn before_forwarding(
 
 /// Observes forwarded items, and fires the triggers that wait for a node to receive them.
 fn after_forwarding(
-    timeline: &LiveTimeline,
-    link: &ReplicationConnection,
+    timeline: &LiveTimelineExecutor,
+    link: &ProxiedHandshakeState,
     items: Vec<ReplicationHandshakeMessage>,
 ) {
     let context = &timeline.context;

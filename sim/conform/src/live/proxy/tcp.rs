@@ -17,7 +17,7 @@ use crate::live::process::server::LiveProcess;
 use crate::recording::{ProxyDirection, RecordedEvent};
 
 /// The parameters of one proxied connection.
-pub(crate) struct ProxyRoute {
+pub(crate) struct ProxyConnectionParams {
     /// The connection's number at this proxy.
     pub number: u32,
     /// The connecting host and the accepting host.
@@ -28,10 +28,10 @@ pub(crate) struct ProxyRoute {
     pub port: u16,
 }
 
-impl ProxyRoute {
+impl ProxyConnectionParams {
     /// Returns the parameters of a connection that the recording omits.
-    pub(crate) fn unrecorded(ends: (HostId, HostId), port: u16) -> ProxyRoute {
-        ProxyRoute {
+    pub(crate) fn unrecorded(ends: (HostId, HostId), port: u16) -> ProxyConnectionParams {
+        ProxyConnectionParams {
             number: 0,
             ends,
             recorded_as: None,
@@ -50,7 +50,7 @@ pub(crate) async fn serve(
     context: &Rc<LiveRunState>,
     (whose, server): (&str, &RefCell<LiveProcess>),
     mut listener: ProxyListener,
-    mut link_from: impl FnMut(IpAddr) -> Option<ProxyRoute>,
+    mut link_from: impl FnMut(IpAddr) -> Option<ProxyConnectionParams>,
 ) {
     loop {
         let runs = server.borrow_mut().is_running();
@@ -70,7 +70,7 @@ pub(crate) async fn serve(
 /// Forwards both directions until one end closes.
 pub(crate) async fn forward_connection(
     context: Rc<LiveRunState>,
-    link: ProxyRoute,
+    link: ProxyConnectionParams,
     near: TcpStream,
 ) {
     let held = context.paths.open(link.ends.0, link.ends.1);
@@ -82,7 +82,7 @@ pub(crate) async fn forward_connection(
 /// end closes or `reset` completes.
 pub(super) async fn relay_connection(
     context: &LiveRunState,
-    link: &ProxyRoute,
+    link: &ProxyConnectionParams,
     near: TcpStream,
     reset: impl Future<Output = ()>,
     forward_lane: impl AsyncFn(EmulatedPathDirection<'_>, (Vec<u8>, &TcpStream), &TcpStream),

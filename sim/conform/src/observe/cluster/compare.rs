@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, POLL};
 use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
-use crate::observe::containment::{MilestoneDuration, ModelFacts};
+use crate::observe::containment::{ModelObservationTable, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
@@ -92,7 +92,8 @@ impl IndexedClusterHistory<'_> {
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
-    let in_model = ModelFacts::with_values(model.iter().map(IndexedClusterHistory::events));
+    let in_model =
+        ModelObservationTable::with_values(model.iter().map(IndexedClusterHistory::events));
     let differences = recorded.iter().flat_map(|run| {
         let slack = run.history.late + POLL + DELAYED_ACK;
         let is_due = |latest| latest + slack < run.history.end;
@@ -181,7 +182,7 @@ fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
 }
 
 /// Returns the time from its cause for each milestone that has one.
-fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<MilestoneDuration> {
+fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
     let mut phases = Vec::new();
     for (index, (then, later)) in run.keyed.iter().enumerate() {
         let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
@@ -256,7 +257,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<MilestoneDuration> {
             | ClusterMilestoneKind::Accepts
             | ClusterMilestoneKind::Promoted => (None, 0.0),
         };
-        phases.extend(from.map(|from| MilestoneDuration {
+        phases.extend(from.map(|from| TimeToMilestone {
             what: then.clone(),
             at: later.at,
             took: later.at - from,
@@ -337,7 +338,8 @@ fn compare_value(
     model: IndexedRuns<'_>,
     of: impl Fn(&IndexedClusterHistory<'_>) -> String,
 ) -> Option<ModelDifference> {
-    let in_model = ModelFacts::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
+    let in_model =
+        ModelObservationTable::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
     in_model.value_difference(run.history.end, format!("{what}{}", of(run)))
 }
 

@@ -339,15 +339,15 @@ pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a s
 }
 
 /// The times of successful writes, grouped by the initial owner of their slot.
-pub(super) struct ShardWrites<'a> {
+pub(super) struct ShardWriteTimes<'a> {
     slots: &'a [((u16, u16), String)],
     at: BTreeMap<&'a str, Vec<Millis>>,
     last: Millis,
 }
 
-impl<'a> ShardWrites<'a> {
-    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> ShardWrites<'a> {
-        ShardWrites {
+impl<'a> ShardWriteTimes<'a> {
+    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> ShardWriteTimes<'a> {
+        ShardWriteTimes {
             slots,
             at: BTreeMap::new(),
             last: 0.0,

@@ -5,7 +5,7 @@ use rebound_sim::scenario::{Plan, StepTiming};
 
 use super::compare::compare_histories;
 use super::history::{ClusterHistory, ClusterMilestoneKind};
-use super::trace::ClusterTrace;
+use super::trace::ClusterTraceSink;
 use crate::agreement::ComparedAspect;
 use crate::recording::{RecordedEvent, RecordingFileLine, paired_time};
 
@@ -48,7 +48,7 @@ pub(crate) fn model_history(
     plan: &Plan,
     begins: Time,
     seed: u64,
-    trace: &ClusterTrace,
+    trace: &ClusterTraceSink,
 ) -> ClusterHistory {
     let since = first_step(plan, begins);
     let mut history =

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
-use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWrites};
+use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWriteTimes};
 use crate::observe::statistics::Millis;
 use crate::recording::{
-    ClusterNodesEntry, FailedAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
+    ClusterNodesEntry, FailedCommandAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
 };
 
 /// The beginnings of log lines that name a milestone without further details.
@@ -164,7 +164,7 @@ impl ClusterHistory {
         };
         let (ids, slots) = history.read_topology(recording, &name_of);
         let mut unparsed = Vec::new();
-        let mut served = ShardWrites::new(&slots);
+        let mut served = ShardWriteTimes::new(&slots);
         history.end = Millis::INFINITY;
         let mut asked = false;
         let mut had: BTreeSet<(String, String)> = BTreeSet::new();
@@ -287,7 +287,9 @@ impl ClusterHistory {
         let redirects = hops
             .iter()
             .map(|RecordedRedirect(by, _, text)| (by, &**text));
-        let failures = errs.iter().map(|FailedAttempt(by, _, text)| (by, &**text));
+        let failures = errs
+            .iter()
+            .map(|FailedCommandAttempt(by, _, text)| (by, &**text));
         let errors = failures.filter(|(_, text)| text.starts_with('-'));
         let last = last.as_str().map(|text| (node, text));
         let describe = |(by, text): (&String, &str)| (name_of(by), describe_reply(&verb, text));
@@ -316,10 +318,13 @@ fn describe_reply(verb: &str, text: &str) -> String {
 }
 
 /// Returns the longest chain of redirects without a failed attempt in between.
-fn longest_chain(hops: &[RecordedRedirect], errs: &[FailedAttempt]) -> u32 {
+fn longest_chain(hops: &[RecordedRedirect], errs: &[FailedCommandAttempt]) -> u32 {
     let hops = hops.iter().map(|RecordedRedirect(_, at, _)| (*at, true));
     let mut steps: Vec<(f64, bool)> = hops
-        .chain(errs.iter().map(|FailedAttempt(_, at, _)| (*at, false)))
+        .chain(
+            errs.iter()
+                .map(|FailedCommandAttempt(_, at, _)| (*at, false)),
+        )
         .collect();
     steps.sort_by(|a, b| a.0.total_cmp(&b.0));
     let rows = steps.split(|(_, redirect)| !redirect);

@@ -24,18 +24,20 @@ pub use compare::{compare_distributions, compare_histories};
 pub use history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind};
 pub use live::live_history;
 pub(crate) use live::{compare_live, model_history};
-pub use manual::compare::{FactSets, SampleCoverage, compare_manual_failovers, fact_sets, facts};
+pub use manual::compare::{
+    AssumedSampleCoverage, FactSets, compare_manual_failovers, fact_sets, facts,
+};
 pub use manual::model::model_runs;
 pub(crate) use manual::recorded::is_cluster;
 pub use manual::recorded::read_manual_failover;
 pub use manual::run::{
-    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
 };
 pub use manual::{SEEDS, bus_paths, compare_manual_recording};
 pub(crate) use recorded::compare_any_recording;
 pub use recorded::{compare_recordings, histories};
 pub use script::has_topology;
-pub use trace::ClusterTrace;
+pub use trace::ClusterTraceSink;
 
 #[doc(hidden)]
 pub use crate::compat::cluster::*;

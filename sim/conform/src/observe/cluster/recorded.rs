@@ -9,8 +9,8 @@ use rebound_sim::{ScenarioRunner, scenario};
 
 use super::compare::{compare_distributions, compare_histories};
 use super::history::ClusterHistory;
-use super::script::ClusterScript;
-use super::trace::ClusterTrace;
+use super::script::RecordedClusterScenario;
+use super::trace::ClusterTraceSink;
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::observe::containment::compare_with_more_runs;
 use crate::observe::live_plan::use_loopback_tcp;
@@ -31,7 +31,7 @@ pub(crate) fn compare_any_recording(
     recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
-    let script = ClusterScript::of(recording)?;
+    let script = RecordedClusterScenario::of(recording)?;
     if !script.is_complete {
         return Ok(skipped_lines(&script, Vec::new()));
     }
@@ -55,7 +55,7 @@ pub fn compare_recordings(
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
     let (mut recorded, mut model) = (Vec::new(), Vec::new());
     for (index, recording) in (0..).zip(recordings) {
-        let script = ClusterScript::of(recording)?;
+        let script = RecordedClusterScenario::of(recording)?;
         if !script.is_complete {
             return Ok(Vec::new());
         }
@@ -69,7 +69,7 @@ pub fn compare_recordings(
 
 /// Runs a script in the model once for each number in `runs`.
 fn model_histories(
-    script: &ClusterScript,
+    script: &RecordedClusterScenario,
     behaviour: &'static Behaviour,
     runs: std::ops::Range<u64>,
 ) -> Result<Vec<ClusterHistory>, RecordingError> {
@@ -81,7 +81,7 @@ fn model_histories(
         use_loopback_tcp(&mut plan, script.is_proxied());
         let plan = Arc::new(plan);
         let since = Time((script.start(run) * 1e6) as u64);
-        let mut trace = ClusterTrace::default();
+        let mut trace = ClusterTraceSink::default();
         ScenarioRunner::new(plan.clone(), behaviour).run(run, &mut trace);
         let name = format!("the model's run {run}");
         let history = ClusterHistory::from_trace(name, &plan, since, trace.records());
@@ -99,7 +99,7 @@ pub fn histories(
     behaviour: &'static Behaviour,
     runs: u64,
 ) -> Result<(ClusterHistory, Vec<ClusterHistory>), RecordingError> {
-    let script = ClusterScript::of(recording)?;
+    let script = RecordedClusterScenario::of(recording)?;
     let (history, _) = recorded_history(recording, &script);
     Ok((history, model_histories(&script, behaviour, 0..runs)?))
 }
@@ -107,14 +107,17 @@ pub fn histories(
 /// Returns the history of a recording and the log lines that could not be parsed.
 fn recorded_history(
     recording: &[RecordingFileLine],
-    script: &ClusterScript,
+    script: &RecordedClusterScenario,
 ) -> (ClusterHistory, Vec<(f64, String)>) {
     let name = run_name(recording);
     ClusterHistory::recorded(name, recording, script.begins, str::to_lowercase)
 }
 
 /// Returns one row, with times, for each kind of line that was skipped or could not be parsed.
-fn skipped_lines(script: &ClusterScript, unparsed: Vec<(f64, String)>) -> Vec<ComparedAspect> {
+fn skipped_lines(
+    script: &RecordedClusterScenario,
+    unparsed: Vec<(f64, String)>,
+) -> Vec<ComparedAspect> {
     let unparsed = unparsed.into_iter();
     let unparsed = unparsed.map(|(at, what)| (at, format!("the log's line {what}")));
     let mut kinds: BTreeMap<String, Vec<f64>> = BTreeMap::new();

@@ -11,7 +11,7 @@ use crate::recording::error::RecordingError;
 use crate::recording::{RecordedEvent, RecordingFileLine, end_time, paired_time};
 
 /// The script of a cluster recording.
-pub struct ClusterScript {
+pub struct RecordedClusterScenario {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub begins: Millis,
     /// The time and description of each line that is unknown or cannot be reproduced.
@@ -51,12 +51,12 @@ pub fn has_topology(recording: &[RecordingFileLine]) -> bool {
     lines.any(|line| matches!(line.event, RecordedEvent::Node { .. }))
 }
 
-impl ClusterScript {
+impl RecordedClusterScenario {
     /// Reads the script of a recording.
     ///
     /// # Errors
     /// Fails if the recording has no action on the cluster.
-    pub fn of(recording: &[RecordingFileLine]) -> Result<ClusterScript, RecordingError> {
+    pub fn of(recording: &[RecordingFileLine]) -> Result<RecordedClusterScenario, RecordingError> {
         let paired = paired_time(recording);
         let mut running = recording.iter().filter(|line| line.t >= paired);
         let Some(begins) = running.find(|line| is_action(line)) else {
@@ -67,7 +67,7 @@ impl ClusterScript {
         };
         let begins = begins.t;
         let lasts = end_time(recording).unwrap_or(0.0) - begins;
-        let mut script = ClusterScript {
+        let mut script = RecordedClusterScenario {
             begins,
             skipped: Vec::new(),
             is_complete: true,
@@ -335,7 +335,7 @@ fn is_action(line: &RecordingFileLine) -> bool {
 /// becomes a closed-loop group. A client that sends every command to the same node first becomes
 /// one one-shot client for each command.
 fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<Value> {
-    struct ClientActivity<'a> {
+    struct RecordedClientStats<'a> {
         readonly: bool,
         starts: BTreeSet<&'a str>,
         redirected: usize,
@@ -343,7 +343,7 @@ fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<
         think_times: Vec<Millis>,
         last: Millis,
     }
-    let mut known: BTreeMap<&str, ClientActivity<'_>> = BTreeMap::new();
+    let mut known: BTreeMap<&str, RecordedClientStats<'_>> = BTreeMap::new();
     for line in recording {
         let RecordedEvent::Op {
             kind,
@@ -359,7 +359,7 @@ fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<
         if line.t < begins || line.t > end {
             continue;
         }
-        let client = known.entry(&line.who).or_insert(ClientActivity {
+        let client = known.entry(&line.who).or_insert(RecordedClientStats {
             readonly: kind.ends_with("+ro"),
             starts: BTreeSet::new(),
             redirected: 0,

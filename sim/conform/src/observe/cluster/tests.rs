@@ -5,7 +5,7 @@ use std::path::Path;
 
 use rebound_sim::valkey::{Behaviour, HashSlot};
 
-use super::script::ClusterScript;
+use super::script::RecordedClusterScenario;
 use super::*;
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::{ModelAgreement, compare_recording, parse};
@@ -166,7 +166,8 @@ fn bus_holds_and_epoch_bumps_become_timeline_steps() {
     let lines = text
         .lines()
         .map(|line| serde_json::from_str(line).expect(line));
-    let script = ClusterScript::of(&lines.collect::<Vec<RecordingFileLine>>()).expect("a script");
+    let script =
+        RecordedClusterScenario::of(&lines.collect::<Vec<RecordingFileLine>>()).expect("a script");
     assert!(script.is_complete, "{:?}", script.skipped);
     let scenario = script.scenario(0);
     for done in [

@@ -7,18 +7,18 @@ use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualFailoverEnd, NodeId,
+    ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualFailoverOutcome, NodeId,
     Reply, Resync, Role, ServerEvent,
 };
 
-use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWrites};
+use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWriteTimes};
 use crate::observe::statistics::Millis;
 
 /// A sink that keeps all trace records except the network's.
 #[derive(Default)]
-pub struct ClusterTrace(Vec<Record>);
+pub struct ClusterTraceSink(Vec<Record>);
 
-impl Sink for ClusterTrace {
+impl Sink for ClusterTraceSink {
     fn record(&mut self, record: &Record) {
         if !matches!(record.event, Event::Net(_)) {
             self.0.push(*record);
@@ -26,7 +26,7 @@ impl Sink for ClusterTrace {
     }
 }
 
-impl ClusterTrace {
+impl ClusterTraceSink {
     /// Returns the records in time order.
     pub fn records(&self) -> &[Record] {
         &self.0
@@ -47,7 +47,7 @@ struct TracedCommand {
 
 /// The state of the nodes at the current position in the trace.
 #[derive(Default)]
-struct TracedNodes {
+struct TracedNodeStates {
     roles: BTreeMap<NodeId, Role>,
     /// Nodes that have joined another shard and have not sent `PSYNC` yet.
     joined: BTreeSet<NodeId>,
@@ -76,9 +76,9 @@ impl ClusterHistory {
             slots.extend(ranges.iter().map(|(a, b)| ((a.0, b.0), name_of(node))));
         }
         let keys_per_tag = plan.cluster.as_ref().map_or(1, |c| c.keys_per_tag);
-        let mut served = ShardWrites::new(&slots);
+        let mut served = ShardWriteTimes::new(&slots);
         let mut open = BTreeMap::new();
-        let mut traced = TracedNodes::default();
+        let mut traced = TracedNodeStates::default();
         for record in records {
             let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
@@ -158,7 +158,7 @@ impl ClusterHistory {
     fn read_server_event(
         &mut self,
         plan: &Plan,
-        traced: &mut TracedNodes,
+        traced: &mut TracedNodeStates,
         at: Millis,
         node: NodeId,
         note: ServerEvent,
@@ -287,8 +287,8 @@ fn milestone_of(
             ClusterMilestoneKind::Pauses(name_of(replica))
         }
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualFailoverEnd::Over => return None,
-            ManualFailoverEnd::TimedOut => ClusterMilestoneKind::TimesOut,
+            ManualFailoverOutcome::Over => return None,
+            ManualFailoverOutcome::TimedOut => ClusterMilestoneKind::TimesOut,
         },
         ClusterEvent::EpochTaken { epoch, .. } => ClusterMilestoneKind::TakesEpoch(epoch),
         ClusterEvent::SlotsMoved { to, .. } => ClusterMilestoneKind::Learns(name_of(to)),

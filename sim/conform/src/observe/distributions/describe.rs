@@ -3,21 +3,21 @@
 use rebound_sim::scenario::Plan;
 
 use super::MetricComparison;
-use super::measurements::{ClientCounter, RunMetric, TO_THE_END};
+use super::measurements::{ClientMetricKind, LiveMetricKey, TO_THE_END};
 use crate::agreement::{ModelDifference, difference};
 
-impl RunMetric {
+impl LiveMetricKey {
     /// Returns the title of the table row that the metric belongs to.
     pub(super) fn row(&self, plan: &Plan) -> String {
         match self {
-            RunMetric::Phase(node, ..) => {
+            LiveMetricKey::Phase(node, ..) => {
                 format!("{}: time spent in each state", plan.node_name(*node))
             }
-            RunMetric::Tries(from, to) => {
+            LiveMetricKey::Tries(from, to) => {
                 let (from, to) = (plan.node_name(*from), plan.node_name(*to));
                 format!("{from} to {to}: number of handshakes")
             }
-            RunMetric::Clients(group, _) => {
+            LiveMetricKey::Clients(group, _) => {
                 let name = &plan.groups[*group].name;
                 format!("{name}: numbers of redirects and errors")
             }
@@ -27,11 +27,11 @@ impl RunMetric {
     /// Returns the metric's name within its row.
     fn name(&self) -> String {
         match self {
-            RunMetric::Phase(_, state, 1) => state.clone(),
-            RunMetric::Phase(_, state, time) => format!("{state}, time {time}"),
-            RunMetric::Tries(..) => "handshakes".to_owned(),
-            RunMetric::Clients(_, ClientCounter::Redirects) => "redirects".to_owned(),
-            RunMetric::Clients(_, ClientCounter::Errors) => "errors".to_owned(),
+            LiveMetricKey::Phase(_, state, 1) => state.clone(),
+            LiveMetricKey::Phase(_, state, time) => format!("{state}, time {time}"),
+            LiveMetricKey::Tries(..) => "handshakes".to_owned(),
+            LiveMetricKey::Clients(_, ClientMetricKind::Redirects) => "redirects".to_owned(),
+            LiveMetricKey::Clients(_, ClientMetricKind::Errors) => "errors".to_owned(),
         }
     }
 }
@@ -60,11 +60,11 @@ fn rounded(probability: f64) -> String {
     format!("{probability:.0$}", digits as usize)
 }
 
-impl RunMetric {
+impl LiveMetricKey {
     /// Describes a sample: its range and median, and the runs in which a phase is absent or never
     /// ends.
     fn describe(&self, values: &[u64]) -> String {
-        let RunMetric::Phase(..) = self else {
+        let LiveMetricKey::Phase(..) = self else {
             return range(values.to_vec(), 1, "");
         };
         let count = |wanted: u64| values.iter().filter(|value| **value == wanted).count();

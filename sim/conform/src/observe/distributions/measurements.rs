@@ -18,17 +18,17 @@ pub(super) const BRIEF: [Duration; 2] = [Duration::millis(10), Duration::millis(
 
 /// A quantity that has one value in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum RunMetric {
+pub(super) enum LiveMetricKey {
     /// The time that a node spends in a state on its nth visit.
     Phase(NodeId, String, u32),
     /// The number of handshakes that one node starts with another.
     Tries(NodeId, NodeId),
     /// A count over the clients of a group.
-    Clients(usize, ClientCounter),
+    Clients(usize, ClientMetricKind),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ClientCounter {
+pub(super) enum ClientMetricKind {
     /// Redirects followed, at most three for each command, because the speed of a bounce depends on
     /// the machine.
     Redirects,
@@ -40,34 +40,34 @@ pub(super) enum ClientCounter {
 pub(super) const TO_THE_END: u64 = u64::MAX;
 
 /// The values of a run, in nanoseconds or as counts. An absent value is zero.
-pub(super) type MetricValues = BTreeMap<RunMetric, u64>;
+pub(super) type MetricValues = BTreeMap<LiveMetricKey, u64>;
 
 /// The phase durations and event counts of one run.
 #[derive(Clone, Debug)]
-pub struct RunMeasurements {
+pub struct PhaseTimesAndCounts {
     /// One set for each threshold in [`BRIEF`].
     pub(super) values: [MetricValues; BRIEF.len()],
     /// The error of the durations.
     pub(super) late: Duration,
 }
 
-impl RunMeasurements {
+impl PhaseTimesAndCounts {
     /// Measures a finished run on a machine whose largest lag was `late`.
-    pub(crate) fn of(plan: &Plan, observed: &ObservedRun, late: Duration) -> RunMeasurements {
+    pub(crate) fn of(plan: &Plan, observed: &ObservedRun, late: Duration) -> PhaseTimesAndCounts {
         let mut counts = MetricValues::new();
         for (from, to, _) in observed.exchanges.keys() {
-            *counts.entry(RunMetric::Tries(*from, *to)).or_default() += 1;
+            *counts.entry(LiveMetricKey::Tries(*from, *to)).or_default() += 1;
         }
         let mut count = |group, counter, count| {
-            let metric = RunMetric::Clients(group, counter);
+            let metric = LiveMetricKey::Clients(group, counter);
             *counts.entry(metric).or_default() += count;
         };
         for ((group, _), often) in &observed.commands {
-            count(*group, ClientCounter::Redirects, often.redirects);
+            count(*group, ClientMetricKind::Redirects, often.redirects);
         }
         for (client, _) in observed.run().clients() {
             let failed = observed.run().client_state(client).failed;
-            count(plan.group_of(client.0).0, ClientCounter::Errors, failed);
+            count(plan.group_of(client.0).0, ClientMetricKind::Errors, failed);
         }
         let values = BRIEF.map(|brief| {
             let mut values = counts.clone();
@@ -78,7 +78,7 @@ impl RunMeasurements {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();
                         *time += 1;
-                        values.insert(RunMetric::Phase(node, state.to_owned(), *time), lasts);
+                        values.insert(LiveMetricKey::Phase(node, state.to_owned(), *time), lasts);
                     }
                 }
             }
@@ -86,7 +86,7 @@ impl RunMeasurements {
         });
         let states = observed.states.iter().flatten();
         let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
-        RunMeasurements {
+        PhaseTimesAndCounts {
             values,
             late: Duration(late.0 + START_JITTER.times(starts as u64).0),
         }

@@ -22,9 +22,9 @@ use super::observed::ObservedRun;
 use super::statistics::holm;
 use super::statistics::kuiper::{MeasurementWithBounds, probability};
 use crate::agreement::{self, ComparedAspect, observation};
-use measurements::{RunMetric, TO_THE_END};
+use measurements::{LiveMetricKey, TO_THE_END};
 
-pub use measurements::RunMeasurements;
+pub use measurements::PhaseTimesAndCounts;
 
 #[doc(hidden)]
 pub use crate::compat::distributions::*;
@@ -46,7 +46,7 @@ const COUNT_TOLERANCE: u64 = 3;
 pub fn compare(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
-    real: &[RunMeasurements],
+    real: &[PhaseTimesAndCounts],
 ) -> Vec<ComparedAspect> {
     if real.len() < MIN_RUNS {
         return not_compared(format!("only {} of the {MIN_RUNS} runs needed", real.len()));
@@ -55,11 +55,11 @@ pub fn compare(
     let later = Arc::new(later);
     let mut runner = ScenarioRunner::new(later.clone(), behaviour);
     let seeds = real.len() * SEEDS.div_ceil(real.len());
-    let model: Vec<RunMeasurements> = (0..seeds as u64)
+    let model: Vec<PhaseTimesAndCounts> = (0..seeds as u64)
         .map(|seed| {
             let mut observed = ObservedRun::new(&later, begins);
             runner.run(seed, &mut observed);
-            RunMeasurements::of(&later, &observed, Duration::ZERO)
+            PhaseTimesAndCounts::of(&later, &observed, Duration::ZERO)
         })
         .collect();
     compare_samples(plan, real, &model)
@@ -75,7 +75,7 @@ pub fn not_compared(why: String) -> Vec<ComparedAspect> {
 
 /// The samples and the test result of one metric.
 struct MetricComparison<'a> {
-    metric: &'a RunMetric,
+    metric: &'a LiveMetricKey,
     real: Vec<u64>,
     model: Vec<u64>,
     /// The p-value, or `None` if all values are equal within their error.
@@ -84,12 +84,12 @@ struct MetricComparison<'a> {
 
 fn compare_samples(
     plan: &Plan,
-    real: &[RunMeasurements],
-    model: &[RunMeasurements],
+    real: &[PhaseTimesAndCounts],
+    model: &[PhaseTimesAndCounts],
 ) -> Vec<ComparedAspect> {
     let runs = real.iter().chain(model);
     let metrics = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
-    let metrics: BTreeSet<&RunMetric> = metrics.collect();
+    let metrics: BTreeSet<&LiveMetricKey> = metrics.collect();
     let compared = metrics.into_iter().map(|one| one.compare(real, model));
     let compared: Vec<MetricComparison<'_>> = compared.collect();
     let p_values = compared.iter().filter_map(|one| one.probability);
@@ -106,13 +106,13 @@ fn compare_samples(
     .collect()
 }
 
-impl RunMetric {
+impl LiveMetricKey {
     /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
     fn bounds(&self, measured: u64, late: Duration) -> MeasurementWithBounds {
         let by = match self {
-            RunMetric::Phase(..) if measured == TO_THE_END => 0,
-            RunMetric::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
-            RunMetric::Tries(..) | RunMetric::Clients(..) => measured / COUNT_TOLERANCE,
+            LiveMetricKey::Phase(..) if measured == TO_THE_END => 0,
+            LiveMetricKey::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
+            LiveMetricKey::Tries(..) | LiveMetricKey::Clients(..) => measured / COUNT_TOLERANCE,
         };
         MeasurementWithBounds {
             least: measured.saturating_sub(by),
@@ -123,12 +123,17 @@ impl RunMetric {
 
     /// Tests the metric with each threshold for brief phases, and returns the less significant
     /// result.
-    fn compare(&self, real: &[RunMeasurements], model: &[RunMeasurements]) -> MetricComparison<'_> {
+    fn compare(
+        &self,
+        real: &[PhaseTimesAndCounts],
+        model: &[PhaseTimesAndCounts],
+    ) -> MetricComparison<'_> {
         let latest = real.iter().map(|run| run.late).max().unwrap_or_default();
         let [one, other] = [0, 1].map(|brief| {
-            let value = |run: &RunMeasurements| run.values[brief].get(self).copied().unwrap_or(0);
+            let value =
+                |run: &PhaseTimesAndCounts| run.values[brief].get(self).copied().unwrap_or(0);
             let values =
-                |runs: &[RunMeasurements]| -> Vec<u64> { runs.iter().map(value).collect() };
+                |runs: &[PhaseTimesAndCounts]| -> Vec<u64> { runs.iter().map(value).collect() };
             let blurred = real.iter().map(|run| self.bounds(value(run), run.late));
             let blurred: Vec<MeasurementWithBounds> = blurred.collect();
             let (real, model) = (values(real), values(model));

@@ -7,7 +7,7 @@ use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
-use crate::AspectOutcome;
+use crate::ConformanceOutcome;
 use crate::observe::statistics::kuiper::{MeasurementWithBounds, probability, statistic};
 
 /// A primary restarts, and its replica's cron decides when the replica reconnects.
@@ -44,7 +44,7 @@ impl Sink for Late<'_> {
 }
 
 /// Measures these model runs as polls would see them.
-fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
+fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<PhaseTimesAndCounts> {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let (plan, begins) = after_warm_up(plan);
     let plan = &Arc::new(plan);
@@ -57,7 +57,7 @@ fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
             at: Time::ZERO,
         };
         runner.run(seed, &mut late);
-        RunMeasurements::of(plan, &late.seen, Duration::ZERO)
+        PhaseTimesAndCounts::of(plan, &late.seen, Duration::ZERO)
     };
     seeds.map(one).collect()
 }
@@ -118,7 +118,7 @@ fn few_runs_are_not_compared() {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let found = compare(&plan, behaviour, &runs(&plan, 0..4));
     let why = "only 4 of the 5 runs needed".to_owned();
-    assert_eq!(found[0].outcome, AspectOutcome::NotCompared { why });
+    assert_eq!(found[0].outcome, ConformanceOutcome::NotCompared { why });
     assert_eq!(found.len(), 1);
 }
 
@@ -140,7 +140,7 @@ fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
 
 /// Returns the p-value for these durations of a phase.
 fn of_phase(real: &[u64], model: &[u64]) -> f64 {
-    let phase = RunMetric::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
+    let phase = LiveMetricKey::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
     let real: Vec<MeasurementWithBounds> = real
         .iter()
         .map(|value| phase.bounds(*value, Duration::ZERO))

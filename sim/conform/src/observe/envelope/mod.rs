@@ -17,12 +17,12 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::ScenarioRunner;
 
-use super::cluster::{self, ClusterHistory, ClusterTrace};
-use super::containment::{ModelFacts, compare_with_growing_sample};
+use super::cluster::{self, ClusterHistory, ClusterTraceSink};
+use super::containment::{ModelObservationTable, compare_with_growing_sample};
 use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
-use super::sentinels::{self, SentinelHistory, SentinelTrace};
+use super::sentinels::{self, SentinelHistory, SentinelTraceSink};
 use crate::agreement::{ComparedAspect, difference, observation};
 use crate::recording::ms;
 
@@ -40,7 +40,7 @@ const MAX_CLUSTER_SEEDS: u64 = 160;
 const SLACK: Duration = Duration::millis(40);
 
 /// The observable results of one model run.
-struct ModelRun {
+struct ModelRunResult {
     observed: ObservedRun,
     /// The number of findings of each check that has any.
     totals: BTreeMap<CheckId, u64>,
@@ -54,8 +54,8 @@ struct ModelRun {
 struct RunObserver {
     observed: ObservedRun,
     tolerant: Checks,
-    cluster_trace: Option<ClusterTrace>,
-    sentinel_trace: Option<SentinelTrace>,
+    cluster_trace: Option<ClusterTraceSink>,
+    sentinel_trace: Option<SentinelTraceSink>,
 }
 
 impl Sink for RunObserver {
@@ -85,7 +85,7 @@ fn with_polling_slack(plan: &Plan) -> Arc<Plan> {
 }
 
 /// The model's runs of one scenario, against which live runs are compared.
-pub struct ModelRunEnvelope {
+pub struct ReferenceModelRuns {
     plan: Arc<Plan>,
     begins: Time,
     behaviour: &'static Behaviour,
@@ -94,19 +94,19 @@ pub struct ModelRunEnvelope {
     exact_seeds: u64,
     tolerant: Arc<Plan>,
     runner: ScenarioRunner,
-    runs: Vec<ModelRun>,
+    runs: Vec<ModelRunResult>,
     /// The history of each run, if the plan has a cluster.
     cluster_histories: Vec<ClusterHistory>,
     /// The history of each run, if the plan has Sentinels.
     sentinel_histories: Vec<SentinelHistory>,
 }
 
-impl ModelRunEnvelope {
+impl ReferenceModelRuns {
     /// Runs `plan` with seeds `0..seeds`.
-    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> ModelRunEnvelope {
+    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> ReferenceModelRuns {
         let (plan, begins) = after_warm_up(&plan);
         let plan = Arc::new(plan);
-        let mut envelope = ModelRunEnvelope {
+        let mut envelope = ReferenceModelRuns {
             begins,
             behaviour,
             exact_seeds: seeds,
@@ -143,8 +143,8 @@ impl ModelRunEnvelope {
             let mut observer = RunObserver {
                 observed: ObservedRun::new(&self.plan, begins),
                 tolerant: Checks::new(&self.tolerant, is_polled),
-                cluster_trace: plan.cluster.as_ref().map(|_| ClusterTrace::default()),
-                sentinel_trace: plan.sentinel.as_ref().map(|_| SentinelTrace::default()),
+                cluster_trace: plan.cluster.as_ref().map(|_| ClusterTraceSink::default()),
+                sentinel_trace: plan.sentinel.as_ref().map(|_| SentinelTraceSink::default()),
             };
             let report = self.runner.run(seed, &mut observer);
             if let Some(trace) = &observer.cluster_trace {
@@ -171,7 +171,7 @@ impl ModelRunEnvelope {
                 let hidden = *check == CheckId::LostWrite;
                 !hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
             };
-            self.runs.push(ModelRun {
+            self.runs.push(ModelRunResult {
                 observed,
                 robust: totals.keys().copied().filter(robust).collect(),
                 totals,
@@ -231,7 +231,9 @@ impl ModelRunEnvelope {
         let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
         for (item, _) in waiting {
-            let model = ModelFacts::of(self.runs.iter().map(|run| [!run.missed.contains(&item)]));
+            let model = ModelObservationTable::of(
+                self.runs.iter().map(|run| [!run.missed.contains(&item)]),
+            );
             let came = !missed.contains(&item);
             let differs = !model.allows(&came);
             let real = if came { "came" } else { "never came" };
@@ -260,7 +262,8 @@ impl ModelRunEnvelope {
         if real.is_empty() && self.observed_runs().all(|run| texts(run).is_empty()) {
             return None;
         }
-        let model = ModelFacts::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
+        let model =
+            ModelObservationTable::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
         let first = live.operator.get(&node).and_then(|entries| entries.first());
         let at = first.map_or(0.0, |(at, _)| ms(*at));
         let differences = model.value_difference(at, real.join("; "));
@@ -281,7 +284,7 @@ impl ModelRunEnvelope {
         if !runs().any(|states| fits(texts(states))) {
             unexpected.push(real.join(" > "));
         }
-        let lasting = ModelFacts::of(runs().map(|states| lasting_states(states)));
+        let lasting = ModelObservationTable::of(runs().map(|states| lasting_states(states)));
         for (state, _) in lasting.required() {
             if !real.contains(state) {
                 unexpected.push(format!("never {state}"));
@@ -289,7 +292,7 @@ impl ModelRunEnvelope {
         }
         let at = live.states[index].first().map_or(0.0, |(at, _)| ms(*at));
         let differences = unexpected.into_iter().map(|real| {
-            let model = ModelFacts::of(runs().map(|states| [texts(states).join(" > ")]));
+            let model = ModelObservationTable::of(runs().map(|states| [texts(states).join(" > ")]));
             difference(at, real, model.alternatives())
         });
         let name = self.name(node);
@@ -302,7 +305,7 @@ impl ModelRunEnvelope {
             let states = self.plan.nodes.iter().zip(observed.last_states());
             Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
         };
-        let model = ModelFacts::of(self.observed_runs().map(|run| [words(run)]));
+        let model = ModelObservationTable::of(self.observed_runs().map(|run| [words(run)]));
         let differences = model.value_difference(0.0, words(live));
         observation("final node states", self.plan.nodes.len(), differences)
     }
@@ -331,7 +334,7 @@ impl ModelRunEnvelope {
         };
         let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
-        let model = ModelFacts::of(runs.iter().map(|run| run.keys().cloned()));
+        let model = ModelObservationTable::of(runs.iter().map(|run| run.keys().cloned()));
         if real.is_empty() && model.allowed().next().is_none() {
             return None;
         }
@@ -347,7 +350,7 @@ impl ModelRunEnvelope {
         }
         for (text, _) in model.required() {
             if !all_longer(&runs, text) && !real.keys().any(|whole| begins(text, whole)) {
-                let real = ModelFacts::of([real.keys().cloned()]).alternatives();
+                let real = ModelObservationTable::of([real.keys().cloned()]).alternatives();
                 differences.push(difference(0.0, real, text));
             }
         }
@@ -357,7 +360,8 @@ impl ModelRunEnvelope {
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> ComparedAspect {
-        let model = ModelFacts::with_values(self.observed_runs().map(|run| &run.commands));
+        let model =
+            ModelObservationTable::with_values(self.observed_runs().map(|run| &run.commands));
         let mut differences = Vec::new();
         let mut total = 0;
         for (key, outcome) in live.commands.iter().filter(|(key, _)| key.0 == group) {
@@ -383,8 +387,10 @@ impl ModelRunEnvelope {
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<ComparedAspect> {
         let mut found = Vec::new();
         let observed = |check: &CheckId| check_live_support(*check).is_ok();
-        let possible = ModelFacts::of(self.runs.iter().map(|run| run.totals.keys().copied()));
-        let robust = ModelFacts::of(self.runs.iter().map(|run| run.robust.iter().copied()));
+        let possible =
+            ModelObservationTable::of(self.runs.iter().map(|run| run.totals.keys().copied()));
+        let robust =
+            ModelObservationTable::of(self.runs.iter().map(|run| run.robust.iter().copied()));
         for check in CheckId::ALL.into_iter().filter(observed) {
             let (with, runs) = (possible.runs_with(&check), self.seeds());
             let real = findings.totals.get(&check).copied().unwrap_or(0);

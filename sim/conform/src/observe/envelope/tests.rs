@@ -22,7 +22,7 @@ fn differing(gap: &str, missed: &[usize]) -> Vec<String> {
     let plan = parse(&SCENARIO.replace("GAP", gap), "swap.json").expect("a scenario");
     let plan = Arc::new(plan);
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
-    let envelope = ModelRunEnvelope::new(plan, behaviour, 3);
+    let envelope = ReferenceModelRuns::new(plan, behaviour, 3);
     let mut found = envelope.compare_triggers(missed);
     found.extend(envelope.compare_findings(&LiveFindings::default()));
     found.retain(ComparedAspect::differs);

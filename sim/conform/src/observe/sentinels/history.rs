@@ -19,21 +19,21 @@ pub struct SentinelHistory {
     /// The Sentinels' events, in time order.
     pub said: Vec<SentinelLogEntry>,
     /// The history of each client. A real client library goes by the library's name.
-    pub clients: BTreeMap<String, ClientHistory>,
+    pub clients: BTreeMap<String, ClientOutcomeHistory>,
     /// The number of acknowledged writes, and the number of those that were lost.
     pub writes: (u64, u64),
 }
 
 /// The successes and errors of one client in a Sentinel run.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct ClientHistory {
+pub struct ClientOutcomeHistory {
     /// The time of each successful command, and the node that served it if that is known.
     pub served: Vec<(Millis, String)>,
     /// The number of errors returned to the application.
     pub errors: u64,
 }
 
-impl ClientHistory {
+impl ClientOutcomeHistory {
     /// Returns the end of the longest gap between successful commands, if it exceeds `pause`.
     pub fn served_again(&self, pause: Millis) -> Option<Millis> {
         let mut longest = (pause, None);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rebound_sim::sentinel::SentinelEvent;
 
 use super::history::{SentinelHistory, SentinelLogEntry};
-use super::script::SentinelScript;
+use super::script::RecordedSentinelScenario;
 use crate::observe::statistics::Millis;
 use crate::recording::{RecordedEvent, RecordingFileLine};
 
@@ -17,7 +17,7 @@ impl SentinelHistory {
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub(super) fn recorded(
         recording: &[RecordingFileLine],
-        script: &SentinelScript,
+        script: &RecordedSentinelScenario,
     ) -> SentinelHistory {
         let mut history = SentinelHistory {
             primary: "a".to_owned(),
@@ -79,14 +79,14 @@ impl SentinelHistory {
 
 /// The mapping from the addresses and IDs in Sentinel logs to instance names.
 #[derive(Default)]
-pub(crate) struct InstanceNames {
+pub(crate) struct SentinelLogNameMap {
     /// Nodes and Sentinels, by their announced ports.
     pub(crate) ports: BTreeMap<u16, String>,
     /// Sentinels, by their IDs.
     pub(crate) ids: BTreeMap<String, String>,
 }
 
-impl InstanceNames {
+impl SentinelLogNameMap {
     /// Parses a logged event into its kind and its subject. An event without a subject concerns the
     /// Sentinel itself.
     pub(crate) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {

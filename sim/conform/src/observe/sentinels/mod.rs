@@ -27,10 +27,12 @@ use crate::recording::error::RecordingError;
 use crate::recording::{RecordedEvent, RecordingFileLine};
 
 pub use compare::{compare_distributions, compare_histories};
-pub use history::{ClientHistory, LIBRARIES, SentinelHistory, SentinelLogEntry, SentinelMilestone};
-pub(crate) use logs::InstanceNames;
-pub use script::SentinelScript;
-pub(crate) use trace::SentinelTrace;
+pub use history::{
+    ClientOutcomeHistory, LIBRARIES, SentinelHistory, SentinelLogEntry, SentinelMilestone,
+};
+pub(crate) use logs::SentinelLogNameMap;
+pub use script::RecordedSentinelScenario;
+pub(crate) use trace::SentinelTraceSink;
 
 #[doc(hidden)]
 pub use crate::compat::sentinels::*;
@@ -52,7 +54,7 @@ pub(crate) fn compare_recording(
     recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
-    let script = SentinelScript::of(recording)?;
+    let script = RecordedSentinelScenario::of(recording)?;
     let history = SentinelHistory::recorded(recording, &script);
     let plan = plan_of(&script)?;
     let begins = script.begins();
@@ -79,7 +81,7 @@ pub fn histories(
     runs: std::ops::Range<u64>,
     change: impl Fn(&mut SentinelConfig),
 ) -> Result<(SentinelHistory, Vec<SentinelHistory>), RecordingError> {
-    let script = SentinelScript::of(recording)?;
+    let script = RecordedSentinelScenario::of(recording)?;
     let history = SentinelHistory::recorded(recording, &script);
     let mut plan = plan_of(&script)?;
     if let Some(sentinel) = &mut plan.sentinel {
@@ -90,7 +92,7 @@ pub fn histories(
 }
 
 /// Converts a recording's script to a plan.
-fn plan_of(script: &SentinelScript) -> Result<Plan, RecordingError> {
+fn plan_of(script: &RecordedSentinelScenario) -> Result<Plan, RecordingError> {
     let plan = scenario::parse(&script.scenario().to_string(), "the recorded Sentinels");
     let mut plan = plan.map_err(|error| {
         RecordingError::whole(format!("{error}"), "Sentinels that the model supports")
@@ -109,7 +111,7 @@ pub fn model_histories(
     let plan = Arc::new(plan);
     let mut runner = ScenarioRunner::new(plan.clone(), behaviour);
     let run = |seed| {
-        let mut trace = SentinelTrace::default();
+        let mut trace = SentinelTraceSink::default();
         let report = runner.run(seed, &mut trace);
         let mut history = SentinelHistory::from_trace(&plan, begins, &trace.0);
         history.writes.1 = report.writes.lost;

@@ -8,7 +8,7 @@ use rebound_sim::sentinel::{SentinelEvent, SentinelRelease};
 use serde_json::{Value, json};
 
 use super::history::LIBRARIES;
-use super::logs::InstanceNames;
+use super::logs::SentinelLogNameMap;
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, paired_time};
@@ -40,13 +40,13 @@ const READ_ONLY_SUBCOMMANDS: [&str; 10] = [
 ];
 
 /// The script of a Sentinel recording.
-pub struct SentinelScript {
+pub struct RecordedSentinelScenario {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub(super) began: Millis,
     /// The Sentinels' uptime at the first action.
     uptime: Millis,
     lasts: Millis,
-    pub(super) names: InstanceNames,
+    pub(super) names: SentinelLogNameMap,
     sentinel: Value,
     nodes: Vec<String>,
     /// The replica that the recorder acted on as soon as a Sentinel selected it.
@@ -57,12 +57,12 @@ pub struct SentinelScript {
     diskless_delay: Millis,
 }
 
-impl SentinelScript {
+impl RecordedSentinelScenario {
     /// Reads the script of a recording.
     ///
     /// # Errors
     /// Fails if the recording has no action, or one that the model does not support.
-    pub fn of(recording: &[RecordingFileLine]) -> Result<SentinelScript, RecordingError> {
+    pub fn of(recording: &[RecordingFileLine]) -> Result<RecordedSentinelScenario, RecordingError> {
         let mark = recording
             .iter()
             .find(|line| matches!(line.event, RecordedEvent::Mark { .. }));
@@ -72,11 +72,11 @@ impl SentinelScript {
                 "a \"mark\" line where the script begins",
             ));
         };
-        let mut script = SentinelScript {
+        let mut script = RecordedSentinelScenario {
             began: mark.t,
             uptime: 0.0,
             lasts: 0.0,
-            names: InstanceNames::default(),
+            names: SentinelLogNameMap::default(),
             sentinel: Value::Null,
             nodes: Vec::new(),
             selected: None,

@@ -12,9 +12,9 @@ use crate::observe::statistics::Millis;
 
 /// A sink that keeps Sentinel events and command outcomes.
 #[derive(Default)]
-pub(crate) struct SentinelTrace(pub(crate) Vec<Record>);
+pub(crate) struct SentinelTraceSink(pub(crate) Vec<Record>);
 
-impl Sink for SentinelTrace {
+impl Sink for SentinelTraceSink {
     fn record(&mut self, record: &Record) {
         let keep = matches!(
             record.event,

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::ChangeIntervals;
+use super::StateChangeBoundaries;
 use crate::recording::{RecordedEvent, RecordingFileLine, client_group};
 
 /// A slower command has waited for something.
@@ -26,7 +26,7 @@ type RepeatedCommandKey = (String, String, Vec<String>, String);
 pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
     let changes = super::changes(recording);
     let mut chosen = BTreeSet::new();
-    let intervals = ChangeIntervals::of(&changes);
+    let intervals = StateChangeBoundaries::of(&changes);
     let cluster_failover = &cluster_failover(recording);
     let mut first = BTreeMap::new();
     let mut clients: BTreeMap<&String, (usize, u32)> = BTreeMap::new();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ChangeIntervals;
+use super::StateChangeBoundaries;
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine};
 
 /// Prefixes of log lines about RDB files and server startup. The model's servers have neither files
@@ -93,7 +93,7 @@ fn is_stream(dir: ProxyDirection, data: &str) -> bool {
 
 /// Returns the index of the first repetitive line of each kind in each interval.
 pub(crate) fn first_of_repeated(recording: &[RecordingFileLine]) -> Vec<usize> {
-    let intervals = ChangeIntervals::of(&super::changes(recording));
+    let intervals = StateChangeBoundaries::of(&super::changes(recording));
     let mut first = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
         if let Some(kind) = repetition_key(&line.event) {

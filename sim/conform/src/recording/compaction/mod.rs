@@ -68,10 +68,10 @@ fn changes(recording: &[RecordingFileLine]) -> Vec<f64> {
 
 /// The intervals between changes, as their boundaries. Nearly simultaneous changes, such as those
 /// of both nodes in a failover, make one boundary.
-struct ChangeIntervals(Vec<f64>);
+struct StateChangeBoundaries(Vec<f64>);
 
-impl ChangeIntervals {
-    fn of(changes: &[f64]) -> ChangeIntervals {
+impl StateChangeBoundaries {
+    fn of(changes: &[f64]) -> StateChangeBoundaries {
         let mut cuts: Vec<f64> = Vec::new();
         for change in changes {
             if cuts
@@ -81,7 +81,7 @@ impl ChangeIntervals {
                 cuts.push(*change);
             }
         }
-        ChangeIntervals(cuts)
+        StateChangeBoundaries(cuts)
     }
 
     /// Returns the index of the interval that contains `t`, and of the [`PERIOD_MS`] period.

@@ -3,14 +3,14 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
 
-use super::{GETACK, ProcessStop};
+use super::{GETACK, SigstopInterval};
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{openers, proxy_chunks};
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CronTiming {
+pub struct InferredServerTiming {
     /// A time at which its cron ran: a periodic ACK (`replicationCron`, every second), or a
     /// reconnection during a failover (at most every 100 ms).
     pub tick: Option<Time>,
@@ -35,8 +35,8 @@ pub(super) fn cron_timing(
     servers: &NodeTable,
     of: NodeId,
     role_change: Time,
-    stops: &[ProcessStop],
-) -> CronTiming {
+    stops: &[SigstopInterval],
+) -> InferredServerTiming {
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
@@ -95,7 +95,7 @@ pub(super) fn cron_timing(
     // A failover's second connection attempt is the first that the cron times.
     let mut again = dials.iter().filter(|at| **at > role_change).skip(1);
     let again = again.next().copied();
-    CronTiming {
+    InferredServerTiming {
         tick: match (tick, again) {
             (Some(tick), Some(again)) => Some(align_tick(tick, again)),
             (tick, again) => tick.or(again),
@@ -134,7 +134,7 @@ const MAX_DRIFT: Duration = Duration::millis(2);
 
 /// Estimates the excess of the cron period over 100 ms from the periodic ACKs before any stop.
 /// Returns zero if they span less than two seconds.
-fn cron_drift(ticks: &[Time], stop: Option<&ProcessStop>) -> Duration {
+fn cron_drift(ticks: &[Time], stop: Option<&SigstopInterval>) -> Duration {
     let second = Duration::secs(1).0;
     let until = stop.map_or(Time::NEVER, |stop| stop.from);
     let first = ticks.first().filter(|at| **at < until);
@@ -153,7 +153,7 @@ fn cron_drift(ticks: &[Time], stop: Option<&ProcessStop>) -> Duration {
 /// Extrapolates an ACK time before a stop from the ACK at `tick` after it. A stopped process misses
 /// cron runs and counts only those that it has had. On resuming it runs the cron at once, and every
 /// tenth run sends an ACK.
-fn before_stop(tick: Time, stop: &ProcessStop) -> Time {
+fn before_stop(tick: Time, stop: &SigstopInterval) -> Time {
     let tenth = Duration::millis(100).0;
     let since = (tick.since(stop.to).0 + tenth / 2) / tenth;
     // The last run before the stop came this many runs after one that sent an ACK.
@@ -231,7 +231,7 @@ mod tests {
     #[test]
     fn a_stopped_clock_misses_ticks_and_goes_on_counting() {
         let ms = |n| Time(Duration::millis(n).0);
-        let stop = ProcessStop {
+        let stop = SigstopInterval {
             node: NodeId(1),
             from: ms(450),
             to: ms(1300),

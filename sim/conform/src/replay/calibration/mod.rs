@@ -13,7 +13,7 @@ use crate::recording::traffic::{ProxyChunk, proxy_chunks};
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
 use clocks::{cron_timing, getack_times};
 
-pub(super) use clocks::{CronTiming, cron_second};
+pub(super) use clocks::{InferredServerTiming, cron_second};
 
 /// The measured properties of the proxy in front of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub struct InferredProxyDelay {
 
 /// A change in whether a proxy resets connections as soon as they are established.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct ProxyRejectionChange {
+pub struct ProxyResetModeChange {
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
@@ -49,13 +49,13 @@ pub struct ProxyRejectionChange {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordingCalibration {
     /// Indexed by node.
-    pub clocks: Vec<CronTiming>,
+    pub clocks: Vec<InferredServerTiming>,
     /// Indexed by the node behind the proxy.
     pub paths: Vec<ProxyTiming>,
     /// Delays that no `px_delay` line states.
     pub delays: Vec<InferredProxyDelay>,
     /// The periods in which proxies reset connections. The recording has only the single resets.
-    pub rejections: Vec<ProxyRejectionChange>,
+    pub rejections: Vec<ProxyResetModeChange>,
     /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
     pub asked: Vec<(Time, NodeId)>,
     /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
@@ -73,7 +73,7 @@ impl RecordingCalibration {
         recording: &[RecordingFileLine],
         servers: &NodeTable,
         role_change: Time,
-        stops: &[ProcessStop],
+        stops: &[SigstopInterval],
     ) -> RecordingCalibration {
         let nodes = || servers.nodes().map(|(id, _)| id);
         let paths = nodes().map(|of| proxy_timing(recording, servers, of));
@@ -100,7 +100,7 @@ impl RecordingCalibration {
 
 /// A period in which a process was stopped by `SIGSTOP`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct ProcessStop {
+pub struct SigstopInterval {
     pub node: NodeId,
     pub from: Time,
     pub to: Time,
@@ -250,7 +250,7 @@ fn rejections(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
-) -> Vec<ProxyRejectionChange> {
+) -> Vec<ProxyResetModeChange> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
     for line in servers.proxy_lines(recording, of) {
@@ -265,7 +265,7 @@ fn rejections(
         }
         let at = instant(line.t);
         if rejects != before {
-            rejections.push(ProxyRejectionChange {
+            rejections.push(ProxyResetModeChange {
                 at: last + Duration(at.since(last).0 / 2),
                 node: of,
                 begins: rejects,

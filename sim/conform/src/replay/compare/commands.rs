@@ -5,11 +5,11 @@ use std::fmt::Write;
 
 use rebound_engine::{Duration, Time};
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::recording::client_group;
 use crate::replay::clients::{RecordedCommand, RedirectReply};
-use crate::replay::playback::CommandReplies;
+use crate::replay::playback::ReplayedCommandReplies;
 
 /// A recorded latency above this, plus the recorder's lag, means that the server held the command.
 const WAITED: Duration = Duration::millis(60);
@@ -48,7 +48,7 @@ impl UnmatchedCommands {
 
     /// Returns one observation for each group of clients whose names differ only in a number.
     pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
-        let mut groups: BTreeMap<&str, ComparedAspectBuilder> = BTreeMap::new();
+        let mut groups: BTreeMap<&str, ConformanceCheckBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
         for (index, op) in cx.plan.clients.ops.iter().enumerate() {
             let group = client_group(&op.who);
@@ -58,7 +58,7 @@ impl UnmatchedCommands {
             }
             let builder = groups.entry(group).or_insert_with(|| {
                 let what = format!("clients {group}*: redirects and replies of commands");
-                ComparedAspectBuilder::new(what)
+                ConformanceCheckBuilder::new(what)
             });
             builder.compared += 1;
             if self.open.contains(&index) {
@@ -67,7 +67,7 @@ impl UnmatchedCommands {
                 builder.differ(op.issued, recorded, self.first[&index].clone());
             }
         }
-        let compared = groups.into_values().map(ComparedAspectBuilder::finish);
+        let compared = groups.into_values().map(ConformanceCheckBuilder::finish);
         let unsupported = unsupported.into_iter().map(|(group, (count, why))| {
             not_compared(format!("clients {group}*: {count} commands"), why)
         });
@@ -79,7 +79,7 @@ fn agrees(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
     op: &RecordedCommand,
-    model: &CommandReplies,
+    model: &ReplayedCommandReplies,
 ) -> bool {
     let Some((by, at, last)) = &model.answer else {
         return op.last == "no reply";
@@ -185,7 +185,7 @@ fn describe_recorded(cx: &CompareContext<'_>, op: &RecordedCommand) -> String {
     format!("{way}{} from {by} after {waited:.1} ms", op.last)
 }
 
-fn describe_modelled(cx: &CompareContext<'_>, model: &CommandReplies) -> String {
+fn describe_modelled(cx: &CompareContext<'_>, model: &ReplayedCommandReplies) -> String {
     let way = describe_attempts(cx, &model.redirects, model.redirects.len(), model.failures);
     match &model.answer {
         None => format!("{way}no reply"),

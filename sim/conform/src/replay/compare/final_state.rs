@@ -4,7 +4,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, ReplId};
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay, operator, states};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay, operator, states};
 use crate::agreement::ComparedAspect;
 use crate::recording::RecordedEvent;
 use crate::replay::script::ScriptAction;
@@ -59,7 +59,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let plan = cx.plan;
     let playback = &run.playback;
     let end = plan.script.steps.last().map_or(Time::ZERO, |step| step.at);
-    let mut builder = ComparedAspectBuilder::new("end: roles, links, replication ids, offsets");
+    let mut builder = ConformanceCheckBuilder::new("end: roles, links, replication ids, offsets");
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
     for (NodeId(n), member) in plan.servers.nodes() {
@@ -106,7 +106,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
 fn compare_offsets(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
-    builder: &mut ComparedAspectBuilder,
+    builder: &mut ConformanceCheckBuilder,
 ) {
     let steps = &cx.plan.script.steps;
     let asked = steps.iter().enumerate().filter_map(|(index, step)| {

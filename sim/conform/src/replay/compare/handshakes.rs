@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::harness::WireEvent;
 use crate::recording::traffic::{self, HandshakeLog, first_word, openers};
@@ -31,7 +31,8 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
-            let mut builder = ComparedAspectBuilder::new(format!("{opener} to {name}: handshakes"));
+            let mut builder =
+                ConformanceCheckBuilder::new(format!("{opener} to {name}: handshakes"));
             compare_handshakes(&recorded, &model, &mut builder);
             let tries = recorded.len() + count_refused(cx, from, to) + count_rejected(cx, from, to);
             builder.compared += 1;
@@ -50,7 +51,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
 fn compare_handshakes(
     recorded: &[(Time, HandshakeLog)],
     model: &[(Time, HandshakeLog)],
-    builder: &mut ComparedAspectBuilder,
+    builder: &mut ConformanceCheckBuilder,
 ) {
     let distinct = |handshakes: &[(Time, HandshakeLog)]| {
         let mut handshakes: Vec<(Time, HandshakeLog)> = handshakes.to_vec();

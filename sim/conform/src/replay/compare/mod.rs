@@ -16,14 +16,12 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Behaviour;
 
 use super::calibration::RecordingCalibration;
-use super::clients::ReplayClients;
-use super::command_parser::CommandReader;
+use super::clients::RecordedClientTraffic;
+use super::command_parser::RecordedCommandParser;
 use super::milestones::{self, FailoverMilestone};
-use super::playback::{
-    ClientTimeOffset, RecordingPlayback, RedirectResendTiming, ReplayPlan, play,
-};
+use super::playback::{ClientTimeOffset, PlaybackResult, RedirectResendTiming, ReplayPlan, play};
 use super::script::{ReplayScript, ScriptAction};
-use super::time_map::RecordingTimeMap;
+use super::time_map::RecordedToModelTime;
 use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
@@ -43,8 +41,8 @@ const MIN_LAG: Duration = Duration::millis(5);
 
 /// One replay, with the mapping from recorded times to its own.
 struct TimeAlignedReplay {
-    playback: RecordingPlayback,
-    time_map: RecordingTimeMap,
+    playback: PlaybackResult,
+    time_map: RecordedToModelTime,
 }
 
 /// A recording together with its baseline replay.
@@ -67,7 +65,7 @@ pub(crate) fn replay_and_compare(
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
     let mut milestones = milestones::recorded(recording, &plan.servers);
     milestones.retain(|milestone| milestone.at >= begin);
-    let mut time_map = RecordingTimeMap::default();
+    let mut time_map = RecordedToModelTime::default();
     let mut run = play_aligned(&plan, &milestones, &time_map, ClientTimeOffset::default());
     for _ in 1..MAX_PASSES {
         if run.time_map.max_distance(&time_map) < Duration::micros(200) {
@@ -85,7 +83,7 @@ pub(crate) fn replay_and_compare(
         run,
     };
     let mut commands = commands::UnmatchedCommands::new(&cx);
-    let mut probes = probes::UnreproducedProbeReplies::new(&cx);
+    let mut probes = probes::UnmatchedRawReplies::new(&cx);
     commands.remove_matches(&cx, &cx.run);
     probes.remove_matches(&cx, &cx.run);
     let mut servers = compare_servers(&cx, &cx.run);
@@ -149,9 +147,9 @@ fn read_plan(
     behaviour: &'static Behaviour,
 ) -> Result<ReplayPlan, RecordingError> {
     let servers = NodeTable::of(recording)?;
-    let mut reader = CommandReader::new(servers.addresses());
+    let mut reader = RecordedCommandParser::new(servers.addresses());
     let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
-    let clients = ReplayClients::of(recording, &servers, &mut reader)?;
+    let clients = RecordedClientTraffic::of(recording, &servers, &mut reader)?;
     let role_change = first_role_change(recording, &script);
     let calibration = RecordingCalibration::of(recording, &servers, role_change, &script.stops());
     script.delay(&calibration.delays);
@@ -190,7 +188,7 @@ fn first_role_change(recording: &[RecordingFileLine], script: &ReplayScript) -> 
 fn play_aligned(
     plan: &ReplayPlan,
     milestones: &[FailoverMilestone],
-    time_map: &RecordingTimeMap,
+    time_map: &RecordedToModelTime,
     shift: ClientTimeOffset,
 ) -> TimeAlignedReplay {
     let mut playback = play(plan, time_map, shift);
@@ -210,7 +208,7 @@ fn play_aligned(
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
     TimeAlignedReplay {
-        time_map: RecordingTimeMap::through(knots),
+        time_map: RecordedToModelTime::through(knots),
         playback,
     }
 }
@@ -240,15 +238,15 @@ impl CompareContext<'_> {
 }
 
 /// An [`ComparedAspect`] under construction.
-struct ComparedAspectBuilder {
+struct ConformanceCheckBuilder {
     what: String,
     compared: u32,
     differences: Vec<ModelDifference>,
 }
 
-impl ComparedAspectBuilder {
-    fn new(what: impl Into<String>) -> ComparedAspectBuilder {
-        ComparedAspectBuilder {
+impl ConformanceCheckBuilder {
+    fn new(what: impl Into<String>) -> ConformanceCheckBuilder {
+        ConformanceCheckBuilder {
             what: what.into(),
             compared: 0,
             differences: Vec::new(),

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use serde_json::Value;
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::recording::{RecordedEvent, RecordingFileLine, instant};
 use crate::replay::replies;
@@ -27,8 +27,8 @@ pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Opti
 
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let plan = cx.plan;
-    let mut replies = ComparedAspectBuilder::new("operator: replies");
-    let mut waits = ComparedAspectBuilder::new("script: what it waited for");
+    let mut replies = ConformanceCheckBuilder::new("operator: replies");
+    let mut waits = ConformanceCheckBuilder::new("script: what it waited for");
     let mut others = Vec::new();
     for (index, step) in plan.script.steps.iter().enumerate() {
         match &step.what {

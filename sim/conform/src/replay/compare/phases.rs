@@ -8,7 +8,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::replay::milestones::{FailoverMilestone, FailoverMilestoneKind};
 
@@ -26,11 +26,11 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let mut all: Vec<ComparedAspect> = Vec::new();
     for (node, member) in cx.plan.servers.nodes() {
         let mut builder =
-            ComparedAspectBuilder::new(format!("{}: milestones in its log", member.name));
+            ConformanceCheckBuilder::new(format!("{}: milestones in its log", member.name));
         compare_order(cx, run, node, &mut builder);
         all.push(builder.finish());
     }
-    let mut builder = ComparedAspectBuilder::new("phases: how long they last");
+    let mut builder = ConformanceCheckBuilder::new("phases: how long they last");
     compare_durations(cx, run, &mut builder);
     if builder.compared > 0 {
         all.push(builder.finish());
@@ -47,7 +47,7 @@ fn compare_order(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
     node: NodeId,
-    builder: &mut ComparedAspectBuilder,
+    builder: &mut ConformanceCheckBuilder,
 ) {
     let recorded = of_node(&cx.milestones, node);
     let model = of_node(&run.playback.milestones, node);
@@ -113,7 +113,7 @@ fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPhase> {
 fn compare_durations(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
-    builder: &mut ComparedAspectBuilder,
+    builder: &mut ConformanceCheckBuilder,
 ) {
     for (node, _) in cx.plan.servers.nodes() {
         let recorded = phases(&cx.milestones, node);

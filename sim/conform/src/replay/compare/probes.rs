@@ -6,27 +6,27 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 
 use super::commands::reply_came_in_phase;
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::recording::ms;
-use crate::replay::clients::RecordedProbe;
-use crate::replay::playback::ProbeReplies;
+use crate::replay::clients::RecordedRawClient;
+use crate::replay::playback::RawClientReplies;
 
 /// The facts that no replay has reproduced yet, as (probe, index of the reply). The index after the
 /// last reply stands for the way the connection ended.
-pub(super) struct UnreproducedProbeReplies {
+pub(super) struct UnmatchedRawReplies {
     open: Vec<(usize, usize)>,
     first: BTreeMap<(usize, usize), String>,
 }
 
-impl UnreproducedProbeReplies {
-    pub(super) fn new(cx: &CompareContext<'_>) -> UnreproducedProbeReplies {
+impl UnmatchedRawReplies {
+    pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedRawReplies {
         let probes = cx.plan.clients.probes.iter().enumerate();
         let facts = probes.flat_map(|(index, probe)| {
             let end = probe.cut_short.is_none();
             (0..probe.received.len() + usize::from(end)).map(move |fact| (index, fact))
         });
-        UnreproducedProbeReplies {
+        UnmatchedRawReplies {
             open: facts.collect(),
             first: BTreeMap::new(),
         }
@@ -56,7 +56,7 @@ impl UnreproducedProbeReplies {
             let name = cx.plan.servers.name(probe.node);
             let what = format!("{} at {name}: replies", probe.who);
             let ended = usize::from(probe.cut_short.is_none());
-            let mut builder = ComparedAspectBuilder::new(what.clone());
+            let mut builder = ConformanceCheckBuilder::new(what.clone());
             builder.compared = (probe.received.len() + ended) as u32;
             for (_, fact) in self.open.iter().filter(|(of, _)| *of == index) {
                 let at = probe.received.get(*fact).or(probe.received.last());
@@ -80,8 +80,8 @@ impl UnreproducedProbeReplies {
 /// Returns the model's item for the probe's item at index `fact`. Replies and Pub/Sub messages are
 /// counted separately, because their interleaving is arbitrary.
 fn counterpart<'t>(
-    probe: &RecordedProbe,
-    model: &'t ProbeReplies,
+    probe: &RecordedRawClient,
+    model: &'t RawClientReplies,
     fact: usize,
 ) -> Option<&'t (Time, String, bool)> {
     let answers = probe.received[fact].answers;
@@ -96,8 +96,8 @@ fn counterpart<'t>(
 fn agrees(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
-    probe: &RecordedProbe,
-    model: &ProbeReplies,
+    probe: &RecordedRawClient,
+    model: &RawClientReplies,
     fact: usize,
 ) -> bool {
     let Some(received) = probe.received.get(fact) else {
@@ -111,13 +111,13 @@ fn agrees(
     same && reply_came_in_phase(cx, run, received.at, *at)
 }
 
-fn request_text(probe: &RecordedProbe, fact: usize) -> &str {
+fn request_text(probe: &RecordedRawClient, fact: usize) -> &str {
     let before = probe.received[..fact.min(probe.received.len())].iter();
     let nth = before.filter(|received| received.answers).count();
     probe.requests.get(nth).map_or("nothing", |send| &send.text)
 }
 
-fn describe_recorded(probe: &RecordedProbe, fact: usize) -> String {
+fn describe_recorded(probe: &RecordedRawClient, fact: usize) -> String {
     match probe.received.get(fact) {
         Some(received) if received.answers => {
             format!("{}: {}", request_text(probe, fact), received.text)
@@ -128,7 +128,7 @@ fn describe_recorded(probe: &RecordedProbe, fact: usize) -> String {
     }
 }
 
-fn describe_modelled(probe: &RecordedProbe, model: &ProbeReplies, fact: usize) -> String {
+fn describe_modelled(probe: &RecordedRawClient, model: &RawClientReplies, fact: usize) -> String {
     if fact >= probe.received.len() {
         let end = model.closed.map_or("open", |_| "closed");
         return format!("{} in all, {end} at the end", model.received.len());

@@ -7,7 +7,7 @@ use rebound_engine::{Duration, Time};
 use rebound_host::info;
 use rebound_sim::valkey::{FailoverState, Role};
 
-use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::ComparedAspect;
 use crate::recording::{RecordedEvent, RecordingFileLine, instant};
 use crate::replay::replies::InfoReplicationState;
@@ -58,7 +58,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let nodes = cx.plan.servers.nodes();
     nodes
         .map(|(node, member)| {
-            let mut builder = ComparedAspectBuilder::new(format!(
+            let mut builder = ConformanceCheckBuilder::new(format!(
                 "{}: role, failover state and link",
                 member.name
             ));
@@ -83,7 +83,7 @@ fn compare_states(
     run: &TimeAlignedReplay,
     recorded: &[(Time, InfoReplicationState)],
     model: &[(Time, InfoReplicationState)],
-    builder: &mut ComparedAspectBuilder,
+    builder: &mut ConformanceCheckBuilder,
 ) {
     let lasting = |index: usize| -> bool {
         let until = model.get(index + 1).map(|(at, _)| *at);

@@ -3,7 +3,7 @@
 use rebound_sim::valkey::{Command, FailoverEnd, Message, NodeId, Request};
 
 use super::*;
-use crate::harness::{WireEvent, WireRecord};
+use crate::harness::{TimedServerLinkEvent, WireEvent};
 use crate::replay::milestones::FailoverMilestoneKind;
 
 const A: NodeId = NodeId(0);
@@ -38,13 +38,13 @@ fn lines(parts: &[&str]) -> Vec<RecordingFileLine> {
         .collect()
 }
 
-fn playback(parts: &[&str]) -> (ReplayPlan, RecordingPlayback) {
+fn playback(parts: &[&str]) -> (ReplayPlan, PlaybackResult) {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let plan = read_plan(&lines(parts), behaviour).expect("a script");
     let run = play_aligned(
         &plan,
         &[],
-        &RecordingTimeMap::default(),
+        &RecordedToModelTime::default(),
         ClientTimeOffset::default(),
     );
     (plan, run.playback)
@@ -56,15 +56,15 @@ fn end(at: u32) -> String {
 
 /// Returns the events on the connections that `from` has opened to `to`.
 fn wire(
-    playback: &RecordingPlayback,
+    playback: &PlaybackResult,
     from: NodeId,
     to: NodeId,
-) -> impl Iterator<Item = &WireRecord> {
+) -> impl Iterator<Item = &TimedServerLinkEvent> {
     let all = playback.wire.iter();
     all.filter(move |passed| (passed.from, passed.to) == (from, to))
 }
 
-fn passes(playback: &RecordingPlayback, node: NodeId, what: FailoverMilestoneKind) -> bool {
+fn passes(playback: &PlaybackResult, node: NodeId, what: FailoverMilestoneKind) -> bool {
     let mut milestones = playback.milestones.iter();
     milestones.any(|milestone| milestone.node == node && milestone.what == what)
 }
@@ -199,7 +199,7 @@ fn a_cron_keeps_the_period_that_its_acknowledgements_have() {
     let accepted = r#"{"t":25,"who":"PA","ev":"px_accept","link":1}"#;
     let lines: Vec<String> = (0..8).map(acknowledged).collect();
     let (_, playback) = playback(&[PAIR, accepted, &lines.join("\n"), &end(8000)]);
-    let acknowledges = |passed: &&WireRecord| {
+    let acknowledges = |passed: &&TimedServerLinkEvent| {
         matches!(
             passed.what,
             WireEvent::Sent(Message::Request(Request {

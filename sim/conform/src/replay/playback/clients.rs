@@ -9,7 +9,7 @@ use super::{ClientTimeOffset, RedirectResendTiming, ReplayPlan};
 use crate::harness::{ClientHandle, Harness};
 use crate::replay::clients::RedirectReply;
 use crate::replay::replies;
-use crate::replay::time_map::RecordingTimeMap;
+use crate::replay::time_map::RecordedToModelTime;
 
 /// The time that recorded clients wait after a failure before they try the next node.
 const AFTER_FAILURE: Duration = Duration::millis(20);
@@ -26,7 +26,7 @@ const MAX_PLAUSIBLE_REDIRECTS: u32 = 10_000;
 
 /// The replies to one command in the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CommandReplies {
+pub struct ReplayedCommandReplies {
     pub redirects: Vec<RedirectReply>,
     /// The number of failed attempts.
     pub failures: u32,
@@ -38,7 +38,7 @@ pub struct CommandReplies {
 
 /// The replies on one probe connection in the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ProbeReplies {
+pub struct RawClientReplies {
     /// The time and text of each item, and whether it is a reply and not a Pub/Sub message.
     pub received: Vec<(Time, String, bool)>,
     /// The time at which the server closed the connection.
@@ -47,7 +47,7 @@ pub struct ProbeReplies {
 
 /// A scheduled client action. The first field is the index of the command or probe.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum ClientTask {
+enum ScheduledClientAction {
     /// Sends a command to this node.
     Issue(usize, u16),
     /// Opens a probe's connection.
@@ -67,42 +67,42 @@ enum ConnectionOwner {
 }
 
 #[derive(Clone, Default)]
-struct ProbeState {
+struct RawClientReplayState {
     client: Option<ClientHandle>,
     sent_count: usize,
     answers: usize,
 }
 
-pub(super) struct ClientDriver<'a> {
+pub(super) struct ClientReplayer<'a> {
     plan: &'a ReplayPlan,
-    time_map: &'a RecordingTimeMap,
+    time_map: &'a RecordedToModelTime,
     shift: ClientTimeOffset,
-    tasks: BTreeSet<(Time, ClientTask)>,
+    tasks: BTreeSet<(Time, ScheduledClientAction)>,
     owners: BTreeMap<ClientHandle, (ConnectionOwner, NodeId)>,
-    probe_states: Vec<ProbeState>,
+    probe_states: Vec<RawClientReplayState>,
     /// Clients whose connection the server closed after replying. Recorded clients reuse their
     /// connection for the next command.
     lost: BTreeMap<&'a str, NodeId>,
-    pub(super) ops: Vec<CommandReplies>,
-    pub(super) probes: Vec<ProbeReplies>,
+    pub(super) ops: Vec<ReplayedCommandReplies>,
+    pub(super) probes: Vec<RawClientReplies>,
 }
 
-impl<'a> ClientDriver<'a> {
+impl<'a> ClientReplayer<'a> {
     pub(super) fn new(
         plan: &'a ReplayPlan,
-        time_map: &'a RecordingTimeMap,
+        time_map: &'a RecordedToModelTime,
         shift: ClientTimeOffset,
-    ) -> ClientDriver<'a> {
-        let mut clients = ClientDriver {
+    ) -> ClientReplayer<'a> {
+        let mut clients = ClientReplayer {
             plan,
             time_map,
             shift,
             tasks: BTreeSet::new(),
             owners: BTreeMap::new(),
-            probe_states: vec![ProbeState::default(); plan.clients.probes.len()],
+            probe_states: vec![RawClientReplayState::default(); plan.clients.probes.len()],
             lost: BTreeMap::new(),
-            ops: vec![CommandReplies::default(); plan.clients.ops.len()],
-            probes: vec![ProbeReplies::default(); plan.clients.probes.len()],
+            ops: vec![ReplayedCommandReplies::default(); plan.clients.ops.len()],
+            probes: vec![RawClientReplies::default(); plan.clients.probes.len()],
         };
         for (index, op) in plan.clients.ops.iter().enumerate() {
             if op.command.is_ok() {
@@ -113,15 +113,19 @@ impl<'a> ClientDriver<'a> {
                 let at = clients.at(issued);
                 clients
                     .tasks
-                    .insert((at, ClientTask::Issue(index, op.start.0)));
+                    .insert((at, ScheduledClientAction::Issue(index, op.start.0)));
             }
         }
         for (index, probe) in plan.clients.probes.iter().enumerate() {
             let at = clients.at(probe.opened_at);
-            clients.tasks.insert((at, ClientTask::Connect(index)));
+            clients
+                .tasks
+                .insert((at, ScheduledClientAction::Connect(index)));
             if let Some(left) = probe.left {
                 let at = clients.at(left).max(at);
-                clients.tasks.insert((at, ClientTask::Leave(index)));
+                clients
+                    .tasks
+                    .insert((at, ScheduledClientAction::Leave(index)));
             }
         }
         clients
@@ -145,8 +149,8 @@ impl<'a> ClientDriver<'a> {
             }
             self.tasks.remove(&(at, task));
             match task {
-                ClientTask::Issue(op, node) => self.issue(op, NodeId(node), harness),
-                ClientTask::Connect(probe) => {
+                ScheduledClientAction::Issue(op, node) => self.issue(op, NodeId(node), harness),
+                ScheduledClientAction::Connect(probe) => {
                     let planned = &self.plan.clients.probes[probe];
                     let client = harness.try_connect(planned.node);
                     if let Some(client) = client {
@@ -156,8 +160,8 @@ impl<'a> ClientDriver<'a> {
                     self.probe_states[probe].client = client;
                     self.schedule_next(probe, harness.now);
                 }
-                ClientTask::SendNext(probe) => self.send_next(probe, harness),
-                ClientTask::Leave(probe) => {
+                ScheduledClientAction::SendNext(probe) => self.send_next(probe, harness),
+                ScheduledClientAction::Leave(probe) => {
                     if let Some(client) = self.probe_states[probe].client.take() {
                         harness.hang_up(client);
                         self.owners.remove(&client);
@@ -194,8 +198,10 @@ impl<'a> ClientDriver<'a> {
     fn retry_elsewhere(&mut self, index: usize, node: NodeId, now: Time) {
         self.ops[index].failures += 1;
         let to = self.plan.servers.next_node(node);
-        self.tasks
-            .insert((now + AFTER_FAILURE, ClientTask::Issue(index, to.0)));
+        self.tasks.insert((
+            now + AFTER_FAILURE,
+            ScheduledClientAction::Issue(index, to.0),
+        ));
     }
 
     /// Schedules a probe's next command, once it has as many replies as it had at that point of the
@@ -207,7 +213,8 @@ impl<'a> ClientDriver<'a> {
             .get(state.sent_count);
         if let Some(send) = next.filter(|send| send.after <= state.answers) {
             let at = self.at(send.at).max(now);
-            self.tasks.insert((at, ClientTask::SendNext(index)));
+            self.tasks
+                .insert((at, ScheduledClientAction::SendNext(index)));
         }
     }
 
@@ -287,8 +294,10 @@ impl<'a> ClientDriver<'a> {
                     });
                     let most = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
                     if received.redirects.len() < most as usize {
-                        self.tasks
-                            .insert((harness.now + pace, ClientTask::Issue(index, to.0)));
+                        self.tasks.insert((
+                            harness.now + pace,
+                            ScheduledClientAction::Issue(index, to.0),
+                        ));
                     }
                 }
                 None => received.answer = Some((node, harness.now, text)),

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use crate::harness::{WireEvent, WireRecord};
+use crate::harness::{TimedServerLinkEvent, WireEvent};
 
 /// The progress of the latest handshake between each pair of servers.
 #[derive(Clone, Debug, Default)]
-pub(super) struct HandshakeProgress {
+pub(super) struct ReplHandshakeTracker {
     /// The numbers of requests and replies, by (opener, accepter).
     latest: BTreeMap<(NodeId, NodeId), (usize, usize)>,
     /// The number of wire records processed so far.
@@ -17,9 +17,9 @@ pub(super) struct HandshakeProgress {
     pub(super) asked_failover: bool,
 }
 
-impl HandshakeProgress {
+impl ReplHandshakeTracker {
     /// Processes the wire records that were added since the last call.
-    pub(super) fn receive(&mut self, wire: &[WireRecord]) {
+    pub(super) fn receive(&mut self, wire: &[TimedServerLinkEvent]) {
         for passed in &wire[self.processed..] {
             let ends = (passed.from, passed.to);
             match passed.what {

@@ -6,30 +6,30 @@ mod script;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Config, LinkState, NodeId, ReplId, Role, ServerEvent, SnapshotReader,
+    AddressBook, Behaviour, Config, LinkState, NodeId, RdbDownloadMode, ReplId, Role, ServerEvent,
 };
 
 use super::calibration::RecordingCalibration;
-use super::clients::ReplayClients;
-use super::command_parser::CommandReader;
+use super::clients::RecordedClientTraffic;
+use super::command_parser::RecordedCommandParser;
 use super::milestones::{FailoverMilestone, MilestoneTracker};
 use super::replies::InfoReplicationState;
-use super::script::{ReplayScript, ScriptCondition};
-use super::time_map::RecordingTimeMap;
-use crate::harness::{Harness, WireRecord};
+use super::script::{ReplayScript, ScriptWaitCondition};
+use super::time_map::RecordedToModelTime;
+use crate::harness::{Harness, TimedServerLinkEvent};
 use crate::recording::node_table::NodeTable;
-use clients::ClientDriver;
-use handshakes::HandshakeProgress;
-use script::ScriptDriver;
+use clients::ClientReplayer;
+use handshakes::ReplHandshakeTracker;
+use script::ScriptReplayer;
 
-pub use clients::{CommandReplies, ProbeReplies};
+pub use clients::{RawClientReplies, ReplayedCommandReplies};
 
 /// Everything from a recording that its playback needs.
 pub struct ReplayPlan {
     pub servers: NodeTable,
-    pub reader: CommandReader,
+    pub reader: RecordedCommandParser,
     pub script: ReplayScript,
-    pub clients: ReplayClients,
+    pub clients: RecordedClientTraffic,
     pub calibration: RecordingCalibration,
     pub behaviour: &'static Behaviour,
 }
@@ -68,7 +68,7 @@ pub struct FinalServerState {
 }
 
 /// The result of one playback.
-pub struct RecordingPlayback {
+pub struct PlaybackResult {
     /// The time of each step of the script.
     pub steps: Vec<Time>,
     /// Indices of the steps whose wait timed out.
@@ -80,9 +80,9 @@ pub struct RecordingPlayback {
     pub milestones: Vec<FailoverMilestone>,
     /// Each server's states, with their start times.
     pub states: Vec<Vec<(Time, InfoReplicationState)>>,
-    pub wire: Vec<WireRecord>,
-    pub ops: Vec<CommandReplies>,
-    pub probes: Vec<ProbeReplies>,
+    pub wire: Vec<TimedServerLinkEvent>,
+    pub ops: Vec<ReplayedCommandReplies>,
+    pub probes: Vec<RawClientReplies>,
     /// The first server's replication ID at the start of the script.
     pub first_replid: ReplId,
     pub final_states: Vec<FinalServerState>,
@@ -94,9 +94,9 @@ const POLL: Duration = Duration::millis(5);
 /// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
 pub fn play(
     plan: &ReplayPlan,
-    time_map: &RecordingTimeMap,
+    time_map: &RecordedToModelTime,
     shift: ClientTimeOffset,
-) -> RecordingPlayback {
+) -> PlaybackResult {
     let config = Config {
         repl_diskless_sync_delay: plan.calibration.sync_delay,
         snapshot_load: Duration::micros(200),
@@ -108,10 +108,10 @@ pub fn play(
         let others = plan.servers.others(to);
         let load = others.map(|from| plan.calibration.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
-            SnapshotReader::EventLoop => load.max().unwrap_or_default(),
+            RdbDownloadMode::EventLoop => load.max().unwrap_or_default(),
             // Nearly all of the time is the wait for `replicationCron`, which the model has
             // already.
-            SnapshotReader::Thread => Duration::millis(1),
+            RdbDownloadMode::Thread => Duration::millis(1),
         };
         let persistence = plan.calibration.clocks[usize::from(to.0)].persistence;
         harness.tune(to, |config| {
@@ -128,8 +128,8 @@ pub fn play(
             }
         }
     }
-    let mut script = ScriptDriver::new(plan);
-    let mut clients = ClientDriver::new(plan, time_map, shift);
+    let mut script = ScriptReplayer::new(plan);
+    let mut clients = ClientReplayer::new(plan, time_map, shift);
     let mut tracker = PlaybackTracker {
         passing: MilestoneTracker::default(),
         states: plan.servers.nodes().map(|_| Vec::new()).collect(),
@@ -158,7 +158,7 @@ pub fn play(
         state: state(&harness, node),
         replids: harness.server(node).replids(),
     });
-    RecordingPlayback {
+    PlaybackResult {
         final_states: final_states.collect(),
         first_replid: script.first_replid,
         steps: script.taken,
@@ -219,7 +219,7 @@ impl PlaybackTracker {
 }
 
 /// Returns whether the condition that the script waits for holds.
-fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgress) -> bool {
+fn is_met(wait: ScriptWaitCondition, harness: &Harness, handshakes: &ReplHandshakeTracker) -> bool {
     let linked = |node| harness.server(node).replication_status().link == LinkState::Up;
     let online = |node| {
         let primary = harness
@@ -232,19 +232,19 @@ fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgre
         .filter_map(|node| Some((node, harness.primary_of(node)?)))
         .collect();
     match wait {
-        ScriptCondition::Paired => {
+        ScriptWaitCondition::Paired => {
             !replicas.is_empty() && replicas.iter().all(|(node, _)| linked(*node))
         }
-        ScriptCondition::Failover(node, state) => harness.state(node) == state,
-        ScriptCondition::Role(node, Role::Primary) => harness.is_primary(node),
-        ScriptCondition::Role(node, Role::Replica) => !harness.is_primary(node),
-        ScriptCondition::Linked(node) => linked(node),
-        ScriptCondition::Online(node) => {
+        ScriptWaitCondition::Failover(node, state) => harness.state(node) == state,
+        ScriptWaitCondition::Role(node, Role::Primary) => harness.is_primary(node),
+        ScriptWaitCondition::Role(node, Role::Replica) => !harness.is_primary(node),
+        ScriptWaitCondition::Linked(node) => linked(node),
+        ScriptWaitCondition::Online(node) => {
             let of = |(one, primary): &&(NodeId, NodeId)| *one == node || *primary == node;
             let mut meant = replicas.iter().filter(of).peekable();
             meant.peek().is_some() && meant.all(|(one, _)| online(*one))
         }
-        ScriptCondition::Handshake {
+        ScriptWaitCondition::Handshake {
             from,
             to,
             asked,
@@ -253,6 +253,6 @@ fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgre
             let (requests, replies) = handshakes.of(from, to);
             requests >= asked && replies >= answered
         }
-        ScriptCondition::PsyncFailover => handshakes.asked_failover,
+        ScriptWaitCondition::PsyncFailover => handshakes.asked_failover,
     }
 }

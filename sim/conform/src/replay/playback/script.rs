@@ -3,12 +3,12 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{Command, HostClock, NodeId, ReplId};
 
-use super::{HandshakeProgress, ReplayPlan, is_met};
+use super::{ReplHandshakeTracker, ReplayPlan, is_met};
 use crate::harness::{ClientHandle, Harness};
 use crate::recording::ProxyDirection;
 use crate::replay::calibration::{ProxyTiming, cron_second};
 use crate::replay::replies;
-use crate::replay::script::{ScriptAction, ScriptCondition, ScriptStep, ScriptStepKind};
+use crate::replay::script::{ScriptAction, ScriptStep, ScriptStepKind, ScriptWaitCondition};
 
 /// A wait times out this long after it ended in the recording.
 const WAIT_TIMEOUT: Duration = Duration::secs(2);
@@ -16,7 +16,7 @@ const WAIT_TIMEOUT: Duration = Duration::secs(2);
 /// The delay with which the recorder's polls may have seen a condition.
 const POLL_DELAY: Duration = Duration::millis(8);
 
-pub(super) struct ScriptDriver<'a> {
+pub(super) struct ScriptReplayer<'a> {
     plan: &'a ReplayPlan,
     /// The index of the next step.
     next: usize,
@@ -28,7 +28,7 @@ pub(super) struct ScriptDriver<'a> {
     operator: Option<ClientHandle>,
     /// The operator's unanswered commands, as (connection, step).
     awaited: Vec<(ClientHandle, usize)>,
-    handshakes: HandshakeProgress,
+    handshakes: ReplHandshakeTracker,
     is_finished: bool,
     pub(super) taken: Vec<Time>,
     pub(super) timed_out: Vec<usize>,
@@ -37,16 +37,16 @@ pub(super) struct ScriptDriver<'a> {
     pub(super) first_replid: ReplId,
 }
 
-impl<'a> ScriptDriver<'a> {
-    pub(super) fn new(plan: &'a ReplayPlan) -> ScriptDriver<'a> {
-        ScriptDriver {
+impl<'a> ScriptReplayer<'a> {
+    pub(super) fn new(plan: &'a ReplayPlan) -> ScriptReplayer<'a> {
+        ScriptReplayer {
             plan,
             next: 0,
             since: (Time::ZERO, Time::ZERO),
             resumes_at: None,
             operator: None,
             awaited: Vec::new(),
-            handshakes: HandshakeProgress::default(),
+            handshakes: ReplHandshakeTracker::default(),
             is_finished: false,
             taken: Vec::new(),
             timed_out: Vec::new(),
@@ -106,20 +106,20 @@ impl<'a> ScriptDriver<'a> {
         self.resumes_at = None;
     }
 
-    fn wait(&mut self, wait: ScriptCondition, harness: &Harness) -> bool {
+    fn wait(&mut self, wait: ScriptWaitCondition, harness: &Harness) -> bool {
         let expected = self.expected();
         if self.resumes_at.is_none() && is_met(wait, harness, &self.handshakes) {
             let late = expected.since(harness.now);
             let at_once = match wait {
                 // The setup before the script takes its recorded time.
-                ScriptCondition::Paired => false,
+                ScriptWaitCondition::Paired => false,
                 // The recorder saw these on the wire, not by polling, and the next step must follow
                 // at once.
-                ScriptCondition::PsyncFailover | ScriptCondition::Handshake { .. } => true,
-                ScriptCondition::Failover(..)
-                | ScriptCondition::Role(..)
-                | ScriptCondition::Linked(_)
-                | ScriptCondition::Online(_) => late > POLL_DELAY,
+                ScriptWaitCondition::PsyncFailover | ScriptWaitCondition::Handshake { .. } => true,
+                ScriptWaitCondition::Failover(..)
+                | ScriptWaitCondition::Role(..)
+                | ScriptWaitCondition::Linked(_)
+                | ScriptWaitCondition::Online(_) => late > POLL_DELAY,
             };
             self.resumes_at = Some(if at_once {
                 harness.now
@@ -136,7 +136,7 @@ impl<'a> ScriptDriver<'a> {
         {
             return false;
         }
-        if wait == ScriptCondition::Paired {
+        if wait == ScriptWaitCondition::Paired {
             self.first_replid = harness.server(NodeId(0)).replids().0;
         }
         self.since = (self.step().at, harness.now);

@@ -1,7 +1,7 @@
 //! Shards without slots, and restarted nodes.
 
 use rebound_net::HostId;
-use rebound_sim::valkey::{ClusterSpec, Config, Persistence, Resync, ServerEvent};
+use rebound_sim::valkey::{Config, InitialClusterLayout, Persistence, Resync, ServerEvent};
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn with_empty_shard(version: &str) -> Harness {
     let half = HASH_SLOTS / 2;
     let slots = [(0, half - 1), (half, HASH_SLOTS - 1)];
     let slots = slots.map(|(first, last)| vec![(HashSlot(first), HashSlot(last))]);
-    let spec = ClusterSpec {
+    let spec = InitialClusterLayout {
         slots: slots.into_iter().chain([Vec::new(), Vec::new()]).collect(),
         replica_of: vec![None, None, None, Some(C)],
         alone: vec![false; 4],

@@ -31,7 +31,11 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
     ] {
         let mut harness = cluster(version);
         harness.advance(PINGED);
-        let reply = asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D));
+        let reply = asked(
+            &mut harness,
+            A,
+            Command::ClusterPeer(MembershipSubcommand::Forget, D),
+        );
         assert_eq!(reply, Some(Reply::Ok), "{version}");
         harness.advance(PINGED);
         assert_eq!(forgotten(&harness, C, D) > 0, all, "{version}");
@@ -51,27 +55,27 @@ fn forget_and_replicate_reject_invalid_nodes() {
     for (node, command, error) in [
         (
             A,
-            Command::ClusterPeer(PeerAction::Forget, A),
+            Command::ClusterPeer(MembershipSubcommand::Forget, A),
             ErrorKind::ForgetMyself,
         ),
         (
             B,
-            Command::ClusterPeer(PeerAction::Forget, A),
+            Command::ClusterPeer(MembershipSubcommand::Forget, A),
             ErrorKind::ForgetPrimary,
         ),
         (
             A,
-            Command::ClusterPeer(PeerAction::Replicate, A),
+            Command::ClusterPeer(MembershipSubcommand::Replicate, A),
             ErrorKind::ReplicateMyself,
         ),
         (
             A,
-            Command::ClusterPeer(PeerAction::Replicate, B),
+            Command::ClusterPeer(MembershipSubcommand::Replicate, B),
             ErrorKind::ReplicateReplica,
         ),
         (
             A,
-            Command::ClusterPeer(PeerAction::Replicate, C),
+            Command::ClusterPeer(MembershipSubcommand::Replicate, C),
             ErrorKind::ReplicateNotEmpty,
         ),
     ] {
@@ -79,7 +83,11 @@ fn forget_and_replicate_reject_invalid_nodes() {
         assert_eq!(reply, Some(Reply::Error(error)), "{command:?}");
     }
     assert_eq!(
-        asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D)),
+        asked(
+            &mut harness,
+            A,
+            Command::ClusterPeer(MembershipSubcommand::Forget, D)
+        ),
         Some(Reply::Ok)
     );
     let unknown = Some(Reply::Error(ErrorKind::UnknownNode));
@@ -87,19 +95,31 @@ fn forget_and_replicate_reject_invalid_nodes() {
         asked(
             &mut harness,
             A,
-            Command::ClusterPeer(PeerAction::Replicate, D)
+            Command::ClusterPeer(MembershipSubcommand::Replicate, D)
         ),
         unknown
     );
     // Another node may have forgotten it first.
     assert_eq!(
-        asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D)),
+        asked(
+            &mut harness,
+            A,
+            Command::ClusterPeer(MembershipSubcommand::Forget, D)
+        ),
         Some(Reply::Ok)
     );
     let mut old = cluster("6.2");
-    asked(&mut old, A, Command::ClusterPeer(PeerAction::Forget, D));
+    asked(
+        &mut old,
+        A,
+        Command::ClusterPeer(MembershipSubcommand::Forget, D),
+    );
     assert_eq!(
-        asked(&mut old, A, Command::ClusterPeer(PeerAction::Forget, D)),
+        asked(
+            &mut old,
+            A,
+            Command::ClusterPeer(MembershipSubcommand::Forget, D)
+        ),
         unknown
     );
 }
@@ -113,13 +133,17 @@ fn a_forgotten_node_can_be_met_again() {
         asked(
             &mut harness,
             node,
-            Command::ClusterPeer(PeerAction::Forget, D),
+            Command::ClusterPeer(MembershipSubcommand::Forget, D),
         );
     }
     harness.advance(PINGED);
     let health = harness.server(A).cluster_health();
     assert_eq!(health, Some(ClusterHealth::NotCovered));
-    asked(&mut harness, A, Command::ClusterPeer(PeerAction::Meet, D));
+    asked(
+        &mut harness,
+        A,
+        Command::ClusterPeer(MembershipSubcommand::Meet, D),
+    );
     // The other nodes' bans expire before they hear of it.
     harness.advance(Duration::secs(65));
     assert_agreed(&harness, 4);

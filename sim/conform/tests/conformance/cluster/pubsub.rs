@@ -94,7 +94,7 @@ fn leaving_a_shard_unsubscribes_from_its_channels_after_7_2() {
         asked(
             &mut harness,
             B,
-            Command::ClusterPeer(PeerAction::Replicate, C),
+            Command::ClusterPeer(MembershipSubcommand::Replicate, C),
         );
         let expected = vec![Reply::Unsubscribed(channel); pushes];
         assert_eq!(harness.replies(client), expected, "{version}");

@@ -4,7 +4,7 @@ use rebound_history::single::{Action, Operation, Value};
 
 /// The reason why a counter's history is not linearizable.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum CounterViolation {
+pub(super) enum IncrHistoryViolation {
     /// The operations at these two indices contradict each other.
     Between(usize, usize),
     /// The operation at this index returned more than this number of increments issued by its end.
@@ -23,7 +23,7 @@ fn returned_count(operation: &Operation) -> Option<(u32, bool)> {
 
 /// Finds a contradiction that involves `history[last]`. Returns `None` if the key is no pure
 /// counter.
-pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<CounterViolation> {
+pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<IncrHistoryViolation> {
     let counts = |operation: &Operation| {
         matches!(operation.action, Action::Increment(None)) || returned_count(operation).is_some()
     };
@@ -48,13 +48,13 @@ pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<Counte
             || after && number < own + u32::from(adds)
     });
     if let Some(other) = other {
-        return Some(CounterViolation::Between(other, last));
+        return Some(IncrHistoryViolation::Between(other, last));
     }
     let added = |one: &&Operation| matches!(one.action, Action::Increment(_));
     let by_then = history.iter().filter(added);
     let issued = by_then.filter(|one| one.invoked <= history[last].returned);
     let issued = issued.count();
-    (own as usize > issued).then_some(CounterViolation::TooMany(last, issued))
+    (own as usize > issued).then_some(IncrHistoryViolation::TooMany(last, issued))
 }
 
 #[cfg(test)]
@@ -79,7 +79,7 @@ mod tests {
         let history = [incr(1, 0, 9), incr(2, 1, 5), incr(2, 2, 6)];
         assert_eq!(
             contradiction(&history, 2),
-            Some(CounterViolation::Between(1, 2))
+            Some(IncrHistoryViolation::Between(1, 2))
         );
         assert_eq!(contradiction(&history, 0), None);
     }
@@ -90,7 +90,7 @@ mod tests {
         let history = [incr(1, 0, 1), incr(2, 5, 6), read];
         assert_eq!(
             contradiction(&history, 2),
-            Some(CounterViolation::Between(1, 2))
+            Some(IncrHistoryViolation::Between(1, 2))
         );
         let same = one(Action::Read(Value::Number(2)), 20, 21);
         assert_eq!(contradiction(&[history[0], history[1], same], 2), None);
@@ -101,7 +101,7 @@ mod tests {
         let history = [incr(1, 0, 1), incr(3, 5, 6), incr(4, 8, 9)];
         assert_eq!(
             contradiction(&history, 1),
-            Some(CounterViolation::TooMany(1, 2))
+            Some(IncrHistoryViolation::TooMany(1, 2))
         );
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::counters::{CounterViolation, contradiction};
+use super::counters::{IncrHistoryViolation, contradiction};
 use super::operation::{ClientOperation, OperationEffect};
 use super::operations::{OperationOrigin, answered_by};
 use rebound_history::single::{self, is_linearizable};
@@ -31,8 +31,8 @@ pub(super) fn describe<'a>(
     let position = indices.iter().position(|index| *index == last);
     let counted = position.and_then(|position| contradiction(&history, position));
     let (few, remark) = match counted {
-        Some(CounterViolation::Between(one, other)) => (vec![one, other], String::new()),
-        Some(CounterViolation::TooMany(one, issued)) => {
+        Some(IncrHistoryViolation::Between(one, other)) => (vec![one, other], String::new()),
+        Some(IncrHistoryViolation::TooMany(one, issued)) => {
             let remark = format!(", though only {issued} increments had been issued by then");
             (vec![one], remark)
         }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use self::operation::ClientOperation;
 use self::operations::CheckedOperations;
-pub use self::operations::RunHistory;
+pub use self::operations::OperationHistorySink;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -24,17 +24,17 @@ use rebound_history::single::{MAX_STEPS, is_linearizable, prepare};
 use rebound_history::{MAX_OPEN, SearchLimitReached};
 use rebound_scenario::scenario::Plan;
 
-pub(super) struct Linearizability {
+pub(super) struct LinearizabilityCheck {
     plan: Arc<Plan>,
     operations: CheckedOperations,
 }
 
-impl Check for Linearizability {
+impl Check for LinearizabilityCheck {
     const SUBSCRIPTIONS: EventKinds =
         EventKinds::of(&[EventKind::Issued, EventKind::Element, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> Linearizability {
-        Linearizability {
+    fn new(plan: &Arc<Plan>) -> LinearizabilityCheck {
+        LinearizabilityCheck {
             plan: plan.clone(),
             operations: CheckedOperations::new(plan),
         }
@@ -63,7 +63,7 @@ impl Check for Linearizability {
     }
 }
 
-impl Linearizability {
+impl LinearizabilityCheck {
     fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
         let all: Vec<ClientOperation> = positions
             .iter()

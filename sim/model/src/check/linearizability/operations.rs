@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::operation::{ClientOperation, OperationEffect};
-use crate::check::history::{CheckedReadersAndKeys, CommandRef, CompletedRead, HistoryEvent};
+use crate::check::history::{CommandRef, CompletedRead, HistoryCheckScope, HistoryEvent};
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -21,7 +21,7 @@ pub(super) struct OperationOrigin {
 
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct CheckedOperations {
-    scope: CheckedReadersAndKeys,
+    scope: HistoryCheckScope,
     pub(super) all: Vec<ClientOperation>,
     /// Parallel to `all`.
     pub(super) origin: Vec<OperationOrigin>,
@@ -32,7 +32,7 @@ pub(super) struct CheckedOperations {
 impl CheckedOperations {
     pub(super) fn new(plan: &Plan) -> CheckedOperations {
         CheckedOperations {
-            scope: CheckedReadersAndKeys::new(plan, plan.checks.linearizability.readonly_clients),
+            scope: HistoryCheckScope::new(plan, plan.checks.linearizability.readonly_clients),
             all: Vec::new(),
             origin: Vec::new(),
             writes: Vec::new(),
@@ -136,15 +136,15 @@ pub(super) fn answered_by(plan: &Plan, from: Addr) -> String {
 
 /// A [`Sink`] that collects the operations which `linearizability` covers, even if that check is
 /// off.
-pub struct RunHistory {
+pub struct OperationHistorySink {
     plan: Arc<Plan>,
     operations: CheckedOperations,
 }
 
-impl RunHistory {
+impl OperationHistorySink {
     /// Creates an empty history for a run of `plan`.
-    pub fn new(plan: &Arc<Plan>) -> RunHistory {
-        RunHistory {
+    pub fn new(plan: &Arc<Plan>) -> OperationHistorySink {
+        OperationHistorySink {
             plan: Arc::clone(plan),
             operations: CheckedOperations::new(plan),
         }
@@ -167,7 +167,7 @@ impl RunHistory {
     }
 }
 
-impl Sink for RunHistory {
+impl Sink for OperationHistorySink {
     fn record(&mut self, record: &Record) {
         self.operations.observe(record.at, &record.event);
     }

@@ -6,14 +6,14 @@ mod text;
 
 use std::sync::Arc;
 
-use crate::inspection::RawReply;
+use crate::inspection::SendStepReply;
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Plan, SentinelAction, TimelineAction};
 use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
-    Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualFailoverEnd,
+    Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualFailoverOutcome,
     MigrationFailure, MigrationStep, NodeId, Reply, Role, ServerEvent,
 };
 
@@ -54,16 +54,16 @@ struct OperatorRequest {
 }
 
 /// A failover or slot migration that has been requested and has not completed.
-struct PendingOperation {
+struct PendingAdminOperation {
     step: usize,
-    kind: PendingOperationKind,
+    kind: AdminOperationKind,
     process: InstanceId,
     /// `true` if a fault or another command may have kept it from completing.
     disturbed: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum PendingOperationKind {
+enum AdminOperationKind {
     Failover,
     ClusterFailover,
     SentinelFailover,
@@ -86,7 +86,7 @@ pub(super) struct TimelineStepTracker {
     actions: Vec<Arc<str>>,
     statuses: Vec<TimelineStepStatus>,
     requests: Vec<OperatorRequest>,
-    operations: Vec<PendingOperation>,
+    operations: Vec<PendingAdminOperation>,
     /// By node. A dead node has no role.
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
@@ -141,7 +141,7 @@ impl TimelineStepTracker {
         self.statuses[step] = APPLIED;
         let disturbed =
             fault_active || self.roles.contains(&None) || !self.dead_sentinels.is_empty();
-        let operation = |kind, process| PendingOperation {
+        let operation = |kind, process| PendingAdminOperation {
             step,
             kind,
             process,
@@ -178,7 +178,7 @@ impl TimelineStepTracker {
                 .filter(|it| matches!(it, SentinelCommand::Failover(_)));
             let started = |_| {
                 operation(
-                    PendingOperationKind::SentinelFailover,
+                    AdminOperationKind::SentinelFailover,
                     InstanceId::Sentinel(sentinel),
                 )
             };
@@ -252,7 +252,7 @@ impl TimelineStepTracker {
                 others.for_each(|other| other.disturbed = true);
             }
             ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
-                how: ManualFailoverEnd::TimedOut,
+                how: ManualFailoverOutcome::TimedOut,
             }) => self.abandon(
                 process,
                 TimelineStepProblem::FailoverEnded(FailoverEnd::TimedOut),
@@ -261,7 +261,7 @@ impl TimelineStepTracker {
                 if step == MigrationStep::Succeeds {
                     let ends = [process, InstanceId::Node(peer)];
                     self.operations.retain(|it| {
-                        it.kind != PendingOperationKind::Migration || !ends.contains(&it.process)
+                        it.kind != AdminOperationKind::Migration || !ends.contains(&it.process)
                     });
                 } else if let MigrationStep::Fails(why) = step {
                     if why == MigrationFailure::Cancelled {
@@ -299,7 +299,7 @@ impl TimelineStepTracker {
     }
 
     /// Records the reply to a command of a `send` step.
-    pub(super) fn raw_reply(&mut self, reply: &RawReply) {
+    pub(super) fn raw_reply(&mut self, reply: &SendStepReply) {
         let Some(error) = &reply.error else {
             // Rebound does not know what the command does.
             return self.disturb();
@@ -409,7 +409,7 @@ impl TimelineStepTracker {
     }
 }
 
-impl PendingOperation {
+impl PendingAdminOperation {
     fn outcome(&self) -> StepOutcome {
         if self.disturbed {
             StepOutcome::Interrupted
@@ -420,21 +420,20 @@ impl PendingOperation {
 
     fn completes_with_promotion(&self, promoted: NodeId) -> bool {
         match self.kind {
-            PendingOperationKind::Failover => self.process != InstanceId::Node(promoted),
-            PendingOperationKind::ClusterFailover => self.process == InstanceId::Node(promoted),
-            PendingOperationKind::SentinelFailover => true,
-            PendingOperationKind::Migration => false,
+            AdminOperationKind::Failover => self.process != InstanceId::Node(promoted),
+            AdminOperationKind::ClusterFailover => self.process == InstanceId::Node(promoted),
+            AdminOperationKind::SentinelFailover => true,
+            AdminOperationKind::Migration => false,
         }
     }
 }
 
-fn operation_of(command: Command) -> Option<PendingOperationKind> {
+fn operation_of(command: Command) -> Option<AdminOperationKind> {
     if matches!(command, Command::Failover { .. }) {
-        Some(PendingOperationKind::Failover)
+        Some(AdminOperationKind::Failover)
     } else if matches!(command, Command::ClusterFailover(_)) {
-        Some(PendingOperationKind::ClusterFailover)
+        Some(AdminOperationKind::ClusterFailover)
     } else {
-        matches!(command, Command::ClusterMigrateSlots(..))
-            .then_some(PendingOperationKind::Migration)
+        matches!(command, Command::ClusterMigrateSlots(..)).then_some(AdminOperationKind::Migration)
     }
 }

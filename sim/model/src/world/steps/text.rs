@@ -4,12 +4,12 @@ use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
     PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, StepWait, TimelineAction,
-    TimelineItem, Trigger, TriggerMessage, nearest,
+    TimelineStep, Trigger, TriggerMessage, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes a step by its action, or by its wait if it has no action.
-pub(super) fn step(plan: &Plan, step: &TimelineItem) -> String {
+pub(super) fn step(plan: &Plan, step: &TimelineStep) -> String {
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
             let (subject, state) = awaited(plan, wait);

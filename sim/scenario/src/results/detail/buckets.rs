@@ -11,25 +11,25 @@ const MAX: usize = 128;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<u64>", into = "Vec<u64>")]
 #[serde(rename = "Buckets")]
-pub struct LogHistogram {
+pub struct LogScaleHistogram {
     /// The last one is never zero.
     counts: Vec<u64>,
 }
 
-impl From<LogHistogram> for Vec<u64> {
-    fn from(buckets: LogHistogram) -> Vec<u64> {
+impl From<LogScaleHistogram> for Vec<u64> {
+    fn from(buckets: LogScaleHistogram) -> Vec<u64> {
         buckets.counts
     }
 }
 
-impl TryFrom<Vec<u64>> for LogHistogram {
+impl TryFrom<Vec<u64>> for LogScaleHistogram {
     type Error = String;
 
-    fn try_from(counts: Vec<u64>) -> Result<LogHistogram, String> {
+    fn try_from(counts: Vec<u64>) -> Result<LogScaleHistogram, String> {
         if counts.len() > MAX {
             return Err(format!("{} buckets: expected at most {MAX}", counts.len()));
         }
-        Ok(LogHistogram { counts })
+        Ok(LogScaleHistogram { counts })
     }
 }
 
@@ -46,7 +46,7 @@ pub struct HistogramBucket {
     pub count: u64,
 }
 
-impl LogHistogram {
+impl LogScaleHistogram {
     /// Counts a value.
     #[inline]
     pub fn add(&mut self, value: u64) {
@@ -58,7 +58,7 @@ impl LogHistogram {
     }
 
     /// Adds the counts of `other`.
-    pub fn merge(&mut self, other: &LogHistogram) {
+    pub fn merge(&mut self, other: &LogScaleHistogram) {
         if self.counts.len() < other.counts.len() {
             self.counts.resize(other.counts.len(), 0);
         }
@@ -121,8 +121,8 @@ mod tests {
 
     #[test]
     fn counts_add_up() {
-        let mut buckets = LogHistogram::default();
-        let mut others = LogHistogram::default();
+        let mut buckets = LogScaleHistogram::default();
+        let mut others = LogScaleHistogram::default();
         for value in [0, 0, 1, 5] {
             buckets.add(value);
         }

@@ -12,18 +12,20 @@ const DIGITS: u32 = 8;
 
 /// The figures of flagged and of clean runs, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FlaggedVsClean(BTreeMap<String, VerdictGroups>);
+pub struct FlaggedVsClean(BTreeMap<String, ValueCountsByVerdict>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct VerdictGroups {
-    flagged: ValueCounts,
-    clean: ValueCounts,
+#[serde(rename = "VerdictGroups")]
+struct ValueCountsByVerdict {
+    flagged: RunCountsByValue,
+    clean: RunCountsByValue,
 }
 
 /// The number of runs with each value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct ValueCounts(BTreeMap<u64, u64>);
+#[serde(rename = "ValueCounts")]
+struct RunCountsByValue(BTreeMap<u64, u64>);
 
 /// A comparison of one figure between flagged and clean runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,7 +48,8 @@ impl FlaggedVsClean {
     /// Adds a figure of one run. Inconclusive runs are ignored.
     pub fn add(&mut self, figure: &str, verdict: Verdict, value: u64) {
         if !self.0.contains_key(figure) {
-            self.0.insert(figure.to_owned(), VerdictGroups::default());
+            self.0
+                .insert(figure.to_owned(), ValueCountsByVerdict::default());
         }
         let groups = self.0.get_mut(figure);
         let values = groups.and_then(|groups| match verdict {
@@ -54,14 +57,14 @@ impl FlaggedVsClean {
             Verdict::Clean => Some(&mut groups.clean),
             Verdict::Inconclusive => None,
         });
-        if let Some(ValueCounts(counts)) = values {
+        if let Some(RunCountsByValue(counts)) = values {
             *counts.entry(rounded(value)).or_default() += 1;
         }
     }
 
     /// Adds the runs of `other`.
     pub fn merge(&mut self, other: FlaggedVsClean) {
-        for (figure, VerdictGroups { flagged, clean }) in other.0 {
+        for (figure, ValueCountsByVerdict { flagged, clean }) in other.0 {
             let ours = self.0.entry(figure).or_default();
             ours.flagged.merge(flagged);
             ours.clean.merge(clean);
@@ -71,7 +74,7 @@ impl FlaggedVsClean {
     /// Returns the comparisons, sorted by name. It is empty unless there are runs of both verdicts.
     pub fn report(&self) -> Vec<FlaggedCleanContrast> {
         let both = self.0.iter().filter_map(|(figure, groups)| {
-            let VerdictGroups { flagged, clean } = groups;
+            let ValueCountsByVerdict { flagged, clean } = groups;
             Some(FlaggedCleanContrast {
                 figure: figure.clone(),
                 flagged_p50: flagged.median()?,
@@ -84,8 +87,8 @@ impl FlaggedVsClean {
     }
 }
 
-impl ValueCounts {
-    fn merge(&mut self, other: ValueCounts) {
+impl RunCountsByValue {
+    fn merge(&mut self, other: RunCountsByValue) {
         for (value, count) in other.0 {
             *self.0.entry(value).or_default() += count;
         }
@@ -105,7 +108,7 @@ impl ValueCounts {
 
     /// Counts the pairs of a value in `self` and a smaller one in `others` (the Mann-Whitney U,
     /// without ties).
-    fn above(&self, others: &ValueCounts) -> u64 {
+    fn above(&self, others: &RunCountsByValue) -> u64 {
         let mut theirs = others.0.iter().peekable();
         let mut below = 0_u64;
         let mut pairs = 0_u64;

@@ -47,7 +47,8 @@ impl HeatMapRowTally {
 /// Redirects by seed and time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct HeatMap {
+#[serde(rename = "HeatMap")]
+pub struct RedirectHeatMap {
     /// The seeds that one row covers, a power of two.
     pub seeds_per_row: u64,
     /// The virtual time that one column covers, in nanoseconds. It is a power of two.
@@ -122,10 +123,10 @@ impl RedirectHeatMapTally {
     }
 
     /// Returns the map, with the same column width in every row.
-    pub fn report(&self) -> HeatMap {
+    pub fn report(&self) -> RedirectHeatMap {
         let widest = self.rows.values().map(|row| row.redirects.exponent()).max();
         let Some(widest) = widest else {
-            return HeatMap::default();
+            return RedirectHeatMap::default();
         };
         let row = |(key, row): (&u64, &HeatMapRowTally)| {
             let mut redirects = row.redirects.clone();
@@ -139,7 +140,7 @@ impl RedirectHeatMapTally {
                 redirects: redirects.sums().to_vec(),
             }
         };
-        HeatMap {
+        RedirectHeatMap {
             seeds_per_row: 1_u64.checked_shl(self.exponent).unwrap_or(u64::MAX),
             column_ns: 1 << widest,
             rows: self.rows.iter().map(row).collect(),

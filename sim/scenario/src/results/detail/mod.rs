@@ -12,9 +12,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use bins::TimeBins;
-pub use buckets::{HistogramBucket, LogHistogram};
+pub use buckets::{HistogramBucket, LogScaleHistogram};
 pub use flagged_vs_clean::{FlaggedCleanContrast, FlaggedVsClean};
-pub use heat::{HeatMap, HeatMapRow, RedirectHeatMapTally, RunBins};
+pub use heat::{HeatMapRow, RedirectHeatMap, RedirectHeatMapTally, RunBins};
 
 /// The distributions of a set of runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,9 +22,9 @@ pub use heat::{HeatMap, HeatMapRow, RedirectHeatMapTally, RunBins};
 #[serde(rename = "DetailTally")]
 pub struct SweepDetailTally {
     /// Completed commands by their number of redirects.
-    pub chains: LogHistogram,
+    pub chains: LogScaleHistogram,
     /// Completed commands by their number of bounces.
-    pub bounces: LogHistogram,
+    pub bounces: LogScaleHistogram,
     /// Redirects by seed and time.
     pub redirects: RedirectHeatMapTally,
     /// The figures of flagged and of clean runs.
@@ -41,7 +41,7 @@ impl SweepDetailTally {
     }
 
     /// Builds the report. The argument holds the read and write outages of all clients.
-    pub(super) fn report(&self, [reads, writes]: [LogHistogram; 2]) -> SweepDetailReport {
+    pub(super) fn report(&self, [reads, writes]: [LogScaleHistogram; 2]) -> SweepDetailReport {
         SweepDetailReport {
             chains: self.chains.report(),
             bounces: self.bounces.report(),
@@ -68,7 +68,7 @@ pub struct SweepDetailReport {
     /// Clients of all runs by their longest write outage, in nanoseconds.
     pub write_outages_ns: Vec<HistogramBucket>,
     /// Redirects by seed and time.
-    pub redirects: HeatMap,
+    pub redirects: RedirectHeatMap,
     /// Each figure in flagged and in clean runs. Empty unless there are runs of both verdicts.
     #[serde(default)]
     pub apart: Vec<FlaggedCleanContrast>,

@@ -1,6 +1,6 @@
 //! Validation of client groups: seed addresses, policies and workloads.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
@@ -22,7 +22,7 @@ const MAX_WEIGHT: u64 = 1_000_000;
 pub fn groups(
     written: &[ClientGroupSection],
     nodes: &[NodePlan],
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     limits: &RunLimits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<Vec<ClientGroup>> {
@@ -68,7 +68,7 @@ fn resolve_group(
     path: &str,
     group: &ClientGroupSection,
     nodes: &[NodePlan],
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     limits: &RunLimits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<ClientGroup> {
@@ -128,7 +128,7 @@ fn resolve_policy(
     path: &str,
     choice: Option<&ClientPolicySpec>,
     cluster: Option<&ClusterPlan>,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
 ) -> Result<Policy> {
     let default = ClientPolicySpec {
         preset: default_preset(cluster.is_some()).to_owned(),

@@ -1,6 +1,6 @@
 //! Validation of cluster mode, and the initial assignment of slots.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::nodes::DNS_NAME_PORT;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
@@ -118,7 +118,7 @@ pub(super) fn check_no_failover(
 /// Records the hostnames that nodes announce to clients.
 pub(crate) fn hostnames(
     scenario: &ScenarioFile,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<()> {
     for (index, node) in scenario.nodes.iter().enumerate() {

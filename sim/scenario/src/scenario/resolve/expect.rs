@@ -1,7 +1,7 @@
 //! Validation of the expected results that a scenario declares.
 
 use super::{FieldError, Result, check, names};
-use crate::scenario::check_config::CheckConfig;
+use crate::scenario::check_config::AllChecksConfig;
 use crate::scenario::format::ExpectationSpec;
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
 use rebound_server::valkey::Behaviour;
@@ -9,7 +9,7 @@ use rebound_server::valkey::Behaviour;
 pub(crate) fn expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
-    checks: &CheckConfig,
+    checks: &AllChecksConfig,
 ) -> Result<Vec<Expectation>> {
     let mut expectations: Vec<Expectation> = Vec::new();
     for (index, expected) in written.iter().enumerate() {
@@ -77,7 +77,7 @@ fn twice(path: String, behaviour: &Behaviour) -> FieldError {
     )
 }
 
-fn check_findings(path: &str, expected: &ExpectationSpec, checks: &CheckConfig) -> Result<()> {
+fn check_findings(path: &str, expected: &ExpectationSpec, checks: &AllChecksConfig) -> Result<()> {
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();

@@ -1,11 +1,11 @@
 //! Validation of waits, terminations, and restarts that change a version or an address.
 
-use super::names::{self, NameTable};
-use super::process::ProcessTarget;
+use super::names::{self, ScenarioNameTable};
+use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, nodes};
 use crate::scenario::format::{ActionSpec, RunPhasesSection, ScenarioFile, WaitSpec};
 use crate::scenario::lifecycle::{
-    AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddress,
+    AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode,
 };
 use crate::scenario::plan::{SentinelTarget, TimelineAction};
 use crate::scenario::string_or_object::BehaviourName;
@@ -33,13 +33,13 @@ pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
 }
 
 /// Resolves the name of a node or of one particular Sentinel.
-fn instance(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
-    match ProcessTarget::named(path.clone(), name, names)? {
-        ProcessTarget::Node(node) => Ok(InstanceId::Node(node)),
-        ProcessTarget::Sentinel(SentinelTarget::This(sentinel)) => {
+fn instance(path: String, name: &str, names: &ScenarioNameTable<'_>) -> Result<InstanceId> {
+    match FaultTargetProcess::named(path.clone(), name, names)? {
+        FaultTargetProcess::Node(node) => Ok(InstanceId::Node(node)),
+        FaultTargetProcess::Sentinel(SentinelTarget::This(sentinel)) => {
             Ok(InstanceId::Sentinel(sentinel))
         }
-        ProcessTarget::Sentinel(SentinelTarget::Leader) => {
+        FaultTargetProcess::Sentinel(SentinelTarget::Leader) => {
             bail!(
                 path,
                 "the leader is not supported here: expected one Sentinel, such as \"sentinel/0\""
@@ -51,7 +51,7 @@ fn instance(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceI
 /// Adds the addresses to which nodes move, so that any command can name them.
 pub(super) fn reserve_addresses(
     scenario: &ScenarioFile,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<()> {
     let steps = (scenario.timeline.iter().enumerate())
@@ -83,7 +83,7 @@ fn reserve(
     path: &str,
     node: NodeId,
     text: &str,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<Addr> {
     check::identifier(path, text)?;
@@ -115,8 +115,8 @@ pub(super) fn restart_with(
     path: &str,
     name: &str,
     behaviour: Option<&BehaviourName>,
-    (address, old_address): (Option<&str>, Option<VacatedAddress>),
-    names: &NameTable<'_>,
+    (address, old_address): (Option<&str>, Option<VacatedAddressMode>),
+    names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<TimelineAction> {
     let at = |field: &str| format!("{path}.{field}");
@@ -156,7 +156,7 @@ pub(super) fn terminate(
     path: &str,
     name: &str,
     grace: Option<Duration>,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
 ) -> Result<TimelineAction> {
     let process = instance(format!("{path}.node"), name, names)?;
     let grace = grace.unwrap_or(DEFAULT_GRACE);
@@ -164,7 +164,11 @@ pub(super) fn terminate(
     Ok(TimelineAction::Terminate(process, grace))
 }
 
-pub(super) fn wait(path: &str, written: &WaitSpec, names: &NameTable<'_>) -> Result<StepWait> {
+pub(super) fn wait(
+    path: &str,
+    written: &WaitSpec,
+    names: &ScenarioNameTable<'_>,
+) -> Result<StepWait> {
     let (at, state) = (|field: &str| format!("{path}.{field}"), written.is);
     let process = match (&written.node, state == AwaitedState::ClusterHealthy) {
         (None, true) if names.is_cluster() => None,

@@ -31,7 +31,7 @@ pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
 pub use self::real::refusal as server_config_refusal;
 
-use self::names::NameTable;
+use self::names::ScenarioNameTable;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
@@ -59,7 +59,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
     let limits = limits(&lifecycle::phases(scenario))?;
-    let names = NameTable::new(scenario)?;
+    let names = ScenarioNameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
         bail!(
@@ -86,7 +86,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     }
     lifecycle::reserve_addresses(scenario, &names, &mut addresses)?;
     let mut real = real::plan(scenario)?;
-    let mut context = timeline::ActionTargets {
+    let mut context = timeline::ActionResolveContext {
         real: &mut real,
         names: &names,
         addresses: &mut addresses,

@@ -25,7 +25,7 @@ const SETS: [&str; 4] = ["all", "nodes", "clients", "bus"];
 const BUS: &str = "@bus";
 
 /// The names that a scenario defines.
-pub struct NameTable<'s> {
+pub struct ScenarioNameTable<'s> {
     nodes: Vec<&'s str>,
     groups: Vec<&'s str>,
     dns_names: Vec<&'s str>,
@@ -35,9 +35,9 @@ pub struct NameTable<'s> {
     pub zones: ZoneLayout,
 }
 
-impl<'s> NameTable<'s> {
+impl<'s> ScenarioNameTable<'s> {
     /// Collects the names and rejects duplicates. `sentinel` is reserved if there are Sentinels.
-    pub fn new(scenario: &'s ScenarioFile) -> Result<NameTable<'s>> {
+    pub fn new(scenario: &'s ScenarioFile) -> Result<ScenarioNameTable<'s>> {
         check_numbers(scenario)?;
         let (nodes, groups) = (&scenario.nodes, &scenario.clients);
         let sentinels = sentinels(scenario);
@@ -75,7 +75,7 @@ impl<'s> NameTable<'s> {
                 return Err(FieldError::new(path, message));
             }
         }
-        Ok(NameTable {
+        Ok(ScenarioNameTable {
             nodes: nodes.iter().map(|node| node.name.as_str()).collect(),
             groups: groups.iter().map(|group| group.name.as_str()).collect(),
             dns_names: (scenario.names.iter())

@@ -1,12 +1,12 @@
 //! Validation of the network: latency and loss profiles, paths and TCP timers.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{NetworkSection, TcpTimersSection};
-use crate::scenario::plan::{HostSelector, NetworkPlan, PathPlan};
-use crate::scenario::string_or_object::{DelayDistributionShape, Latency};
+use crate::scenario::plan::{HostSelector, NetworkPathPlan, NetworkPlan};
+use crate::scenario::string_or_object::{DelayDistributionShape, LatencySpec};
 use rebound_engine::{Distribution, Duration, Probability};
-use rebound_net::{PathProfile, TcpTimers};
+use rebound_net::{LatencyLossProfile, TcpTimers};
 
 const MAX_PATHS: usize = 1_000;
 
@@ -20,8 +20,8 @@ pub(in crate::scenario) fn is_default_latency(latency: &Distribution) -> bool {
     shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
 }
 
-pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<NetworkPlan> {
-    let default = PathProfile {
+pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Result<NetworkPlan> {
+    let default = LatencyLossProfile {
         latency: match &written.latency {
             Some(latency) => distribution("network.latency", latency)?,
             None => shape("network.latency", &DEFAULT_LATENCY)?,
@@ -29,7 +29,7 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
         loss: odds("network.loss_ppm", written.loss_ppm)?,
     };
     let mut profiles = vec![default];
-    let mut paths = vec![PathPlan {
+    let mut paths = vec![NetworkPathPlan {
         from: HostSelector::All,
         to: HostSelector::All,
         forward: 0,
@@ -49,7 +49,7 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
             )?,
             None => forward,
         };
-        paths.extend(ends.into_iter().map(|(from, to)| PathPlan {
+        paths.extend(ends.into_iter().map(|(from, to)| NetworkPathPlan {
             from,
             to,
             forward,
@@ -71,10 +71,10 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
 
 /// Returns the index of the profile at `base` with these overrides, adding it if it is new.
 fn profile(
-    profiles: &mut Vec<PathProfile>,
+    profiles: &mut Vec<LatencyLossProfile>,
     base: usize,
     path: &str,
-    latency: Option<&Latency>,
+    latency: Option<&LatencySpec>,
     loss_ppm: Option<u32>,
 ) -> Result<usize> {
     let mut profile = profiles[base].clone();
@@ -96,13 +96,13 @@ fn odds(path: &str, ppm: u32) -> Result<Probability> {
     Ok(Probability::per_million(ppm))
 }
 
-pub(super) fn distribution(path: &str, latency: &Latency) -> Result<Distribution> {
+pub(super) fn distribution(path: &str, latency: &LatencySpec) -> Result<Distribution> {
     match latency {
-        Latency::Constant(span) => {
+        LatencySpec::Constant(span) => {
             check::not_longer_than_a_run(path, *span)?;
             Ok(Distribution::Constant(*span))
         }
-        Latency::Shape(written) => shape(path, written),
+        LatencySpec::Shape(written) => shape(path, written),
     }
 }
 

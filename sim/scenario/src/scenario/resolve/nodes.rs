@@ -54,7 +54,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
 /// Returns the initial targets of each DNS name, and adds its address after those of the nodes.
 pub fn named(
     scenario: &ScenarioFile,
-    names: &names::NameTable<'_>,
+    names: &names::ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<Vec<Vec<NodeId>>> {
     (scenario.names.iter().enumerate())

@@ -1,7 +1,7 @@
 //! Resolves the target of a process or machine fault to a node or a Sentinel.
 
 use super::Result;
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use crate::scenario::plan::{SentinelAction, SentinelTarget, TimelineAction};
 
 use rebound_server::valkey::NodeId;
@@ -10,21 +10,25 @@ use rebound_server::valkey::NodeId;
 const LEADER: &str = "sentinel/leader";
 
 #[derive(Copy, Clone)]
-pub(super) enum ProcessTarget {
+pub(super) enum FaultTargetProcess {
     Node(NodeId),
     Sentinel(SentinelTarget),
 }
 
-impl ProcessTarget {
-    pub(super) fn named(path: String, name: &str, names: &NameTable<'_>) -> Result<ProcessTarget> {
+impl FaultTargetProcess {
+    pub(super) fn named(
+        path: String,
+        name: &str,
+        names: &ScenarioNameTable<'_>,
+    ) -> Result<FaultTargetProcess> {
         let which = if names.has_sentinels() && name == LEADER {
             Some(SentinelTarget::Leader)
         } else {
             names.sentinel(name).map(SentinelTarget::This)
         };
         match which {
-            Some(sentinel) => Ok(ProcessTarget::Sentinel(sentinel)),
-            None => names.node(path, name).map(ProcessTarget::Node),
+            Some(sentinel) => Ok(FaultTargetProcess::Sentinel(sentinel)),
+            None => names.node(path, name).map(FaultTargetProcess::Node),
         }
     }
 
@@ -35,8 +39,10 @@ impl ProcessTarget {
         on_sentinel: SentinelAction,
     ) -> TimelineAction {
         match self {
-            ProcessTarget::Node(node) => on_node(node),
-            ProcessTarget::Sentinel(sentinel) => TimelineAction::Sentinel(sentinel, on_sentinel),
+            FaultTargetProcess::Node(node) => on_node(node),
+            FaultTargetProcess::Sentinel(sentinel) => {
+                TimelineAction::Sentinel(sentinel, on_sentinel)
+            }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Validation of the `send` action, whose commands go to a real server as they are written.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::real::{process, refusal};
 use super::{FieldError, Result};
 use crate::scenario::format::RawCommandSpec;
@@ -39,7 +39,7 @@ pub(super) fn action(
     path: &str,
     node: &str,
     run: &[RawCommandSpec],
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     plan: &mut RealServerPlan,
 ) -> Result<TimelineAction> {
     let target = process(format!("{path}.node"), node, names)?;
@@ -79,7 +79,7 @@ pub(super) fn action(
     ))
 }
 
-fn argument(path: &str, word: &str, names: &NameTable<'_>) -> Result<RawArgument> {
+fn argument(path: &str, word: &str, names: &ScenarioNameTable<'_>) -> Result<RawArgument> {
     let node = |prefix: &str| {
         let name = word.strip_prefix(prefix)?.strip_suffix('>')?;
         Some(names.node(path.to_owned(), name))

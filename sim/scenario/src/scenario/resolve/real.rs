@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{TimelineAction, Trigger};
-use crate::scenario::real::{RealServerCondition, RealServerPlan, ServerSetting};
+use crate::scenario::real::{RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 
@@ -190,7 +190,11 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     Ok(plan)
 }
 
-pub(super) fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
+pub(super) fn process(
+    path: String,
+    name: &str,
+    names: &ScenarioNameTable<'_>,
+) -> Result<InstanceId> {
     match names.sentinel(name) {
         Some(sentinel) => Ok(InstanceId::Sentinel(sentinel)),
         None => names.node(path, name).map(InstanceId::Node),
@@ -201,17 +205,17 @@ pub(super) fn process(path: String, name: &str, names: &NameTable<'_>) -> Result
 pub(super) fn trigger(
     path: &str,
     when: &TriggerSpec,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     plan: &mut RealServerPlan,
 ) -> Result<Option<Trigger>> {
     let kinds = [
         (
             "logs",
             &when.logs,
-            RealServerCondition::Logs as fn(String) -> RealServerCondition,
+            RealServerTrigger::Logs as fn(String) -> RealServerTrigger,
         ),
-        ("writes", &when.writes, RealServerCondition::Writes),
-        ("wrote", &when.wrote, RealServerCondition::Wrote),
+        ("writes", &when.writes, RealServerTrigger::Writes),
+        ("wrote", &when.wrote, RealServerTrigger::Wrote),
     ];
     let mut given =
         (kinds.into_iter()).filter_map(|(field, text, kind)| Some((field, text.clone()?, kind)));
@@ -241,7 +245,7 @@ pub(super) fn clock_jump(
     path: &str,
     node: &str,
     [forward, back]: [Option<Duration>; 2],
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
 ) -> Result<TimelineAction> {
     const WEEK: Duration = Duration::secs(7 * 86_400);
     let (field, by, sign) = match (forward, back) {

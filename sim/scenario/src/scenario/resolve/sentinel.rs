@@ -1,11 +1,11 @@
 //! Validation of the Sentinels: their primary, configuration, commands and triggers.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check, network};
 use crate::scenario::format::{ScenarioFile, SentinelSection, TriggerSpec};
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
-use crate::scenario::string_or_object::{DelayDistributionShape, Latency};
+use crate::scenario::string_or_object::{DelayDistributionShape, LatencySpec};
 use rebound_engine::Duration;
 use rebound_server::sentinel::{
     FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent, SentinelSetting,
@@ -20,7 +20,7 @@ const MAX_SENTINELS: u64 = 15;
 pub fn sentinel(
     written: &SentinelSection,
     nodes: &[NodePlan],
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
 ) -> Result<SentinelPlan> {
     let primary = match &written.primary {
         Some(name) => monitored_primary(name, nodes, names)?,
@@ -29,14 +29,12 @@ pub fn sentinel(
     let count = written.count.unwrap_or(DEFAULT_SENTINELS);
     check::between("sentinel.count", count, 1, MAX_SENTINELS)?;
     let default = SentinelConfig::default();
-    let config_write =
-        written
-            .config_write
-            .clone()
-            .unwrap_or(Latency::Shape(DelayDistributionShape::LogNormal {
-                median: Duration::millis(2),
-                p99: Duration::millis(20),
-            }));
+    let config_write = written.config_write.clone().unwrap_or(LatencySpec::Shape(
+        DelayDistributionShape::LogNormal {
+            median: Duration::millis(2),
+            p99: Duration::millis(20),
+        },
+    ));
     let config = SentinelConfig {
         release: written.version.unwrap_or_default(),
         quorum: written.quorum.unwrap_or(count / 2 + 1),
@@ -62,7 +60,11 @@ pub fn sentinel(
     })
 }
 
-fn monitored_primary(name: &str, nodes: &[NodePlan], names: &NameTable<'_>) -> Result<NodeId> {
+fn monitored_primary(
+    name: &str,
+    nodes: &[NodePlan],
+    names: &ScenarioNameTable<'_>,
+) -> Result<NodeId> {
     let path = "sentinel.primary";
     let node = names.node(path, name)?;
     let Some(above) = nodes[usize::from(node.0)].replica_of else {
@@ -215,7 +217,7 @@ pub(super) fn says(
     path: &str,
     when: &TriggerSpec,
     event: &str,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
 ) -> Result<Trigger> {
     let alone = when.failover_state.is_none()
         && when.becomes.is_none()

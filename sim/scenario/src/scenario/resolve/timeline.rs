@@ -1,17 +1,17 @@
 //! Validation of timeline steps and random faults.
 
 use super::commands::{check_mode, open_transaction};
-use super::names::NameTable;
-use super::process::ProcessTarget;
+use super::names::ScenarioNameTable;
+use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
 use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
-    ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
+    ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
     StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
-    FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget, StepTiming,
-    TimelineAction, TimelineItem, Trigger,
+    PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelAction, SentinelPlan,
+    SentinelTarget, StepTiming, TimelineAction, TimelineStep, Trigger,
 };
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
@@ -25,8 +25,8 @@ const MAX_ITEMS: usize = 1_000;
 const MAX_COMMANDS: usize = 100;
 
 /// The parts of the plan that actions refer to.
-pub struct ActionTargets<'k> {
-    pub names: &'k NameTable<'k>,
+pub struct ActionResolveContext<'k> {
+    pub names: &'k ScenarioNameTable<'k>,
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
     pub limits: &'k RunLimits,
@@ -37,8 +37,8 @@ pub struct ActionTargets<'k> {
 
 pub fn timeline(
     written: &[StepSpec],
-    context: &mut ActionTargets<'_>,
-) -> Result<Vec<TimelineItem>> {
+    context: &mut ActionResolveContext<'_>,
+) -> Result<Vec<TimelineStep>> {
     check_count("timeline", written.len())?;
     (written.iter().enumerate())
         .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
@@ -48,8 +48,8 @@ pub fn timeline(
 fn timeline_item(
     path: &str,
     item: &StepSpec,
-    context: &mut ActionTargets<'_>,
-) -> Result<TimelineItem> {
+    context: &mut ActionResolveContext<'_>,
+) -> Result<TimelineStep> {
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
     let action = match &item.action {
@@ -124,7 +124,7 @@ fn timeline_item(
             );
         }
     }
-    Ok(TimelineItem {
+    Ok(TimelineStep {
         occasion: timing,
         after,
         action,
@@ -201,19 +201,26 @@ fn length(action: &TimelineAction) -> Option<Duration> {
     }
 }
 
-pub fn faults(written: &RandomFaults, context: &mut ActionTargets<'_>) -> Result<Faults> {
+pub fn faults(
+    written: &RandomFaultsSection,
+    context: &mut ActionResolveContext<'_>,
+) -> Result<RandomFaultsPlan> {
     check_count("faults.may", written.may.len())?;
     let specs = (written.may.iter().enumerate())
         .map(|(index, may)| fault(&format!("faults.may[{index}]"), may, context))
         .collect::<Result<Vec<_>>>()?;
     let all = u32::try_from(specs.len()).unwrap_or(u32::MAX);
-    Ok(Faults {
+    Ok(RandomFaultsPlan {
         budget: written.budget.unwrap_or(all),
         specs,
     })
 }
 
-fn fault(path: &str, may: &RandomFaultSpec, context: &mut ActionTargets<'_>) -> Result<FaultSpec> {
+fn fault(
+    path: &str,
+    may: &RandomFaultSpec,
+    context: &mut ActionResolveContext<'_>,
+) -> Result<RandomFaultPlan> {
     let chance = may.chance_ppm.unwrap_or(1_000_000);
     check::between(format!("{path}.chance_ppm"), chance, 0, 1_000_000)?;
     let (first, last) = may.between;
@@ -240,7 +247,7 @@ fn fault(path: &str, may: &RandomFaultSpec, context: &mut ActionTargets<'_>) -> 
             "this action has no duration: expected no \"lasts\""
         );
     }
-    Ok(FaultSpec {
+    Ok(RandomFaultPlan {
         odds: Probability::per_million(chance),
         between: (Time::ZERO + first, Time::ZERO + last),
         lasts: may.lasts.unwrap_or_default(),
@@ -302,7 +309,7 @@ fn action(
     path: &str,
     act: &ActionSpec,
     length: FaultDurationSource,
-    context: &mut ActionTargets<'_>,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<TimelineAction> {
     zones::action(path, act, context.names, |act| {
         single_action(path, act, length, context)
@@ -314,12 +321,13 @@ fn single_action(
     path: &str,
     act: &ActionSpec,
     length: FaultDurationSource,
-    context: &mut ActionTargets<'_>,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<TimelineAction> {
     let names = context.names;
     let node = |kind: &str, name: &str| names.node(format!("{path}.{kind}.node"), name);
-    let process =
-        |kind: &str, name: &str| ProcessTarget::named(format!("{path}.{kind}.node"), name, names);
+    let process = |kind: &str, name: &str| {
+        FaultTargetProcess::named(format!("{path}.{kind}.node"), name, names)
+    };
     let at = |kind: &str| format!("{path}.{kind}");
     let duration = |kind: &str, own: &Option<Duration>| length.of(&at(kind), *own);
     let paths = |kind: &str, from, to, both_ways| {
@@ -331,7 +339,7 @@ fn single_action(
             let path = at("command.run");
             check_command_count(&path, run.len())?;
             match (process("command", name)?, context.sentinel) {
-                (ProcessTarget::Sentinel(sentinel), Some(plan)) => {
+                (FaultTargetProcess::Sentinel(sentinel), Some(plan)) => {
                     let mut commands = Vec::new();
                     for (n, text) in run.iter().enumerate() {
                         let (path, monitored) = (format!("{path}[{n}]"), (plan, context.service));
@@ -344,10 +352,10 @@ fn single_action(
                     }
                     TimelineAction::Sentinel(sentinel, SentinelAction::Commands(commands))
                 }
-                (ProcessTarget::Node(node), _) => {
+                (FaultTargetProcess::Node(node), _) => {
                     TimelineAction::Operator(node, commands(&path, run, context)?)
                 }
-                (ProcessTarget::Sentinel(_), None) => return Err(no_sentinel(path)),
+                (FaultTargetProcess::Sentinel(_), None) => return Err(no_sentinel(path)),
             }
         }
         ActionSpec::Point { name, to } => TimelineAction::Point(
@@ -492,7 +500,11 @@ fn no_sentinel(path: String) -> FieldError {
 }
 
 /// Parses an operator's commands to a node.
-fn commands(path: &str, run: &[String], context: &mut ActionTargets<'_>) -> Result<Vec<Command>> {
+fn commands(
+    path: &str,
+    run: &[String],
+    context: &mut ActionResolveContext<'_>,
+) -> Result<Vec<Command>> {
     let commands = (run.iter().enumerate())
         .map(|(index, text)| {
             codec::parse(text, context.addresses)
@@ -519,7 +531,7 @@ fn direction(heading: PathDirection) -> Direction {
     }
 }
 
-fn trigger(path: &str, when: &TriggerSpec, names: &NameTable<'_>) -> Result<Trigger> {
+fn trigger(path: &str, when: &TriggerSpec, names: &ScenarioNameTable<'_>) -> Result<Trigger> {
     if let Some(event) = &when.says {
         return sentinel::says(path, when, event, names);
     }

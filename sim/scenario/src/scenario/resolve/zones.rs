@@ -1,6 +1,6 @@
 //! Validation of zones, and of the actions that target one.
 
-use super::names::NameTable;
+use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{ActionSpec, ScenarioFile};
 use crate::scenario::plan::TimelineAction;
@@ -79,7 +79,7 @@ fn target_mut(action: &mut ActionSpec) -> Option<(&'static str, &mut String)> {
 pub(super) fn action(
     path: &str,
     written: &ActionSpec,
-    names: &NameTable<'_>,
+    names: &ScenarioNameTable<'_>,
     mut resolve: impl FnMut(&ActionSpec) -> Result<TimelineAction>,
 ) -> Result<TimelineAction> {
     let mut single = written.clone();

@@ -7,7 +7,7 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxContent, SyntaxField, SyntaxNode, number,
+    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, number,
 };
 
 pub(super) fn parse(text: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
@@ -56,20 +56,20 @@ fn convert(value: JsoncValue<'_>, depth: usize) -> Result<SyntaxNode, ScenarioSy
         })
     };
     let content = match value {
-        JsoncValue::NullKeyword(_) => SyntaxContent::Scalar(Value::Null),
-        JsoncValue::BooleanLit(it) => SyntaxContent::Scalar(it.value.into()),
-        JsoncValue::StringLit(it) => SyntaxContent::Scalar(it.value.into()),
-        JsoncValue::NumberLit(it) => SyntaxContent::Scalar(
+        JsoncValue::NullKeyword(_) => SyntaxNodeValue::Scalar(Value::Null),
+        JsoncValue::BooleanLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
+        JsoncValue::StringLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
+        JsoncValue::NumberLit(it) => SyntaxNodeValue::Scalar(
             number(it.value)
                 .ok_or_else(|| ScenarioSyntaxError::new(offset, "not JSON: invalid number"))?,
         ),
         JsoncValue::Array(it) => {
             let items = it.elements.into_iter().map(|item| convert(item, depth + 1));
-            SyntaxContent::List(items.collect::<Result<_, _>>()?)
+            SyntaxNodeValue::List(items.collect::<Result<_, _>>()?)
         }
         JsoncValue::Object(it) => {
             let fields = it.properties.into_iter().map(field);
-            SyntaxContent::Object(fields.collect::<Result<_, ScenarioSyntaxError>>()?)
+            SyntaxNodeValue::Object(fields.collect::<Result<_, ScenarioSyntaxError>>()?)
         }
     };
     Ok(SyntaxNode { offset, content })

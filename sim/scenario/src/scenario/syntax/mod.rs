@@ -29,11 +29,11 @@ const MAX_DEPTH: usize = 100;
 pub(super) struct SyntaxNode {
     /// In bytes.
     offset: usize,
-    content: SyntaxContent,
+    content: SyntaxNodeValue,
 }
 
 #[derive(Clone, Debug)]
-enum SyntaxContent {
+enum SyntaxNodeValue {
     Scalar(Value),
     List(Vec<SyntaxNode>),
     Object(Vec<SyntaxField>),
@@ -116,11 +116,11 @@ impl SyntaxNode {
     /// Converts the tree at `path`, and adds an error for each key that an object repeats.
     pub fn to_value(&self, path: &str, errors: &mut Vec<FieldError>) -> Value {
         match &self.content {
-            SyntaxContent::Scalar(value) => value.clone(),
-            SyntaxContent::List(items) => (items.iter().enumerate())
+            SyntaxNodeValue::Scalar(value) => value.clone(),
+            SyntaxNodeValue::List(items) => (items.iter().enumerate())
                 .map(|(index, item)| item.to_value(&format!("{path}[{index}]"), errors))
                 .collect(),
-            SyntaxContent::Object(fields) => {
+            SyntaxNodeValue::Object(fields) => {
                 let mut object = Map::new();
                 for SyntaxField { key, value, .. } in fields {
                     let inner = join(path, key);
@@ -142,11 +142,11 @@ impl SyntaxNode {
         let (mut key, mut node) = (self.offset, self);
         loop {
             let child = match &node.content {
-                SyntaxContent::Scalar(_) => None,
-                SyntaxContent::List(items) => split_index(path).and_then(|(index, rest)| {
+                SyntaxNodeValue::Scalar(_) => None,
+                SyntaxNodeValue::List(items) => split_index(path).and_then(|(index, rest)| {
                     items.get(index).map(|item| (item.offset, item, rest))
                 }),
-                SyntaxContent::Object(fields) => (fields.iter())
+                SyntaxNodeValue::Object(fields) => (fields.iter())
                     .filter_map(|it| Some((it.offset, &it.value, strip_key(path, &it.key)?)))
                     .max_by_key(|(_, _, rest)| path.len() - rest.len()),
             };
@@ -178,7 +178,7 @@ pub fn position_of(text: &str, path: &str) -> Option<(usize, usize)> {
 /// Returns whether `text` is meant as a scenario, valid or not: it is TOML, or a JSON or YAML
 /// object with `nodes`, `cluster` or `clients`.
 pub fn resembles_scenario(text: &str) -> bool {
-    let Ok(SyntaxContent::Object(fields)) = parse(text, "").map(|root| root.content) else {
+    let Ok(SyntaxNodeValue::Object(fields)) = parse(text, "").map(|root| root.content) else {
         return is_toml(text);
     };
     let has = |key: &str| fields.iter().any(|field| field.key == key);
@@ -201,7 +201,7 @@ const DISTINCTIVE_FIELDS: [&str; 7] = [
 pub fn is_unrelated_yaml(text: &str) -> bool {
     let root = parse(text, ".yaml").map(|root| root.content);
     let keys: Vec<&str> = match &root {
-        Ok(SyntaxContent::Object(fields)) => fields.iter().map(|field| &*field.key).collect(),
+        Ok(SyntaxNodeValue::Object(fields)) => fields.iter().map(|field| &*field.key).collect(),
         Ok(_) => Vec::new(),
         Err(_) => outer_keys(text),
     };

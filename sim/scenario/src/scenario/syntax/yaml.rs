@@ -6,7 +6,7 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxContent, SyntaxField, SyntaxNode, number,
+    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, number,
 };
 
 /// The bytes that the copies for anchors and aliases may take in all. Nested aliases grow
@@ -29,7 +29,7 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
         }
         let node = reader.node(event, offset, 0)?;
         // A final `---` starts an empty document.
-        if !matches!(node.content, SyntaxContent::Scalar(Value::Null))
+        if !matches!(node.content, SyntaxNodeValue::Scalar(Value::Null))
             && root.replace(node).is_some()
         {
             let message = "a second YAML document: expected one scenario in a file";
@@ -37,7 +37,7 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
         }
     }
     // Almost any text is a YAML string.
-    root.filter(|root| !matches!(root.content, SyntaxContent::Scalar(Value::String(_))))
+    root.filter(|root| !matches!(root.content, SyntaxNodeValue::Scalar(Value::String(_))))
         .ok_or_else(|| ScenarioSyntaxError::new(0, format!("not JSON or YAML data: {FORMATS}")))
 }
 
@@ -90,15 +90,15 @@ impl<'t> YamlReader<'t> {
             let is_text = event
                 .tag()
                 .is_some_and(|it| it.is_yaml_core_schema_tag("str"));
-            SyntaxContent::Scalar(if style == ScalarStyle::Plain && !is_text {
+            SyntaxNodeValue::Scalar(if style == ScalarStyle::Plain && !is_text {
                 plain_scalar(text)
             } else {
                 text.into()
             })
         } else if matches!(event, Event::SequenceStart(..)) {
-            SyntaxContent::List(self.items(depth + 1)?)
+            SyntaxNodeValue::List(self.items(depth + 1)?)
         } else if matches!(event, Event::MappingStart(..)) {
-            SyntaxContent::Object(self.fields(depth + 1)?)
+            SyntaxNodeValue::Object(self.fields(depth + 1)?)
         } else {
             return Err(fail("not JSON or YAML: expected a value"));
         };
@@ -152,13 +152,15 @@ impl<'t> YamlReader<'t> {
             return Err(ScenarioSyntaxError::too_deep(offset));
         }
         match &node.content {
-            SyntaxContent::Scalar(value) => self.copied_bytes += value.as_str().map_or(0, str::len),
-            SyntaxContent::List(items) => {
+            SyntaxNodeValue::Scalar(value) => {
+                self.copied_bytes += value.as_str().map_or(0, str::len)
+            }
+            SyntaxNodeValue::List(items) => {
                 for item in items {
                     self.count_copy(item, offset, depth + 1)?;
                 }
             }
-            SyntaxContent::Object(fields) => {
+            SyntaxNodeValue::Object(fields) => {
                 for field in fields {
                     self.copied_bytes += field.key.len();
                     self.count_copy(&field.value, offset, depth + 1)?;
@@ -176,13 +178,13 @@ impl<'t> YamlReader<'t> {
 /// Appends the fields of the value of a merge key, which is an object or a list of objects.
 fn merge(value: SyntaxNode, offset: usize, merged: &mut Vec<SyntaxField>) -> Result<()> {
     match value.content {
-        SyntaxContent::Object(fields) => merged.extend(fields),
-        SyntaxContent::List(items) => {
+        SyntaxNodeValue::Object(fields) => merged.extend(fields),
+        SyntaxNodeValue::List(items) => {
             for item in items {
                 merge(item, offset, merged)?;
             }
         }
-        SyntaxContent::Scalar(_) => {
+        SyntaxNodeValue::Scalar(_) => {
             let message = "expected an object or a list of objects after <<";
             return Err(ScenarioSyntaxError::new(offset, message));
         }

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use super::A;
 use crate::sentinel::*;
 use crate::valkey::{
-    Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, InfoFields, InfoFieldsLog,
-    LinkState, MessageId, NodeSet, ReplicationStatus, Reply, RequestTag, Role,
+    Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, InfoFields,
+    InfoFieldsInterner, LinkState, MessageId, NodeSet, ReplicationStatus, Reply, RequestTag, Role,
 };
 use rebound_engine::{RandomChooser, StreamId};
 
@@ -35,8 +35,8 @@ pub(super) struct MockSentinel {
 pub(super) struct Harness {
     pub(super) watchers: Vec<MockSentinel>,
     pub(super) chooser: RandomChooser,
-    pub(super) hellos: HelloLog,
-    pub(super) particulars: InfoFieldsLog,
+    pub(super) hellos: SentinelHelloInterner,
+    pub(super) particulars: InfoFieldsInterner,
     pub(super) now: Time,
     pub(super) nodes: Vec<Node>,
     pub(super) inputs: VecDeque<(SentinelId, Input)>,
@@ -81,8 +81,8 @@ impl Harness {
         let mut harness = Harness {
             watchers,
             chooser,
-            hellos: HelloLog::default(),
-            particulars: InfoFieldsLog::default(),
+            hellos: SentinelHelloInterner::default(),
+            particulars: InfoFieldsInterner::default(),
             now: Time::ZERO,
             nodes: (0..nodes).map(node).collect(),
             inputs: VecDeque::new(),

@@ -6,9 +6,10 @@ use strum::VariantArray;
 use super::config::ConfigSetting;
 use super::error::ErrorKind;
 use super::message::WriteId;
-use crate::valkey::sentinel_messages::{HelloId, SentinelQuery};
+use crate::valkey::sentinel_messages::{SentinelHelloId, SentinelQuery};
 use crate::valkey::{
-    Addr, Epoch, HashSlot, NodeId, Offset, ReplId, Script, SlotRange, SyncSlots, shard_channel_key,
+    Addr, Epoch, HashSlot, NodeId, ReplId, ReplOffset, Script, SlotRange, SyncSlotsSubcommand,
+    shard_channel_key,
 };
 
 /// A command with its arguments.
@@ -97,13 +98,13 @@ pub enum Command {
     /// `REPLCONF version` (8.0 and later)
     ReplConfVersion,
     /// `REPLCONF ACK offset`; never answered.
-    ReplConfAck(Offset),
+    ReplConfAck(ReplOffset),
     /// `PSYNC replid offset [FAILOVER]`; without a replid it is `PSYNC ? -1`.
     Psync {
         /// The sender's replication ID.
         replid: Option<ReplId>,
         /// The offset of the first byte that the sender lacks.
-        offset: Offset,
+        offset: ReplOffset,
         /// `FAILOVER`: the receiver must promote itself.
         failover: bool,
         /// The sender's epoch, with the remedy `epoch-redirect`.
@@ -154,7 +155,7 @@ pub enum Command {
     /// `RESET`
     Reset,
     /// `CLIENT UNBLOCK id reason`. The ID is the server's number for the connection.
-    ClientUnblock(u32, UnblockReason),
+    ClientUnblock(u32, ClientUnblockMode),
     /// `CLIENT CAPA` with names that no server knows.
     ClientCapaUnknown,
     /// `CLIENT CAPA` without a name.
@@ -178,16 +179,16 @@ pub enum Command {
     /// `CLUSTER CANCELSLOTMIGRATIONS` (9.0)
     ClusterCancelSlotMigrations,
     /// `CLUSTER SYNCSLOTS …`, between the nodes of a migration (9.0)
-    ClusterSyncSlots(SyncSlots),
+    ClusterSyncSlots(SyncSlotsSubcommand),
     /// `CLUSTER BUMPEPOCH`
     ClusterBumpEpoch,
     /// `CLUSTER MEET`, `CLUSTER FORGET` or `CLUSTER REPLICATE`
-    ClusterPeer(PeerAction, NodeId),
+    ClusterPeer(MembershipSubcommand, NodeId),
     /// `PUBLISH __sentinel__:hello …`, from a Sentinel.
-    Hello(HelloId),
+    Hello(SentinelHelloId),
     /// `SENTINEL …`, to a Sentinel.
     Sentinel(SentinelQuery),
-    /// An external client's command, whose arguments a [`Module`](crate::valkey::Module) stores and
+    /// An external client's command, whose arguments a [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores and
     /// executes.
     Module(CommandKind, ExternalRequestId),
     /// The empty line with which a loading replica keeps its link alive.
@@ -366,9 +367,13 @@ impl Command {
                 CommandParts::of(Kind::ClusterCancelSlotMigrations)
             }
             Command::ClusterBumpEpoch => CommandParts::of(Kind::ClusterBumpEpoch),
-            Command::ClusterPeer(PeerAction::Meet, _) => CommandParts::of(Kind::ClusterMeet),
-            Command::ClusterPeer(PeerAction::Forget, _) => CommandParts::of(Kind::ClusterForget),
-            Command::ClusterPeer(PeerAction::Replicate, _) => {
+            Command::ClusterPeer(MembershipSubcommand::Meet, _) => {
+                CommandParts::of(Kind::ClusterMeet)
+            }
+            Command::ClusterPeer(MembershipSubcommand::Forget, _) => {
+                CommandParts::of(Kind::ClusterForget)
+            }
+            Command::ClusterPeer(MembershipSubcommand::Replicate, _) => {
                 CommandParts::of(Kind::ClusterReplicate)
             }
             Command::ClusterSyncSlots(_) => CommandParts::of(Kind::ClusterSyncSlots),
@@ -717,14 +722,14 @@ hashed!(struct Shutdown { nosave, now, failover, save, force, safe });
 
 /// The mode of `CLIENT UNBLOCK`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
-pub enum UnblockReason {
+pub enum ClientUnblockMode {
     /// `TIMEOUT`, the default: the blocked command replies as if it had timed out.
     Timeout,
     /// `ERROR`
     Error,
 }
 
-hashed!(list UnblockReason::VARIANTS);
+hashed!(list ClientUnblockMode::VARIANTS);
 
 /// The mode of `CLUSTER FAILOVER`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
@@ -763,7 +768,7 @@ hashed!(
 
 /// A `CLUSTER` subcommand whose argument is another node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
-pub enum PeerAction {
+pub enum MembershipSubcommand {
     /// `MEET`: adds the node to the cluster.
     Meet,
     /// `FORGET`: removes the node from the node table.
@@ -772,7 +777,7 @@ pub enum PeerAction {
     Replicate,
 }
 
-hashed!(list PeerAction::VARIANTS);
+hashed!(list MembershipSubcommand::VARIANTS);
 
 /// The mode of `CLIENT PAUSE`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]

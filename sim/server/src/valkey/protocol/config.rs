@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 use strum::{VariantArray, VariantNames};
 
 use super::config_values::{
-    AppendFsync, ClassBufferLimit, DisklessLoad, OutputBufferLimits, SavePoints, parse_bytes,
+    AppendFsync, ClientClassBufferLimit, DisklessLoad, OutputBufferLimits, SavePointList,
+    parse_bytes,
 };
 use super::shutdown_options::ShutdownOnSignal;
-use crate::valkey::load_time::{self, LoadTime};
+use crate::valkey::load_time::{self, LoadTimeSchema};
 
 /// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), except for the last
 /// group, which describes the machine.
@@ -42,7 +43,7 @@ pub struct Config {
     /// `appendfsync`.
     pub appendfsync: AppendFsync,
     /// `save`. Unless it is set, a server saves at `SHUTDOWN` but not periodically.
-    pub save: Option<SavePoints>,
+    pub save: Option<SavePointList>,
     /// `replica-serve-stale-data`.
     pub replica_serve_stale_data: bool,
     /// `replica-read-only`.
@@ -267,11 +268,11 @@ macro_rules! field {
     (set Keyword $field:expr, $setting:expr) => {
         $field = variant($setting.value)
     };
-    (set SavePoints $field:expr, $setting:expr) => {
-        $field = Some(SavePoints::unpack($setting.bits()))
+    (set SavePointList $field:expr, $setting:expr) => {
+        $field = Some(SavePointList::unpack($setting.bits()))
     };
     (set BufferLimit $field:expr, $setting:expr) => {
-        $field.set(ClassBufferLimit::unpack($setting.bits()))
+        $field.set(ClientClassBufferLimit::unpack($setting.bits()))
     };
     (set ShutdownOptions $field:expr, $setting:expr) => {
         $field = ShutdownOnSignal::unpack($setting.bits())
@@ -300,8 +301,8 @@ macro_rules! field {
     (get Keyword $field:expr) => {
         ConfigFieldValue::Number($field as u64)
     };
-    (get SavePoints $field:expr) => {
-        ConfigFieldValue::Lines($field.iter().flat_map(SavePoints::lines).collect())
+    (get SavePointList $field:expr) => {
+        ConfigFieldValue::Lines($field.iter().flat_map(SavePointList::lines).collect())
     };
     (get BufferLimit $field:expr) => {
         ConfigFieldValue::Lines($field.lines())
@@ -398,7 +399,7 @@ parameters! {
     ClientOutputBufferLimit "client-output-buffer-limit" client_output_buffer_limit BufferLimit;
     Appendonly "appendonly" appendonly YesNo;
     Appendfsync "appendfsync" appendfsync Keyword(<AppendFsync as VariantNames>::VARIANTS);
-    Save "save" save SavePoints;
+    Save "save" save SavePointList;
     ShutdownOnSigterm "shutdown-on-sigterm" shutdown_on_sigterm ShutdownOptions;
 }
 
@@ -472,9 +473,9 @@ impl Parameter {
                 NO_YES[value as usize].to_owned()
             }
             ConfigValueSyntax::Keyword(words) => words[value as usize].to_owned(),
-            ConfigValueSyntax::SavePoints => SavePoints::unpack(value).to_string(),
+            ConfigValueSyntax::SavePoints => SavePointList::unpack(value).to_string(),
             ConfigValueSyntax::ShutdownOptions => ShutdownOnSignal::unpack(value).to_string(),
-            ConfigValueSyntax::BufferLimit => ClassBufferLimit::unpack(value).to_string(),
+            ConfigValueSyntax::BufferLimit => ClientClassBufferLimit::unpack(value).to_string(),
             ConfigValueSyntax::Number(..)
             | ConfigValueSyntax::Seconds(_)
             | ConfigValueSyntax::Millis(_)
@@ -533,10 +534,10 @@ impl ConfigSetting {
             ConfigValueSyntax::Millis(min) => at_least(min, "milliseconds")?,
             ConfigValueSyntax::Bytes(min) => within(parse_bytes(text), min, u32::MAX)
                 .ok_or("bytes, such as 16384 or 1mb, below 4gb")?,
-            ConfigValueSyntax::SavePoints => (text.parse::<SavePoints>()?.pack())
+            ConfigValueSyntax::SavePoints => (text.parse::<SavePointList>()?.pack())
                 .ok_or("at most three pairs of numbers below 65536")?,
             ConfigValueSyntax::ShutdownOptions => text.parse::<ShutdownOnSignal>()?.pack(),
-            ConfigValueSyntax::BufferLimit => match ClassBufferLimit::parse_all(text)?[..] {
+            ConfigValueSyntax::BufferLimit => match ClientClassBufferLimit::parse_all(text)?[..] {
                 [one] => one
                     .pack()
                     .ok_or("limits below 256gb, and at most three days")?,

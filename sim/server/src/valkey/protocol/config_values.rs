@@ -73,9 +73,9 @@ pub(crate) struct SavePoint {
 
 /// The value of `save`, such as `3600 1 300 100`. The empty text has no save points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct SavePoints(pub(crate) Vec<SavePoint>);
+pub struct SavePointList(pub(crate) Vec<SavePoint>);
 
-impl SavePoints {
+impl SavePointList {
     /// Packs up to three pairs of 16-bit numbers. No pair is zero, because seconds are positive.
     pub(super) fn pack(&self) -> Option<u128> {
         let short = |number| u16::try_from(number).ok().map(u128::from);
@@ -85,13 +85,13 @@ impl SavePoints {
         })
     }
 
-    pub(super) fn unpack(bits: u128) -> SavePoints {
+    pub(super) fn unpack(bits: u128) -> SavePointList {
         let pairs = [0, 32, 64].map(|shift| (bits >> shift) as u32).into_iter();
         let points = pairs.filter(|pair| *pair != 0).map(|pair| SavePoint {
             seconds: pair >> 16,
             changes: pair & 0xffff,
         });
-        SavePoints(points.collect())
+        SavePointList(points.collect())
     }
 
     /// Returns the values of the lines of `valkey.conf`. Redis 6.2 takes one pair per line.
@@ -102,10 +102,10 @@ impl SavePoints {
 }
 
 /// `setConfigSaveOption` (8.0.1, config.c:2728). The error describes the valid values.
-impl FromStr for SavePoints {
+impl FromStr for SavePointList {
     type Err = &'static str;
 
-    fn from_str(text: &str) -> Result<SavePoints, &'static str> {
+    fn from_str(text: &str) -> Result<SavePointList, &'static str> {
         let words = text.split_ascii_whitespace().filter(|word| *word != "\"\"");
         let point = |pair: &[&str]| {
             Some(SavePoint {
@@ -115,7 +115,7 @@ impl FromStr for SavePoints {
         };
         let points: Option<_> = words.collect::<Vec<_>>().chunks(2).map(point).collect();
         points
-            .map(SavePoints)
+            .map(SavePointList)
             .ok_or("pairs of seconds and changes, such as \"3600 1 300 100\", or \"\" for none")
     }
 }
@@ -126,7 +126,7 @@ impl fmt::Display for SavePoint {
     }
 }
 
-impl fmt::Display for SavePoints {
+impl fmt::Display for SavePointList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let pairs: Vec<String> = self.0.iter().map(SavePoint::to_string).collect();
         f.write_str(&pairs.join(" "))
@@ -153,15 +153,15 @@ const CLASSES: [&str; 3] = ["normal", "replica", "pubsub"];
 
 /// The limits of one class, with the class's index in [`CLASSES`].
 #[derive(Copy, Clone)]
-pub(super) struct ClassBufferLimit(usize, OutputBufferLimit);
+pub(super) struct ClientClassBufferLimit(usize, OutputBufferLimit);
 
-impl ClassBufferLimit {
+impl ClientClassBufferLimit {
     const SIZE_BITS: u32 = 38;
     const SECONDS_BITS: u32 = 18;
 
     /// `setConfigClientOutputBufferLimitOption` (8.0.1, config.c). The error describes the valid
     /// values.
-    pub(super) fn parse_all(text: &str) -> Result<Vec<ClassBufferLimit>, &'static str> {
+    pub(super) fn parse_all(text: &str) -> Result<Vec<ClientClassBufferLimit>, &'static str> {
         let text = text.to_ascii_lowercase().replace("slave", "replica");
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let one = |words: &[&str]| {
@@ -174,7 +174,7 @@ impl ClassBufferLimit {
                 soft_seconds: seconds.parse().ok()?,
             };
             let class = CLASSES.iter().position(|known| known == class)?;
-            Some(ClassBufferLimit(class, limit))
+            Some(ClientClassBufferLimit(class, limit))
         };
         let all: Option<Vec<_>> = words.chunks(4).map(one).collect();
         all.filter(|all| !all.is_empty()).ok_or(
@@ -185,7 +185,7 @@ impl ClassBufferLimit {
 
     /// Packs the limits into 96 bits, if they fit.
     pub(super) fn pack(self) -> Option<u128> {
-        let ClassBufferLimit(class, limit) = self;
+        let ClientClassBufferLimit(class, limit) = self;
         let fields = [
             (limit.hard, Self::SIZE_BITS),
             (limit.soft, Self::SIZE_BITS),
@@ -198,7 +198,7 @@ impl ClassBufferLimit {
             })
     }
 
-    pub(super) fn unpack(mut bits: u128) -> ClassBufferLimit {
+    pub(super) fn unpack(mut bits: u128) -> ClientClassBufferLimit {
         let mut take = |width: u32| {
             let value = bits & ((1 << width) - 1);
             bits >>= width;
@@ -209,13 +209,13 @@ impl ClassBufferLimit {
             soft: take(Self::SIZE_BITS),
             hard: take(Self::SIZE_BITS),
         };
-        ClassBufferLimit(take(2) as usize, limit)
+        ClientClassBufferLimit(take(2) as usize, limit)
     }
 }
 
-impl fmt::Display for ClassBufferLimit {
+impl fmt::Display for ClientClassBufferLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ClassBufferLimit(class, limit) = *self;
+        let ClientClassBufferLimit(class, limit) = *self;
         let (hard, soft) = (format_bytes(limit.hard), format_bytes(limit.soft));
         write!(f, "{} {hard} {soft} {}", CLASSES[class], limit.soft_seconds)
     }
@@ -235,13 +235,13 @@ impl OutputBufferLimits {
         self.0[2]
     }
 
-    pub(super) fn set(&mut self, ClassBufferLimit(class, limit): ClassBufferLimit) {
+    pub(super) fn set(&mut self, ClientClassBufferLimit(class, limit): ClientClassBufferLimit) {
         self.0[class] = limit;
     }
 
     /// Returns the values of the lines of `valkey.conf`. Redis 6.2 takes one class per line.
     pub(super) fn lines(&self) -> Vec<String> {
-        let line = |(class, limit)| ClassBufferLimit(class, limit).to_string();
+        let line = |(class, limit)| ClientClassBufferLimit(class, limit).to_string();
         self.0.into_iter().enumerate().map(line).collect()
     }
 }
@@ -264,7 +264,7 @@ impl FromStr for OutputBufferLimits {
 
     fn from_str(text: &str) -> Result<OutputBufferLimits, &'static str> {
         let mut limits = OutputBufferLimits::default();
-        for limit in ClassBufferLimit::parse_all(text)? {
+        for limit in ClientClassBufferLimit::parse_all(text)? {
             limits.set(limit);
         }
         Ok(limits)
@@ -283,7 +283,8 @@ impl fmt::Display for OutputBufferLimits {
     untagged,
     expecting = "expected a string as in valkey.conf, or a list of them"
 )]
-enum DirectiveArguments {
+#[serde(rename = "DirectiveArguments")]
+enum ConfigDirectiveArgs {
     One(String),
     Lines(Vec<String>),
 }
@@ -299,9 +300,9 @@ macro_rules! stored_as_text {
 
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                let text = match DirectiveArguments::deserialize(from)? {
-                    DirectiveArguments::One(text) => text,
-                    DirectiveArguments::Lines(lines) => lines.join(" "),
+                let text = match ConfigDirectiveArgs::deserialize(from)? {
+                    ConfigDirectiveArgs::One(text) => text,
+                    ConfigDirectiveArgs::Lines(lines) => lines.join(" "),
                 };
                 text.parse().map_err(|expected: &str| {
                     de::Error::invalid_value(de::Unexpected::Str(&text), &expected)
@@ -326,7 +327,7 @@ macro_rules! stored_as_text {
 }
 
 stored_as_text! {
-    SavePoints "Pairs of seconds and changes, as in valkey.conf. A list gives several lines.";
+    SavePointList "Pairs of seconds and changes, as in valkey.conf. A list gives several lines.";
     OutputBufferLimits "A class, a hard limit, a soft limit and seconds, as in valkey.conf. A list gives several lines.";
 }
 

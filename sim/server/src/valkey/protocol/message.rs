@@ -7,7 +7,7 @@ use super::command::{Command, ExternalRequestId};
 use super::error::ErrorKind;
 use crate::valkey::sentinel_messages::SentinelReply;
 use crate::valkey::{
-    Addr, Epoch, InfoFieldsId, MessageId, Offset, Redirect, ReplId, SnapshotId, StreamEntry,
+    Addr, Epoch, InfoFieldsId, MessageId, Redirect, ReplId, ReplOffset, ReplStreamEntry, SnapshotId,
 };
 use rebound_engine::hashed;
 use strum::VariantArray;
@@ -249,7 +249,7 @@ pub enum Reply {
         /// The primary, if it is a replica.
         primary: Option<Addr>,
         /// Its replication offset.
-        offset: Offset,
+        offset: ReplOffset,
         /// `master_link_down_since_seconds`: zero if the link is up, or was a moment ago; -1 if it
         /// never was.
         link_down_seconds: i16,
@@ -270,12 +270,12 @@ pub enum Reply {
         /// The replication ID.
         replid: ReplId,
         /// The offset at which the snapshot was taken.
-        offset: Offset,
+        offset: ReplOffset,
     },
     /// The empty line that keeps a replica's link alive while a full resync is prepared.
     NewLine,
     /// The slot map of `CLUSTER SLOTS`.
-    Topology(TopologyId),
+    Topology(ClusterSlotsReplyId),
     /// `+RESET`.
     Reset,
     /// `+BUMPED epoch` or `+STILL epoch`: the node's epoch after `CLUSTER BUMPEPOCH`.
@@ -291,7 +291,7 @@ pub enum Reply {
     DualChannelSync,
     /// A Sentinel's reply or event.
     Sentinel(SentinelReply),
-    /// The reply to an external client's request, which a [`Module`](crate::valkey::Module) stores.
+    /// The reply to an external client's request, which a [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores.
     Module(ExternalRequestId),
     /// `sunsubscribe`, pushed to a subscriber of this shard channel when its slot changes owner.
     Unsubscribed(u32),
@@ -415,15 +415,15 @@ impl Encoding {
 
 /// The ID of a `CLUSTER SLOTS` reply, whose table the driver stores.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct TopologyId(pub u32);
+pub struct ClusterSlotsReplyId(pub u32);
 
-hashed!(struct TopologyId(number));
+hashed!(struct ClusterSlotsReplyId(number));
 
 /// The ID of a cluster bus packet, whose contents the driver stores.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct PacketId(pub u32);
+pub struct BusPacketId(pub u32);
 
-hashed!(struct PacketId(number));
+hashed!(struct BusPacketId(number));
 
 /// A message of the cluster bus (`clusterMsg`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -431,7 +431,7 @@ pub struct BusMessage {
     /// The message type.
     pub kind: BusKind,
     /// The contents.
-    pub packet: PacketId,
+    pub packet: BusPacketId,
     /// A checksum that stands for the contents in the trace hash.
     pub sum: u32,
 }
@@ -525,7 +525,7 @@ pub enum Message {
         reply: Reply,
     },
     /// Replication stream, from a primary to its replica.
-    Stream(StreamEntry),
+    Stream(ReplStreamEntry),
     /// The dataset, from a primary to its replica. A long transfer sends parts before the whole
     /// ([`SnapshotId::is_part`]).
     Snapshot(SnapshotId),

@@ -118,7 +118,7 @@ hashed!(
 
 /// A hello message (`sentinelSendHello`). It omits the primary's name, which all Sentinels share.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Hello {
+pub struct SentinelHello {
     /// The sender.
     pub from: SentinelId,
     /// The sender's `current_epoch`.
@@ -129,45 +129,45 @@ pub struct Hello {
     pub config_epoch: u32,
 }
 
-/// An index into the [`HelloLog`].
+/// An index into the [`SentinelHelloInterner`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct HelloId(pub u32);
+pub struct SentinelHelloId(pub u32);
 
-hashed!(struct HelloId(number));
+hashed!(struct SentinelHelloId(number));
 
 /// The interned hello messages of a run, which do not fit into a message. Equal ones have the same
 /// ID.
 #[derive(Debug, Default)]
-pub struct HelloLog {
-    messages: Vec<Hello>,
+pub struct SentinelHelloInterner {
+    messages: Vec<SentinelHello>,
 }
 
-impl HelloLog {
+impl SentinelHelloInterner {
     /// Removes all messages.
     pub fn clear(&mut self) {
         self.messages.clear();
     }
 
     /// Interns a message.
-    pub fn intern(&mut self, hello: Hello) -> HelloId {
+    pub fn intern(&mut self, hello: SentinelHello) -> SentinelHelloId {
         let known = self.messages.iter().rposition(|known| *known == hello);
         let index = known.unwrap_or_else(|| {
             self.messages.push(hello);
             self.messages.len() - 1
         });
-        HelloId(index as u32)
+        SentinelHelloId(index as u32)
     }
 
     /// Returns the message stored under `id`.
     ///
     /// # Panics
     /// Panics if `id` is not from this run.
-    pub fn get(&self, id: HelloId) -> Hello {
+    pub fn get(&self, id: SentinelHelloId) -> SentinelHello {
         self.messages[id.0 as usize]
     }
 
     /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
-        memory::of_list::<Hello>(self.messages.len())
+        memory::of_list::<SentinelHello>(self.messages.len())
     }
 }

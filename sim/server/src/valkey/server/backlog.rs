@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::valkey::{MessageId, ReplOp, StreamEntry, WriteId};
+use crate::valkey::{MessageId, ReplOp, ReplStreamEntry, WriteId};
 use rebound_engine::{PackedRows, Time, memory};
 
 /// The number of entries that are kept unpacked. A backlog of 64 MB has millions.
@@ -14,8 +14,8 @@ const PACKED_AT_ONCE: usize = 1 << 12;
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Backlog {
     /// The entries before `recent`. `None` if there are none.
-    older: Option<Box<PackedStream>>,
-    recent: VecDeque<StreamEntry>,
+    older: Option<Box<PackedReplStream>>,
+    recent: VecDeque<ReplStreamEntry>,
     /// The offset before the first entry.
     start: u64,
     /// The offset after the last one.
@@ -63,7 +63,7 @@ impl Backlog {
             self.pack();
         }
         self.end = end;
-        self.recent.push_back(StreamEntry {
+        self.recent.push_back(ReplStreamEntry {
             end: end.into(),
             op,
         });
@@ -80,7 +80,7 @@ impl Backlog {
     /// Returns the memory in use, in bytes.
     pub(super) fn memory(&self) -> u64 {
         let older = self.older.as_ref().map_or(0, |older| older.rows.memory());
-        older + memory::of_list::<StreamEntry>(self.recent.len())
+        older + memory::of_list::<ReplStreamEntry>(self.recent.len())
     }
 
     /// Drops the oldest entries beyond `size` bytes, but none after the offset `sent`.
@@ -118,7 +118,7 @@ impl Backlog {
 
     /// Visits the entries after `offset`. It searches from the end, which is usually near.
     #[inline]
-    pub(super) fn for_each_after(&self, offset: u64, mut visit: impl FnMut(StreamEntry)) {
+    pub(super) fn for_each_after(&self, offset: u64, mut visit: impl FnMut(ReplStreamEntry)) {
         let mut first = self.recent.len();
         while first > 0 && self.recent[first - 1].end.bytes() > offset {
             first -= 1;
@@ -134,15 +134,15 @@ impl Backlog {
 
 /// Stream entries in about four bytes each.
 #[derive(Clone, Debug, Default, Hash)]
-struct PackedStream {
+struct PackedReplStream {
     /// The end offset, the index in `templates`, and the two [`operands`].
     rows: PackedRows<4>,
     /// The distinct operations, with their operands set to zero.
     templates: Vec<ReplOp>,
 }
 
-impl PackedStream {
-    fn push(&mut self, StreamEntry { end, mut op }: StreamEntry) {
+impl PackedReplStream {
+    fn push(&mut self, ReplStreamEntry { end, mut op }: ReplStreamEntry) {
         let [first, second] = operands(&mut op).map(|operand| operand.map_or(0, std::mem::take));
         let known = self.templates.iter().position(|template| *template == op);
         let template = known.unwrap_or_else(|| {
@@ -157,7 +157,7 @@ impl PackedStream {
     }
 
     #[cold]
-    fn for_each_after(&self, offset: u64, visit: &mut dyn FnMut(StreamEntry)) {
+    fn for_each_after(&self, offset: u64, visit: &mut dyn FnMut(ReplStreamEntry)) {
         let is_after = |index: &usize| self.end_of(*index) > Some(offset);
         let after = (0..self.rows.len()).rev().take_while(is_after).count();
         for [end, template, first, second] in self.rows.iter_from(self.rows.len() - after) {
@@ -168,7 +168,7 @@ impl PackedStream {
                 }
             }
             let end = end.into();
-            visit(StreamEntry { end, op });
+            visit(ReplStreamEntry { end, op });
         }
     }
 }

@@ -5,8 +5,9 @@ use super::client::BlockingOperation;
 use super::execute::deadline;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Addr, BlockedClients, CommandKind, ErrorKind, ErrorWording, Flags, InjectedDefect,
-    PostponedUnblock, ReplOp, Reply, RequestTag, StoredValue, UnblockReason, WriteId, WriteResult,
+    Addr, ClientUnblockMode, CommandKind, ErrorKind, ErrorWording, Flags, InjectedDefect,
+    PostponedUnblockRule, ReplOp, Reply, RequestTag, RoleChangeUnblockRule, StoredValue,
+    WriteDuplicateStatus, WriteId,
 };
 
 /// A role change that may unblock clients.
@@ -133,7 +134,7 @@ impl Server {
                 let op = ReplOp::LPop(key, write);
                 let popped = self.data.apply(op);
                 debug_assert!(popped.is_ok(), "a list that grew is a list");
-                if let Ok(WriteResult::Again { changed }) = popped {
+                if let Ok(WriteDuplicateStatus::Again { changed }) = popped {
                     self.trace_repeated(slot, op.write(), changed, turn);
                 }
                 self.propagate(op);
@@ -204,13 +205,14 @@ impl Server {
         None
     }
 
-    /// Unblocks clients if the behaviour's [`BlockedClients`] rule applies to this role change.
+    /// Unblocks clients if the behaviour's [`RoleChangeUnblockRule`] rule applies to this role change.
     pub(super) fn role_changed_for_blocked_clients(
         &mut self,
         change: RoleChange,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let at_demotion = turn.behaviour.blocked_clients == BlockedClients::UnblockAtDemotion;
+        let at_demotion =
+            turn.behaviour.blocked_clients == RoleChangeUnblockRule::UnblockAtDemotion;
         let due = match change {
             RoleChange::FailoverInProgress => at_demotion,
             RoleChange::FailoverSucceeded => !at_demotion,
@@ -237,7 +239,7 @@ impl Server {
                 | BlockingOperation::Released(_) => continue,
             };
             if self.cluster.is_some()
-                && turn.behaviour.blocked_clients == BlockedClients::RedirectAtCompletion
+                && turn.behaviour.blocked_clients == RoleChangeUnblockRule::RedirectAtCompletion
             {
                 // In cluster mode 9.x redirects by the key's owner, and other clients stay blocked.
                 self.redirect_blocked_client_if_needed(slot, turn);
@@ -269,10 +271,9 @@ impl Server {
         turn: &EventLoopTurn<'_>,
     ) -> UnblockAction {
         match turn.behaviour.blocked_clients {
-            BlockedClients::UnblockAtDemotion | BlockedClients::UnblockAtCompletion => {
-                UnblockAction::Disconnect
-            }
-            BlockedClients::RedirectAtCompletion => {
+            RoleChangeUnblockRule::UnblockAtDemotion
+            | RoleChangeUnblockRule::UnblockAtCompletion => UnblockAction::Disconnect,
+            RoleChangeUnblockRule::RedirectAtCompletion => {
                 let client = &self.clients[slot.0 as usize];
                 if client.readonly && !kind.flags().any(Flags::WRITE) {
                     return UnblockAction::Stay;
@@ -320,7 +321,7 @@ impl Server {
     pub(super) fn client_unblock(
         &mut self,
         target: ConnSlot,
-        reason: UnblockReason,
+        reason: ClientUnblockMode,
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         let Some(client) = self.clients.get(target.0 as usize) else {
@@ -332,9 +333,9 @@ impl Server {
         let (tag, timed_out) = if let Some(timed_out) = self.timeout_reply(client.blocked) {
             timed_out
         } else if let BlockingOperation::Postponed(request) = client.blocked
-            && turn.behaviour.postponed_unblock == PostponedUnblock::Panics
+            && turn.behaviour.postponed_unblock == PostponedUnblockRule::Panics
         {
-            if reason == UnblockReason::Timeout {
+            if reason == ClientUnblockMode::Timeout {
                 turn.effects.push(Effect::Panic);
                 return None;
             }
@@ -343,8 +344,8 @@ impl Server {
             return Some(Reply::Int(0));
         };
         let reply = match reason {
-            UnblockReason::Timeout => timed_out,
-            UnblockReason::Error => Reply::Error(ErrorKind::UnblockedByClient),
+            ClientUnblockMode::Timeout => timed_out,
+            ClientUnblockMode::Error => Reply::Error(ErrorKind::UnblockedByClient),
         };
         self.unblock(target, tag, reply, turn);
         Some(Reply::Int(1))

@@ -2,14 +2,14 @@
 
 use super::failover::Failover;
 use super::info::RunId;
-use super::persistence::{AppendOnlyFile, RdbFile, SaveSchedule};
+use super::persistence::{AppendOnlyFile, PersistenceState, RdbFile};
 use super::primary_link::ReplState;
-use super::target_holds::RedirectHold;
+use super::target_holds::RedirectHoldState;
 use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
 use crate::valkey::pause::PauseTable;
 use crate::valkey::{
-    Addr, AddressBook, Config, DropCause, DroppedWrites, Epoch, InjectedDefect, LoadedFrom, NodeId,
-    Persistence, ReplId,
+    Addr, AddressBook, Config, DatasetOrigin, DroppedWrites, Epoch, InjectedDefect, NodeId,
+    Persistence, ReplId, WriteLossCause,
 };
 use rebound_engine::Duration;
 use rebound_net::HostId;
@@ -42,7 +42,7 @@ pub(super) enum ReplicaOfLine {
 
 /// The way a server process comes into existence.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum StartMode {
+pub enum ServerStartMode {
     /// The process was running before time zero, in sync with its primary and replicas.
     ///
     /// Its first `replicationCron` has already run. No replica is attached to a new process, so
@@ -152,7 +152,7 @@ impl Server {
         *second_replid_offset = 0;
         replicas.clear();
         *failover = Failover::default();
-        *hold = RedirectHold::Nothing;
+        *hold = RedirectHoldState::Nothing;
         *promoted_from = None;
         *pause = PauseTable::default();
         clients.clear();
@@ -164,7 +164,7 @@ impl Server {
         watched.clear();
         module_waiters.clear();
         ready_keys.clear();
-        *saves = SaveSchedule::default();
+        *saves = PersistenceState::default();
         backed_up.clear();
         *loading = None;
         *shutdown = None;
@@ -189,15 +189,20 @@ impl Server {
     /// A primary keeps the replication ID on disk as its second ID, so that replicas can resync
     /// partially. A replica synthesises a cached primary from it (8.0.1, `rdbLoad` and
     /// `replicationCachePrimaryUsingMyself`).
-    pub fn boot(&mut self, primary: Option<Addr>, start: StartMode, turn: &mut EventLoopTurn<'_>) {
-        let restarted = start == StartMode::Now;
+    pub fn boot(
+        &mut self,
+        primary: Option<Addr>,
+        start: ServerStartMode,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let restarted = start == ServerStartMode::Now;
         match start {
-            StartMode::Earlier { .. } => self.disk.config = turn.config.clone(),
-            StartMode::Now => turn.config.clone_from(&self.disk.config),
+            ServerStartMode::Earlier { .. } => self.disk.config = turn.config.clone(),
+            ServerStartMode::Now => turn.config.clone_from(&self.disk.config),
         }
         self.clear_volatile_state();
         self.pause = PauseTable::of(&turn.behaviour.redis);
-        self.saves = SaveSchedule::new(turn.now);
+        self.saves = PersistenceState::new(turn.now);
         self.value_size = turn.config.value_size;
         self.new_run_id(turn);
         let primary = match (&mut self.cluster, self.disk.file) {
@@ -225,7 +230,7 @@ impl Server {
         };
         self.dropped.extend(DroppedWrites::between(
             turn.now,
-            DropCause::ByRestart,
+            WriteLossCause::ByRestart,
             (self.offset, &self.data),
             (offset, data),
         ));
@@ -257,14 +262,14 @@ impl Server {
             self.cached = Some((self.replid, self.offset));
         }
         match start {
-            StartMode::Earlier { .. } => {
+            ServerStartMode::Earlier { .. } => {
                 self.trace_role(turn);
                 if primary.is_some() {
                     self.link.first_ack_due = true;
                     self.connect_with_primary(turn);
                 }
             }
-            StartMode::Now => {
+            ServerStartMode::Now => {
                 if primary.is_some() {
                     self.link.repl_state = ReplState::Connect;
                 }
@@ -272,14 +277,14 @@ impl Server {
                     Persistence::None => Duration::ZERO,
                     Persistence::LastSync | Persistence::Everything => turn.config.dataset_load,
                 };
-                self.start_loading(LoadedFrom::Disk, takes, turn);
+                self.start_loading(DatasetOrigin::Disk, takes, turn);
             }
         }
     }
 
-    fn start_crons(&mut self, start: StartMode, turn: &EventLoopTurn<'_>) {
+    fn start_crons(&mut self, start: ServerStartMode, turn: &EventLoopTurn<'_>) {
         match start {
-            StartMode::Earlier { phase, clock, .. } => {
+            ServerStartMode::Earlier { phase, clock, .. } => {
                 self.clock = clock;
                 let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
                 let second = Duration::secs(1);
@@ -288,7 +293,7 @@ impl Server {
                 self.next_cron = turn.now + Duration(phase.0 % period.0) + Duration(1);
                 self.replication_cron_loops = 1 + runs;
             }
-            StartMode::Now => {
+            ServerStartMode::Now => {
                 self.cron_loops = 0;
                 self.next_cron = turn.now + FIRST_CRON;
                 self.replication_cron_loops = 0;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::output_buffers::OutputBuffer;
+use super::output_buffers::OutputBufferUsage;
 use super::wait_queue::WaitQueueTicket;
 use super::{ConnSlot, Server};
 use crate::valkey::{Addr, ClientType, Command, ExternalRequestId, Request, RequestTag, WriteId};
@@ -80,7 +80,7 @@ pub(super) struct ServerClient {
     pub(super) announced: Option<Addr>,
     /// The replication offset after the connection's last write (`woff`).
     pub(super) write_offset: u64,
-    pub(super) output: OutputBuffer,
+    pub(super) output: OutputBufferUsage,
     pub(super) closing: bool,
 }
 

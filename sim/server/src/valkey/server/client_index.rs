@@ -8,14 +8,14 @@ use super::ConnSlot;
 
 /// The clients registered for each topic.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct ClientIndex {
+pub(crate) struct ClientsByKeyOrChannel {
     /// Ordered by topic, then by time of registration.
     topics: BTreeMap<(u32, u64), ConnSlot>,
     clients: BTreeSet<(ConnSlot, u32, u64)>,
     next: u64,
 }
 
-impl ClientIndex {
+impl ClientsByKeyOrChannel {
     pub(crate) fn clear(&mut self) {
         self.topics.clear();
         self.clients.clear();
@@ -85,12 +85,12 @@ mod tests {
 
     #[test]
     fn clients_are_listed_once_in_registration_order() {
-        let mut index = ClientIndex::default();
+        let mut index = ClientsByKeyOrChannel::default();
         assert!(index.is_empty());
         for (slot, topic, new) in [(7, 1, true), (3, 1, true), (3, 2, true), (7, 1, false)] {
             assert_eq!(index.add(ConnSlot(slot), topic), new);
         }
-        let of = |index: &ClientIndex, topic| index.of(topic).collect::<Vec<_>>();
+        let of = |index: &ClientsByKeyOrChannel, topic| index.of(topic).collect::<Vec<_>>();
         assert_eq!(of(&index, 1), [ConnSlot(7), ConnSlot(3)]);
         assert_eq!(index.all().count(), 3);
         index.remove(ConnSlot(3));

@@ -9,8 +9,8 @@ use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
     Command, CommandKind, ConfigSetting, ErrorKind, ErrorWording, InjectedDefect, Message,
-    MessageId, Parameter, ReplOp, Reply, RequestTag, ServerEvent, StoredValue, WriteId,
-    WriteResult, shard_channel_key,
+    MessageId, Parameter, ReplOp, Reply, RequestTag, ServerEvent, StoredValue,
+    WriteDuplicateStatus, WriteId, shard_channel_key,
 };
 use rebound_engine::Duration;
 
@@ -346,10 +346,10 @@ impl Server {
         }
         match self.data.apply(op) {
             Err(WrongType) => return Reply::Error(ErrorKind::WrongType),
-            Ok(WriteResult::Again { changed }) => {
+            Ok(WriteDuplicateStatus::Again { changed }) => {
                 self.trace_repeated(slot, op.write(), changed, turn)
             }
-            Ok(WriteResult::First) => {}
+            Ok(WriteDuplicateStatus::First) => {}
         }
         self.touch_watched(op);
         if let ReplOp::FlushAll(_) = op {

@@ -7,7 +7,8 @@ use super::replicas::Replica;
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    Addr, Demotion, ErrorKind, FailoverEnd, FailoverState, FailoverTarget, InjectedDefect, Reply,
+    Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, InjectedDefect, Reply,
+    TargetRedirectRule,
 };
 use rebound_engine::{Duration, Time};
 
@@ -154,18 +155,18 @@ impl Server {
         };
         self.failover.chosen = Some(chosen);
         match turn.behaviour.failover_target {
-            FailoverTarget::Redirects => self.proceed(turn),
-            FailoverTarget::Holds => self.announce_target(chosen, turn),
+            TargetRedirectRule::Redirects => self.proceed(turn),
+            TargetRedirectRule::Holds => self.announce_target(chosen, turn),
         }
     }
 
     /// Proceeds once the target has caught up or is forced. The node demotes itself at once, or
-    /// when the hand-over connection is ready ([`Demotion`]). Until then it is a waiting primary,
+    /// when the hand-over connection is ready ([`DemotionTiming`]). Until then it is a waiting primary,
     /// subject to TIMEOUT, ABORT, and a target that falls behind or disconnects.
     fn proceed(&mut self, turn: &mut EventLoopTurn<'_>) {
         match turn.behaviour.demotion {
-            Demotion::BeforeDialling => self.fail_over(turn),
-            Demotion::WhenConnected => match self.link.repl_state {
+            DemotionTiming::BeforeDialling => self.fail_over(turn),
+            DemotionTiming::WhenConnected => match self.link.repl_state {
                 ReplState::None => self.connect_with_primary(turn),
                 ReplState::Ready => self.fail_over(turn),
                 // `replicationCron` retries a failed attempt.
@@ -204,10 +205,10 @@ impl Server {
             self.unpause(PausePurpose::DuringFailover, turn);
         }
         match turn.behaviour.demotion {
-            Demotion::BeforeDialling => {
+            DemotionTiming::BeforeDialling => {
                 self.replication_set_primary(target, RoleChange::FailoverInProgress, turn);
             }
-            Demotion::WhenConnected => {
+            DemotionTiming::WhenConnected => {
                 self.become_replica(target, RoleChange::FailoverInProgress, turn);
                 self.send_psync(turn);
             }

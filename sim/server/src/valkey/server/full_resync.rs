@@ -3,8 +3,8 @@
 use super::primary_link::ReplState;
 use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Dataset, DisklessLoad, DropCause, DroppedWrites, LoadedFrom, ProcessEvent, ServerEvent,
-    SnapshotId, SnapshotReader,
+    Dataset, DatasetOrigin, DisklessLoad, DroppedWrites, ProcessEvent, RdbDownloadMode,
+    ServerEvent, SnapshotId, WriteLossCause,
 };
 
 impl Server {
@@ -39,9 +39,9 @@ impl Server {
             return self.continue_socket_load(snapshot.is_part(), turn);
         }
         match turn.behaviour.snapshot_reader {
-            SnapshotReader::EventLoop => self.load_snapshot(turn),
+            RdbDownloadMode::EventLoop => self.load_snapshot(turn),
             // The next `replicationCron` loads it.
-            SnapshotReader::Thread => {}
+            RdbDownloadMode::Thread => {}
         }
     }
 
@@ -61,7 +61,7 @@ impl Server {
         };
         if !self.rejects(snapshot, false, turn) {
             self.install_snapshot(true, turn);
-            self.start_loading(LoadedFrom::Primary, turn.config.snapshot_load, turn);
+            self.start_loading(DatasetOrigin::Primary, turn.config.snapshot_load, turn);
         }
     }
 
@@ -125,7 +125,7 @@ impl Server {
         if let Some(of) = self.primary {
             self.dropped.extend(DroppedWrites::between(
                 turn.now,
-                DropCause::BySnapshot { of },
+                WriteLossCause::BySnapshot { of },
                 (self.offset, &self.data),
                 (offset, data),
             ));

@@ -1,9 +1,9 @@
 //! The input events, output actions and context of the server state machine. A server does no I/O,
 //! reads no clock and owns no random generator.
 
-use super::{BusDirection, BusInput, ClusterBusPackets, Module, Snapshots};
+use super::{BusDirection, BusLinkEvent, BusPacketStore, ExternalCommandHandler, RdbSnapshotStore};
 use crate::valkey::{
-    Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InfoFieldsLog,
+    Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InfoFieldsInterner,
     InjectedDefect, Message, MgetValueTable, NodeId, Request, ServerEvent,
 };
 use rebound_engine::{DefaultChoice, Time};
@@ -39,7 +39,7 @@ pub enum Input {
     /// An outgoing connection closed.
     LinkClosed(PrimaryLinkId),
     /// An event on the cluster bus connections with another node.
-    Bus(NodeId, BusInput),
+    Bus(NodeId, BusLinkEvent),
     /// The process receives `SIGTERM`.
     Terminate,
 }
@@ -93,20 +93,20 @@ pub struct EventLoopTurn<'a> {
     /// The addresses of all nodes.
     pub addresses: &'a AddressBook,
     /// Snapshots in transit.
-    pub snapshots: &'a mut Snapshots,
+    pub snapshots: &'a mut RdbSnapshotStore,
     /// The values of `MGET` replies.
     pub elements: &'a mut MgetValueTable,
     /// Packets of the cluster bus in transit.
-    pub packets: &'a mut ClusterBusPackets,
+    pub packets: &'a mut BusPacketStore,
     /// The replies to `CLUSTER SLOTS`.
     pub topologies: &'a mut ClusterSlotsReplies,
     /// The fields of `INFO` replies.
-    pub particulars: &'a mut InfoFieldsLog,
+    pub particulars: &'a mut InfoFieldsInterner,
     /// The randomness for cluster pings, gossip and election delays, and for the `run_id` of a
     /// standalone server.
     pub chance: &'a mut dyn RandomSource,
     /// The implementation of real clients' commands, if the run has such clients.
-    pub module: Option<&'a mut dyn Module>,
+    pub module: Option<&'a mut dyn ExternalCommandHandler>,
     /// The output buffer for effects, in order.
     pub effects: &'a mut Vec<Effect>,
 }

@@ -8,7 +8,7 @@
 use super::primary_link::ReplState;
 use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Command, CommandKind, ErrorKind, ErrorWording, Flags, LinkState, LoadedFrom, ProcessEvent,
+    Command, CommandKind, DatasetOrigin, ErrorKind, ErrorWording, Flags, LinkState, ProcessEvent,
     ServerEvent,
 };
 use rebound_engine::{Duration, Time};
@@ -24,15 +24,15 @@ pub(super) struct DatasetLoad {
     since: Time,
     /// The end of the load. While a snapshot is still arriving, this is its `repl-timeout`.
     pub(super) until: Time,
-    source: DatasetSource,
+    source: DatasetLoadSource,
     /// The time of the next newline to the primary.
     next_newline: Time,
 }
 
 /// The place from which a server reads its data.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum DatasetSource {
-    File(LoadedFrom),
+enum DatasetLoadSource {
+    File(DatasetOrigin),
     /// The link to the primary (`repl-diskless-load`).
     Socket {
         serves_old_data: bool,
@@ -48,7 +48,7 @@ impl DatasetLoad {
     /// the commands with `NO_ASYNC_LOADING` (`processCommand`, 8.0.1, server.c).
     pub(super) fn refuses(self, kind: CommandKind, flags: Flags) -> bool {
         if self.source
-            != (DatasetSource::Socket {
+            != (DatasetLoadSource::Socket {
                 serves_old_data: true,
             })
         {
@@ -73,7 +73,7 @@ impl Server {
     /// `-LOADING`.
     pub(super) fn start_loading(
         &mut self,
-        from: LoadedFrom,
+        from: DatasetOrigin,
         takes: Duration,
         turn: &mut EventLoopTurn<'_>,
     ) {
@@ -86,10 +86,10 @@ impl Server {
         self.loading = Some(DatasetLoad {
             since: turn.now,
             until,
-            source: DatasetSource::File(from),
+            source: DatasetLoadSource::File(from),
             next_newline: match from {
-                LoadedFrom::Disk => Time::NEVER,
-                LoadedFrom::Primary => turn.now + LOADED_BETWEEN_EVENTS,
+                DatasetOrigin::Disk => Time::NEVER,
+                DatasetOrigin::Primary => turn.now + LOADED_BETWEEN_EVENTS,
             },
         });
         self.next_cron = self.next_cron.max(until);
@@ -106,7 +106,7 @@ impl Server {
         self.loading = Some(DatasetLoad {
             since: turn.now,
             until: turn.now,
-            source: DatasetSource::Socket { serves_old_data },
+            source: DatasetLoadSource::Socket { serves_old_data },
             next_newline: turn.now + LOADED_BETWEEN_EVENTS,
         });
         let loads = ProcessEvent::LoadsFromSocket { serves_old_data };
@@ -137,7 +137,8 @@ impl Server {
     }
 
     pub(super) fn loads_from_socket(&self) -> bool {
-        (self.loading).is_some_and(|loading| matches!(loading.source, DatasetSource::Socket { .. }))
+        (self.loading)
+            .is_some_and(|loading| matches!(loading.source, DatasetLoadSource::Socket { .. }))
     }
 
     /// `replicationSendNewlineToPrimary` (8.0.1, replication.c): a replica that loads a snapshot
@@ -158,7 +159,7 @@ impl Server {
     /// them, and their data wait.
     pub(super) fn loads_from_disk(&self) -> bool {
         (self.loading)
-            .is_some_and(|loading| loading.source == DatasetSource::File(LoadedFrom::Disk))
+            .is_some_and(|loading| loading.source == DatasetLoadSource::File(DatasetOrigin::Disk))
     }
 
     /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If

@@ -37,17 +37,18 @@ mod wait_queue;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-pub use self::boot::StartMode;
-pub(crate) use self::client_index::ClientIndex;
+pub use self::boot::ServerStartMode;
+pub(crate) use self::client_index::ClientsByKeyOrChannel;
 pub use self::clock::HostClock;
 pub use self::cluster::{
-    BusDirection, BusInput, ClusterBusPackets, ClusterInfo, ClusterMember, ClusterSpec,
+    BusDirection, BusLinkEvent, BusPacketStore, ClusterInfo, InitialClusterLayout,
+    ReportedClusterNode,
 };
 pub use self::info::{ReplicaInfo, ReplicationInfo};
 pub use self::interface::{ConnSlot, Effect, EventLoopTurn, Input, PrimaryLinkId, RandomSource};
-pub use self::module::{Module, ModuleCallOutcome, ModuleContext};
-pub use self::payloads::MessagePayloads;
-pub use self::snapshots::Snapshots;
+pub use self::module::{ExternalCommandContext, ExternalCommandHandler, ExternalCommandOutcome};
+pub use self::payloads::MessagePayloadStore;
+pub use self::snapshots::RdbSnapshotStore;
 
 use self::backlog::Backlog;
 use self::boot::PersistedNodeState;
@@ -55,17 +56,17 @@ use self::client::{BlockingOperation, ServerClient};
 use self::cluster::Cluster;
 use self::info::RunId;
 use self::loading::DatasetLoad;
-use self::persistence::SaveSchedule;
+use self::persistence::PersistenceState;
 use self::primary_link::PrimaryLink;
 use self::replicas::Replica;
 use self::shutdown::PendingShutdown;
-use self::target_holds::RedirectHold;
-use self::wait_queue::{BlockedQueue, WaitQueue};
-use crate::valkey::pause::{PauseEffect, PausePurpose, PauseTable, PausedActions};
+use self::target_holds::RedirectHoldState;
+use self::wait_queue::{BlockedClientQueue, WaitQueue};
+use crate::valkey::pause::{PausePurpose, PauseTable, PauseUpdateOutcome, PausedActions};
 use crate::valkey::{
     Addr, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState, LinkState,
-    Message, NodeId, ReplId, ReplicationStatus, Reply, Request, RequestTag, Role, ServerEvent,
-    SlotClaim, StreamEntry,
+    Message, NodeId, ReplId, ReplStreamEntry, ReplicationStatus, Reply, Request, RequestTag, Role,
+    ServerEvent, SlotClaim,
 };
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
@@ -93,7 +94,7 @@ pub struct Server {
     replicas: Vec<Replica>,
     failover: failover::Failover,
     /// The effect of a failover that the primary has announced to this node (target-holds).
-    hold: RedirectHold,
+    hold: RedirectHoldState,
     /// The replication ID in the `PSYNC … FAILOVER` that promoted this node, while it stays a
     /// primary.
     promoted_from: Option<ReplId>,
@@ -107,18 +108,18 @@ pub struct Server {
     /// `unblocked_clients`, first in first out.
     unblocked: WaitQueue,
     /// Clients in a blocking command.
-    blocked: BlockedQueue,
+    blocked: BlockedClientQueue,
     /// Subscribers, by channel.
-    subscribers: ClientIndex,
+    subscribers: ClientsByKeyOrChannel,
     /// Clients in `WATCH`, by key.
-    watched: ClientIndex,
+    watched: ClientsByKeyOrChannel,
     /// Clients blocked in a module command, by each of its keys.
-    module_waiters: ClientIndex,
+    module_waiters: ClientsByKeyOrChannel,
     /// `ready_keys`: lists and streams that have grown while clients may be waiting for them.
     ready_keys: Vec<u32>,
     data: Dataset,
     disk: PersistedNodeState,
-    saves: SaveSchedule,
+    saves: PersistenceState,
     /// [`Config::value_size`], for the many callers of `propagate` that have no configuration.
     value_size: u32,
     /// Subscribers whose socket buffer may be full.
@@ -131,7 +132,7 @@ pub struct Server {
     /// Cluster bus input that waits until the server has loaded its data.
     unaccepted: VecDeque<Input>,
     /// Replication stream entries that a pause of this node holds back, in order.
-    held_stream: VecDeque<super::replication::StreamEntry>,
+    held_stream: VecDeque<super::replication::ReplStreamEntry>,
     /// `get_ack_from_replicas`
     getack_pending: bool,
     /// `cronloops`
@@ -175,7 +176,7 @@ impl Server {
             backlog: Backlog::default(),
             replicas: Vec::new(),
             failover: failover::Failover::default(),
-            hold: RedirectHold::Nothing,
+            hold: RedirectHoldState::Nothing,
             promoted_from: None,
             redirect_epoch: Epoch::FIRST,
             pause: PauseTable::default(),
@@ -183,14 +184,14 @@ impl Server {
             free: Vec::new(),
             postponed: WaitQueue::default(),
             unblocked: WaitQueue::default(),
-            blocked: BlockedQueue::default(),
-            subscribers: ClientIndex::default(),
-            watched: ClientIndex::default(),
-            module_waiters: ClientIndex::default(),
+            blocked: BlockedClientQueue::default(),
+            subscribers: ClientsByKeyOrChannel::default(),
+            watched: ClientsByKeyOrChannel::default(),
+            module_waiters: ClientsByKeyOrChannel::default(),
             ready_keys: Vec::new(),
             data: Dataset::default(),
             disk: PersistedNodeState::default(),
-            saves: SaveSchedule::default(),
+            saves: PersistenceState::default(),
             value_size: 0,
             backed_up: Vec::new(),
             loading: None,
@@ -217,7 +218,7 @@ impl Server {
     }
 
     /// Creates a cluster node that has not been started.
-    pub fn in_cluster(node: NodeId, spec: Arc<ClusterSpec>) -> Server {
+    pub fn in_cluster(node: NodeId, spec: Arc<InitialClusterLayout>) -> Server {
         let mut server = Server::new(node);
         if spec.slots_move {
             server.data.track_writes_by_key();
@@ -283,7 +284,7 @@ impl Server {
             + self.disk.aof.synced.memory()
             + DroppedWrites::memory(&self.dropped)
             + self.backlog.memory()
-            + memory::of_list::<StreamEntry>(self.held_stream.len())
+            + memory::of_list::<ReplStreamEntry>(self.held_stream.len())
             + memory::of_list::<Input>(self.inbox.len())
             + memory::of_list::<ServerClient>(self.clients.len())
             + memory::of_list::<ConnSlot>(waiting + self.subscribers.len() + self.watched.len())
@@ -527,10 +528,10 @@ impl Server {
 
     /// `unblockPostponedClients` (8.0.1, networking.c:4508), if the pause table's verdict allows
     /// it. All postponed commands run again in this turn's `beforeSleep`, in FIFO order.
-    fn release(&mut self, release: PauseEffect, turn: &mut EventLoopTurn<'_>) {
+    fn release(&mut self, release: PauseUpdateOutcome, turn: &mut EventLoopTurn<'_>) {
         match release {
-            PauseEffect::Keep => {}
-            PauseEffect::Postponed => {
+            PauseUpdateOutcome::Keep => {}
+            PauseUpdateOutcome::Postponed => {
                 self.apply_held_stream(turn);
                 if self.postponed.is_empty() {
                     return;

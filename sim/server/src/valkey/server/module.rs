@@ -11,12 +11,13 @@ use super::keys::milliseconds;
 use super::{ClusterInfo, ConnSlot, EventLoopTurn, ReplicationInfo, Server};
 use crate::valkey::sentinel_messages::EVENTS;
 use crate::valkey::{
-    Behaviour, Command, Config, ErrorKind, ExternalRequestId, Gate, GateVerdict, MessageId, NodeId,
-    ReplOp, Reply, Request, RequestTag, StoredValue, TopologyId, TopologyRange, WriteId,
+    Behaviour, ClusterSlotsEntry, ClusterSlotsReplyId, Command, Config, ErrorKind,
+    ExternalRequestId, Gate, GateVerdict, MessageId, NodeId, ReplOp, Reply, Request, RequestTag,
+    StoredValue, WriteId,
 };
 
 /// An implementation of the commands of real clients.
-pub trait Module {
+pub trait ExternalCommandHandler {
     /// Returns the keys of a request, by which a cluster node routes it.
     fn keys(&self, call: ExternalRequestId) -> &[u32];
 
@@ -25,25 +26,25 @@ pub trait Module {
     fn refuses(
         &mut self,
         call: ExternalRequestId,
-        node: &mut ModuleContext<'_, '_>,
+        node: &mut ExternalCommandContext<'_, '_>,
     ) -> Option<ErrorKind>;
 
     /// Executes a request that has passed the gates.
     fn call(
         &mut self,
         call: ExternalRequestId,
-        node: &mut ModuleContext<'_, '_>,
-    ) -> ModuleCallOutcome;
+        node: &mut ExternalCommandContext<'_, '_>,
+    ) -> ExternalCommandOutcome;
 }
 
 /// The result of a module command. It must be a reply unless the command [may
-/// block](ModuleContext::may_block).
+/// block](ExternalCommandContext::may_block).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ModuleCallOutcome {
+pub enum ExternalCommandOutcome {
     /// The command completed with this reply.
     Reply(Reply),
     /// The command blocks, and is called again when one of the keys is
-    /// [ready](ModuleContext::signal_ready).
+    /// [ready](ExternalCommandContext::signal_ready).
     Block {
         /// The keys to wait for. There must be at least one.
         keys: Vec<u32>,
@@ -55,14 +56,14 @@ pub enum ModuleCallOutcome {
 }
 
 /// The node and the connection on which a module's command runs (`ValkeyModuleCtx`).
-pub struct ModuleContext<'a, 't> {
+pub struct ExternalCommandContext<'a, 't> {
     server: &'a mut Server,
     slot: ConnSlot,
     may_block: bool,
     turn: &'a mut EventLoopTurn<'t>,
 }
 
-impl ModuleContext<'_, '_> {
+impl ExternalCommandContext<'_, '_> {
     /// Returns the node and the connection.
     pub fn connection(&self) -> (NodeId, ConnSlot) {
         (self.server.node, self.slot)
@@ -168,7 +169,7 @@ impl ModuleContext<'_, '_> {
     }
 
     /// Returns the contents of a `CLUSTER SLOTS` reply.
-    pub fn topology(&self, id: TopologyId) -> &[TopologyRange] {
+    pub fn topology(&self, id: ClusterSlotsReplyId) -> &[ClusterSlotsEntry] {
         self.turn.topologies.get(id)
     }
 }
@@ -191,10 +192,10 @@ impl Server {
         slot: ConnSlot,
         may_block: bool,
         turn: &mut EventLoopTurn<'_>,
-        act: impl FnOnce(&mut dyn Module, &mut ModuleContext<'_, '_>) -> R,
+        act: impl FnOnce(&mut dyn ExternalCommandHandler, &mut ExternalCommandContext<'_, '_>) -> R,
     ) -> R {
         let module = turn.module.take().expect("a module's command has a module");
-        let mut context = ModuleContext {
+        let mut context = ExternalCommandContext {
             server: self,
             slot,
             may_block,
@@ -241,9 +242,9 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
-            ModuleCallOutcome::Reply(reply) => return Some(reply),
-            ModuleCallOutcome::Execute(command) => self.execute(slot, tag, command, turn),
-            ModuleCallOutcome::Block { keys, timeout_ms } => {
+            ExternalCommandOutcome::Reply(reply) => return Some(reply),
+            ExternalCommandOutcome::Execute(command) => self.execute(slot, tag, command, turn),
+            ExternalCommandOutcome::Block { keys, timeout_ms } => {
                 let blocked = BlockingOperation::List {
                     tag,
                     key: keys[0],
@@ -269,8 +270,8 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         match self.with_module(slot, false, turn, |module, node| module.call(call, node)) {
-            ModuleCallOutcome::Reply(reply) => reply,
-            ModuleCallOutcome::Block { .. } | ModuleCallOutcome::Execute(_) => {
+            ExternalCommandOutcome::Reply(reply) => reply,
+            ExternalCommandOutcome::Block { .. } | ExternalCommandOutcome::Execute(_) => {
                 unreachable!("it may not block")
             }
         }
@@ -290,8 +291,8 @@ impl Server {
                 unreachable!("whoever awaits a key is blocked");
             };
             match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
-                ModuleCallOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
-                ModuleCallOutcome::Block { .. } | ModuleCallOutcome::Execute(_) => return,
+                ExternalCommandOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
+                ExternalCommandOutcome::Block { .. } | ExternalCommandOutcome::Execute(_) => return,
             }
         }
     }

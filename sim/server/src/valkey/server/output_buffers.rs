@@ -15,7 +15,7 @@ const SOCKET_BUFFER: u64 = 4 << 20;
 
 /// The state of a connection's output buffer.
 #[derive(Copy, Clone, Debug, Default, Hash)]
-pub(super) struct OutputBuffer {
+pub(super) struct OutputBufferUsage {
     /// An upper bound of the bytes published to a subscriber that it has not received.
     published: u64,
     /// `published` was exact at the start of this turn.

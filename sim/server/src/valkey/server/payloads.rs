@@ -1,31 +1,31 @@
 //! Storage for variable-size message payloads, which a server reaches through [`EventLoopTurn`].
 
-use super::{ClusterBusPackets, Effect, EventLoopTurn, RandomSource, Snapshots};
+use super::{BusPacketStore, Effect, EventLoopTurn, RandomSource, RdbSnapshotStore};
 use crate::valkey::{
-    AddressBook, Behaviour, ClusterSlotsReplies, Config, InfoFieldsLog, MgetValueTable,
+    AddressBook, Behaviour, ClusterSlotsReplies, Config, InfoFieldsInterner, MgetValueTable,
 };
 use rebound_engine::Time;
 
 /// The variable-size payloads of a run's messages.
 ///
 /// Messages are small and `Copy`, so they carry an index into one of these tables. All servers
-/// that exchange messages must therefore share one `MessagePayloads`.
+/// that exchange messages must therefore share one `MessagePayloadStore`.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct MessagePayloads {
+pub struct MessagePayloadStore {
     /// Datasets of full resyncs.
-    pub snapshots: Snapshots,
+    pub snapshots: RdbSnapshotStore,
     /// Values in replies to `MGET`.
     pub elements: MgetValueTable,
     /// Packets of the cluster bus.
-    pub packets: ClusterBusPackets,
+    pub packets: BusPacketStore,
     /// Replies to `CLUSTER SLOTS`.
     pub topologies: ClusterSlotsReplies,
     /// Fields of replies to `INFO`.
-    pub particulars: InfoFieldsLog,
+    pub particulars: InfoFieldsInterner,
 }
 
-impl MessagePayloads {
+impl MessagePayloadStore {
     /// Lends the tables to one server for one turn of its event loop.
     ///
     /// The turn has no [`EventLoopTurn::module`], and its [`EventLoopTurn::pops_until`] is [`Time::NEVER`].

@@ -43,7 +43,7 @@ struct BackgroundSave {
 
 /// The state of a process that decides when it writes its files.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct SaveSchedule {
+pub(super) struct PersistenceState {
     /// The number of changes that this process has made to the dataset.
     changes: u64,
     /// The value of `changes` that the RDB file reflects.
@@ -61,13 +61,13 @@ pub(super) struct SaveSchedule {
     child: Option<Box<BackgroundSave>>,
 }
 
-impl SaveSchedule {
+impl PersistenceState {
     /// Creates the state of a process that starts at `now`.
-    pub(super) fn new(now: Time) -> SaveSchedule {
-        SaveSchedule {
+    pub(super) fn new(now: Time) -> PersistenceState {
+        PersistenceState {
             last_save: now,
             last_fsync: now,
-            ..SaveSchedule::default()
+            ..PersistenceState::default()
         }
     }
 
@@ -86,7 +86,7 @@ impl SaveSchedule {
     /// Resets the counters if `config` has no rule that reads them.
     pub(super) fn canonicalize(&mut self, config: &Config) {
         if !config.appendonly && config.save.is_none() && self.child.is_none() {
-            *self = SaveSchedule::default();
+            *self = PersistenceState::default();
         }
     }
 }

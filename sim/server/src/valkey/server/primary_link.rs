@@ -4,9 +4,9 @@
 use super::blocked::RoleChange;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
-    Addr, Command, DualChannelReply, ErrorKind, FailoverEnd, FailoverState, InjectedDefect,
-    LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId, SnapshotReader,
-    StreamEntry,
+    Addr, Command, DualChannelReplyRule, ErrorKind, FailoverEnd, FailoverState, InjectedDefect,
+    LinkState, Message, PromotionRetryRule, RdbDownloadMode, ReplId, ReplOffset, ReplOp,
+    ReplStreamEntry, Reply, SnapshotId,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -238,7 +238,7 @@ impl Server {
 
     /// Handles a failed connection attempt.
     ///
-    /// Under [`Promotion::Idempotent`] an old primary retries an unanswered PSYNC, unless the
+    /// Under [`PromotionRetryRule::Idempotent`] an old primary retries an unanswered PSYNC, unless the
     /// connection is refused. In that case the target's process has died, and its promotion is not
     /// persisted.
     pub(super) fn link_failed(
@@ -251,7 +251,7 @@ impl Server {
             && self.link.repl_state == ReplState::Connecting
             && self.failover.psync_sent;
         self.link_lost(link, turn);
-        let idempotent = turn.behaviour.promotion == Promotion::Idempotent;
+        let idempotent = turn.behaviour.promotion == PromotionRetryRule::Idempotent;
         if psync_unanswered && idempotent && why == ConnectFailure::Refused {
             self.psync_failed(turn);
         }
@@ -286,7 +286,7 @@ impl Server {
             }
             ReplState::Transfer(..) => {
                 let was_loading = self.abandon_socket_load(turn);
-                if was_loading || turn.behaviour.snapshot_reader == SnapshotReader::EventLoop {
+                if was_loading || turn.behaviour.snapshot_reader == RdbDownloadMode::EventLoop {
                     self.connect_with_primary(turn);
                 }
                 self.trace_role(turn);
@@ -296,9 +296,9 @@ impl Server {
                 self.link.repl_state = state;
             }
             ReplState::ReceivePsync => match turn.behaviour.promotion {
-                Promotion::Once => self.psync_failed(turn),
+                PromotionRetryRule::Once => self.psync_failed(turn),
                 // The outcome is unknown, so the next `replicationCron` retries.
-                Promotion::Idempotent => {}
+                PromotionRetryRule::Idempotent => {}
             },
             ReplState::Connected => {
                 self.cache_primary(turn);
@@ -429,7 +429,7 @@ impl Server {
         self.send_primary(
             Command::Psync {
                 replid,
-                offset: Offset::from(offset),
+                offset: ReplOffset::from(offset),
                 failover,
                 epoch,
             },
@@ -483,11 +483,13 @@ impl Server {
             }
             // The snapshot follows.
             Reply::DualChannelSync => match turn.behaviour.dual_channel_reply {
-                DualChannelReply::Refuses if self.failover.state == FailoverState::InProgress => {
+                DualChannelReplyRule::Refuses
+                    if self.failover.state == FailoverState::InProgress =>
+                {
                     self.retry_link(turn);
                     self.psync_failed(turn);
                 }
-                DualChannelReply::Refuses | DualChannelReply::Accepts => {
+                DualChannelReplyRule::Refuses | DualChannelReplyRule::Accepts => {
                     self.failover_succeeded(turn);
                 }
             },
@@ -526,7 +528,7 @@ impl Server {
     }
 
     /// Applies an entry from the primary, unless a pause of this node holds it back.
-    pub(super) fn receive_stream(&mut self, entry: StreamEntry, turn: &mut EventLoopTurn<'_>) {
+    pub(super) fn receive_stream(&mut self, entry: ReplStreamEntry, turn: &mut EventLoopTurn<'_>) {
         if self.link.repl_state != ReplState::Connected {
             return;
         }
@@ -551,7 +553,7 @@ impl Server {
     }
 
     /// Executes a stream entry and forwards it unchanged to the node's own replicas.
-    fn apply_stream(&mut self, entry: StreamEntry, turn: &mut EventLoopTurn<'_>) {
+    fn apply_stream(&mut self, entry: ReplStreamEntry, turn: &mut EventLoopTurn<'_>) {
         let end = entry.end.bytes();
         assert!(end > self.offset, "the stream has no repetitions");
         match entry.op {

@@ -2,7 +2,7 @@
 
 use super::client::BlockingOperation;
 use super::loading::loading_error;
-use super::target_holds::RedirectHold;
+use super::target_holds::RedirectHoldState;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
     AddressBook, Command, CommandKind, ErrorKind, ErrorWording, FailoverState, Flags, Gate,
@@ -12,7 +12,7 @@ use crate::valkey::{
 
 /// A single gate's decision on a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum GateDecision {
+enum CommandGateDecision {
     Pass,
     Redirect,
     /// Cluster mode: the decision depends on the command's keys.
@@ -142,7 +142,7 @@ impl Server {
             ($($gate:ident)*) => {
                 // This pattern fails to compile if a gate is missing from the list.
                 const _: fn(Gate) = |($(Gate::$gate)|*)| {};
-                $(if self.evaluate_gate(Gate::$gate, slot, kind, flags, turn) != GateDecision::Pass {
+                $(if self.evaluate_gate(Gate::$gate, slot, kind, flags, turn) != CommandGateDecision::Pass {
                     active |= bit(Gate::$gate);
                 })*
             };
@@ -171,21 +171,21 @@ impl Server {
         {
             active &= !bit(gate);
             return Some(match self.evaluate_gate(gate, slot, kind, flags, turn) {
-                GateDecision::RouteByKeys
+                CommandGateDecision::RouteByKeys
                     if self.redirect_in_cluster(slot, *request, flags, turn) =>
                 {
                     return None;
                 }
-                GateDecision::Pass | GateDecision::RouteByKeys => continue,
-                GateDecision::Redirect => match self.primary {
+                CommandGateDecision::Pass | CommandGateDecision::RouteByKeys => continue,
+                CommandGateDecision::Redirect => match self.primary {
                     Some(_) if turn.has(InjectedDefect::RedirectsToItself) => {
                         GateVerdict::Redirected(gate, AddressBook::of(self.node))
                     }
                     Some(primary) => GateVerdict::Redirected(gate, primary),
                     None => continue,
                 },
-                GateDecision::Postpone => GateVerdict::Postponed(gate),
-                GateDecision::Reject(error) => GateVerdict::Rejected(gate, error),
+                CommandGateDecision::Postpone => GateVerdict::Postponed(gate),
+                CommandGateDecision::Reject(error) => GateVerdict::Rejected(gate, error),
             });
         }
         Some(GateVerdict::Passed)
@@ -225,12 +225,12 @@ impl Server {
         kind: CommandKind,
         flags: Flags,
         turn: &EventLoopTurn<'_>,
-    ) -> GateDecision {
+    ) -> CommandGateDecision {
         let client = &self.clients[slot.0 as usize];
         match gate {
             Gate::ClusterRedirect => {
                 if self.cluster.is_some() {
-                    return GateDecision::RouteByKeys;
+                    return CommandGateDecision::RouteByKeys;
                 }
             }
             Gate::Authentication => {
@@ -239,12 +239,12 @@ impl Server {
                     && !client.authenticated
                     && matches!(kind, CommandKind::ReplConf | CommandKind::Psync)
                 {
-                    return GateDecision::Reject(ErrorKind::NoAuth);
+                    return CommandGateDecision::Reject(ErrorKind::NoAuth);
                 }
             }
             Gate::UnknownCommand => {
                 if let Some(error) = unknown_command_error(kind) {
-                    return GateDecision::Reject(error);
+                    return CommandGateDecision::Reject(error);
                 }
             }
             Gate::NoMulti => {
@@ -259,7 +259,7 @@ impl Server {
             }
             Gate::MinReplicas => {
                 if self.lacks_good_replicas(turn.config) && flags.any(Flags::WRITE) {
-                    return GateDecision::Reject(ErrorKind::NoReplicas);
+                    return CommandGateDecision::Reject(ErrorKind::NoReplicas);
                 }
             }
             Gate::ReadOnlyReplica => {
@@ -267,12 +267,12 @@ impl Server {
                     && self.primary.is_some()
                     && turn.config.replica_read_only
                 {
-                    return GateDecision::Reject(ErrorKind::ReadOnly);
+                    return CommandGateDecision::Reject(ErrorKind::ReadOnly);
                 }
             }
             Gate::PubSubContext => {
                 if client.subscriptions > 0 && !client.resp3 && !flags.any(Flags::PUBSUB) {
-                    return GateDecision::Reject(match turn.behaviour.wording {
+                    return CommandGateDecision::Reject(match turn.behaviour.wording {
                         ErrorWording::V6_2 => ErrorKind::SubscriberContextUnsharded,
                         ErrorWording::V7_2
                         | ErrorWording::V8
@@ -287,51 +287,56 @@ impl Server {
                     && self.link.state() != LinkState::Up
                     && !flags.any(Flags::STALE)
                 {
-                    return GateDecision::Reject(ErrorKind::MasterDown);
+                    return CommandGateDecision::Reject(ErrorKind::MasterDown);
                 }
             }
             Gate::Loading => {
                 if (self.loading).is_some_and(|loading| loading.refuses(kind, flags)) {
-                    return GateDecision::Reject(loading_error(turn.behaviour.wording));
+                    return CommandGateDecision::Reject(loading_error(turn.behaviour.wording));
                 }
             }
             Gate::ClientPause => {
                 if !self.pause.is_empty() && !client.replica && self.pause.postpones(flags) {
-                    return GateDecision::Postpone;
+                    return CommandGateDecision::Postpone;
                 }
             }
         }
-        GateDecision::Pass
+        CommandGateDecision::Pass
     }
 
     /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
     /// the link, the pause, and whether `primary_host` really is a primary.
     #[inline]
-    fn redirect(&self, flags: Flags, readonly: bool, turn: &EventLoopTurn<'_>) -> GateDecision {
+    fn redirect(
+        &self,
+        flags: Flags,
+        readonly: bool,
+        turn: &EventLoopTurn<'_>,
+    ) -> CommandGateDecision {
         if self.cluster.is_some() {
             // The cluster gate has already redirected commands with keys.
             let by_data = flags.any(Flags::WRITE.with(Flags::READ));
             return if turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
-                GateDecision::Redirect
+                CommandGateDecision::Redirect
             } else {
-                GateDecision::Pass
+                CommandGateDecision::Pass
             };
         }
         let served = readonly && !turn.has(InjectedDefect::ReadersRedirected);
         if !flags.any(Flags::WRITE) && (served || !flags.any(Flags::READ)) {
-            return GateDecision::Pass;
+            return CommandGateDecision::Pass;
         }
         if self.failover.state != FailoverState::InProgress {
             // Only under target-holds does a target know of the failover.
             return match self.hold {
-                RedirectHold::Nothing => GateDecision::Redirect,
-                RedirectHold::Redirects => GateDecision::Postpone,
+                RedirectHoldState::Nothing => CommandGateDecision::Redirect,
+                RedirectHoldState::Redirects => CommandGateDecision::Postpone,
             };
         }
         match turn.behaviour.while_in_progress {
-            RedirectDuringFailover::Redirect => GateDecision::Redirect,
-            RedirectDuringFailover::FallThrough => GateDecision::Pass,
-            RedirectDuringFailover::Postpone => GateDecision::Postpone,
+            RedirectDuringFailover::Redirect => CommandGateDecision::Redirect,
+            RedirectDuringFailover::FallThrough => CommandGateDecision::Pass,
+            RedirectDuringFailover::Postpone => CommandGateDecision::Postpone,
         }
     }
 
@@ -418,10 +423,12 @@ fn unknown_command_error(kind: CommandKind) -> Option<ErrorKind> {
 
 /// Evaluates the gate for a `NO_MULTI` command inside MULTI. 9.0 names the command in the error. Up
 /// to 7.2, MULTI and WATCH pass and return their own errors.
-fn no_multi(kind: CommandKind, turn: &EventLoopTurn<'_>) -> GateDecision {
+fn no_multi(kind: CommandKind, turn: &EventLoopTurn<'_>) -> CommandGateDecision {
     let (multi, watch) = (kind == CommandKind::Multi, kind == CommandKind::Watch);
-    GateDecision::Reject(match turn.behaviour.wording {
-        ErrorWording::V6_2 | ErrorWording::V7_2 if multi || watch => return GateDecision::Pass,
+    CommandGateDecision::Reject(match turn.behaviour.wording {
+        ErrorWording::V6_2 | ErrorWording::V7_2 if multi || watch => {
+            return CommandGateDecision::Pass;
+        }
         ErrorWording::V6_2 | ErrorWording::V7_2 | ErrorWording::V8 => ErrorKind::NotInTransaction,
         ErrorWording::V9_0 | ErrorWording::V9_1 if multi => ErrorKind::MultiInTransaction,
         ErrorWording::V9_0 | ErrorWording::V9_1 if watch => ErrorKind::WatchInTransaction,

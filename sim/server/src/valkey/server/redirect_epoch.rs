@@ -9,7 +9,7 @@
 //! redirects as stale.
 
 use super::{EventLoopTurn, Server};
-use crate::valkey::{Addr, Epoch, Redirect, RedirectEpoch, RedirectKind, Reply};
+use crate::valkey::{Addr, Epoch, Redirect, RedirectEpochSupport, RedirectKind, Reply};
 
 impl Server {
     /// Returns a `-REDIRECT` to `to`.
@@ -25,16 +25,16 @@ impl Server {
     #[inline]
     pub(super) fn advertised_epoch(&self, turn: &EventLoopTurn<'_>) -> Option<Epoch> {
         match turn.behaviour.redirect_epoch {
-            RedirectEpoch::Absent => None,
-            RedirectEpoch::Carried => Some(self.redirect_epoch),
+            RedirectEpochSupport::Absent => None,
+            RedirectEpochSupport::Carried => Some(self.redirect_epoch),
         }
     }
 
     /// Increments the epoch after the node has changed its own role.
     pub(super) fn increment_epoch(&mut self, turn: &EventLoopTurn<'_>) {
         match turn.behaviour.redirect_epoch {
-            RedirectEpoch::Absent => {}
-            RedirectEpoch::Carried => self.redirect_epoch = self.redirect_epoch.next(),
+            RedirectEpochSupport::Absent => {}
+            RedirectEpochSupport::Carried => self.redirect_epoch = self.redirect_epoch.next(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! The primary's side of replication: the replicas and their offsets.
 
-use super::output_buffers::OutputBuffer;
+use super::output_buffers::OutputBufferUsage;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Addr, Config, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
-    SnapshotId,
+    Addr, Config, DemotionTiming, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply,
+    RequestTag, SnapshotId,
 };
 use rebound_engine::{Duration, Time};
 
@@ -169,7 +169,7 @@ impl Server {
         {
             replica.acked = replica.acked.max(offset);
             replica.acked_at = turn.now;
-            self.clients[slot.0 as usize].output = OutputBuffer::default();
+            self.clients[slot.0 as usize].output = OutputBufferUsage::default();
             if replica.state == ReplicaState::WaitAck {
                 replica.state = ReplicaState::Online;
                 // `replicaStartCommandStream`
@@ -246,8 +246,8 @@ impl Server {
             // PINGs that are as frequent as ACKs can keep a replica from ever catching up. Cluster
             // mode suppresses them, and so does demote-when-connected.
             let waits_connected = match turn.behaviour.demotion {
-                Demotion::BeforeDialling => false,
-                Demotion::WhenConnected => self.failover.state == FailoverState::WaitForSync,
+                DemotionTiming::BeforeDialling => false,
+                DemotionTiming::WhenConnected => self.failover.state == FailoverState::WaitForSync,
             };
             let limited = self.failover.end.is_some()
                 || waits_connected

@@ -8,8 +8,8 @@ use super::replicas::Replica;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    BaseVersion, BlockedClients, ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply,
-    RequestTag, ServerEvent, Shutdown,
+    BaseVersion, ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply, RequestTag,
+    RoleChangeUnblockRule, ServerEvent, Shutdown,
 };
 use rebound_engine::Time;
 
@@ -110,7 +110,8 @@ impl Server {
     /// in `SHUTDOWN`. The shutdown continues without them. In 9.x a cluster node unblocks only
     /// clients that wait for a key (`disconnectOrRedirectAllBlockedClients`, 9.1.2, blocked.c:341).
     pub(super) fn unblock_shutdown_clients(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let redirects = turn.behaviour.blocked_clients == BlockedClients::RedirectAtCompletion;
+        let redirects =
+            turn.behaviour.blocked_clients == RoleChangeUnblockRule::RedirectAtCompletion;
         let Some(shutdown) = &mut self.shutdown else {
             return;
         };

@@ -4,7 +4,7 @@ use crate::valkey::{BaseVersion, Dataset, SnapshotId};
 
 /// The snapshots of a run, indexed by [`SnapshotId`].
 #[derive(Clone, Debug, Default, Hash)]
-pub struct Snapshots {
+pub struct RdbSnapshotStore {
     datasets: Vec<Dataset>,
     /// The RDB version of each snapshot in use.
     rdb_versions: Vec<u8>,
@@ -12,7 +12,7 @@ pub struct Snapshots {
     memory: u64,
 }
 
-impl Snapshots {
+impl RdbSnapshotStore {
     /// Removes all snapshots and keeps their allocations.
     pub fn clear(&mut self) {
         self.rdb_versions.clear();

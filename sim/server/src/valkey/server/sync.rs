@@ -4,15 +4,15 @@ use super::loading::LOADED_BETWEEN_EVENTS;
 use super::replicas::{Replica, ReplicaState, SnapshotTarget};
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message, Promotion, PromotionCheck,
-    ReplId, Reply, RequestTag, Resync, ServerEvent,
+    Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message, PromotionCheck,
+    PromotionRetryRule, ReplId, Reply, RequestTag, Resync, ServerEvent,
 };
 
 impl Server {
     /// `syncCommand` (8.0.1, replication.c:1034). Returns `None` if the reply has been sent or
     /// comes later.
     ///
-    /// Under [`Promotion::Idempotent`], a promoted node accepts a repeated request with the same
+    /// Under [`PromotionRetryRule::Idempotent`], a promoted node accepts a repeated request with the same
     /// replication ID. Only the old primary sends that ID with FAILOVER.
     pub(super) fn sync_command(
         &mut self,
@@ -32,8 +32,8 @@ impl Server {
                 let again =
                     replid.is_some() && replid == self.promoted_from && replid == self.replid2;
                 match turn.behaviour.promotion {
-                    Promotion::Idempotent if again => {}
-                    Promotion::Idempotent | Promotion::Once => {
+                    PromotionRetryRule::Idempotent if again => {}
+                    PromotionRetryRule::Idempotent | PromotionRetryRule::Once => {
                         return Some(Reply::Error(ErrorKind::PsyncFailoverPrimary));
                     }
                 }

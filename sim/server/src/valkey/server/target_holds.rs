@@ -13,12 +13,12 @@
 //! shorter: it waits for one round trip rather than for the next once-a-second ACK.
 
 use super::{EventLoopTurn, Server};
-use crate::valkey::pause::PauseEffect;
-use crate::valkey::{Addr, FailoverState, FailoverTarget, ReplOp};
+use crate::valkey::pause::PauseUpdateOutcome;
+use crate::valkey::{Addr, FailoverState, ReplOp, TargetRedirectRule};
 
 /// A replica's treatment of clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum RedirectHold {
+pub(super) enum RedirectHoldState {
     /// It redirects them.
     Nothing,
     /// Its primary has announced a failover to it: it postpones them.
@@ -29,8 +29,8 @@ impl Server {
     /// Announces the target of the failover to the replicas.
     pub(super) fn announce_target(&mut self, target: Addr, turn: &EventLoopTurn<'_>) {
         match turn.behaviour.failover_target {
-            FailoverTarget::Redirects => {}
-            FailoverTarget::Holds => {
+            TargetRedirectRule::Redirects => {}
+            TargetRedirectRule::Holds => {
                 self.failover.announced = true;
                 self.propagate(ReplOp::HandOver(target));
             }
@@ -54,9 +54,9 @@ impl Server {
     ) {
         if turn.addresses.node(target) == Some(self.node) {
             match turn.behaviour.failover_target {
-                FailoverTarget::Redirects => {}
-                FailoverTarget::Holds => {
-                    self.hold = RedirectHold::Redirects;
+                TargetRedirectRule::Redirects => {}
+                TargetRedirectRule::Holds => {
+                    self.hold = RedirectHoldState::Redirects;
                     self.send_ack(turn);
                 }
             }
@@ -68,9 +68,9 @@ impl Server {
     /// Releases the held clients. Their commands pass all gates again, under the node's current
     /// role.
     pub(super) fn stop_holding(&mut self, turn: &mut EventLoopTurn<'_>) {
-        match std::mem::replace(&mut self.hold, RedirectHold::Nothing) {
-            RedirectHold::Nothing => {}
-            RedirectHold::Redirects => self.release(PauseEffect::Postponed, turn),
+        match std::mem::replace(&mut self.hold, RedirectHoldState::Nothing) {
+            RedirectHoldState::Nothing => {}
+            RedirectHoldState::Redirects => self.release(PauseUpdateOutcome::Postponed, turn),
         }
     }
 }

@@ -66,7 +66,7 @@ impl WaitQueue {
 
 /// The clients in a blocking command, indexed by what they wait for.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct BlockedQueue {
+pub(super) struct BlockedClientQueue {
     queue: WaitQueue,
     /// The commands that have a timeout, by deadline.
     deadlines: BTreeSet<(Time, WaitQueueTicket)>,
@@ -76,7 +76,7 @@ pub(super) struct BlockedQueue {
     acknowledgements: BTreeSet<(u8, u64, WaitQueueTicket)>,
 }
 
-impl BlockedQueue {
+impl BlockedClientQueue {
     pub(super) fn clear(&mut self) {
         self.queue.clear();
         self.deadlines.clear();
@@ -222,7 +222,7 @@ mod tests {
             offset: 5,
             until: Time(70),
         };
-        let mut queue = BlockedQueue::default();
+        let mut queue = BlockedClientQueue::default();
         let first = queue.push(ConnSlot(1), list(4, Time(50)));
         queue.push(ConnSlot(2), list(4, Time::NEVER));
         queue.push(ConnSlot(3), wait);
@@ -252,7 +252,7 @@ mod tests {
             now in 0_u64..6,
         ) {
             let acknowledged = |offset| replicas_at.iter().filter(|at| **at >= offset).count() as u32;
-            let (mut queue, mut due) = (BlockedQueue::default(), Vec::new());
+            let (mut queue, mut due) = (BlockedClientQueue::default(), Vec::new());
             for (slot, (replicas, offset, until)) in (0..).map(ConnSlot).zip(waits) {
                 if acknowledged(offset) >= u32::from(replicas) || until <= now {
                     due.insert(0, slot);

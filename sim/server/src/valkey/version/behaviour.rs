@@ -5,11 +5,11 @@
 //! version plus the remedies ([`Remedy`]) applied to it. This module lists the named behaviours.
 
 use super::base::BaseVersion;
-use super::cluster_rules::{ClusterRules, CountedVoteRefusals, LostElectionRule};
+use super::cluster_rules::{ClusterRules, LostElectionRule, VoteRefusalCountRule};
 use super::defect::InjectedDefect;
 use super::gate::{self, Gate};
-use super::redis_rules::RedisRules;
-use super::remedy::{Remedies, Remedy};
+use super::redis_rules::LegacyRedisRules;
+use super::remedy::{FailoverRemedySet, Remedy};
 
 /// The action of [`Gate::StandaloneRedirect`] while the node's own failover is in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub enum RedirectInMulti {
 /// The effect of a role change on clients in a blocking command. Postponed clients are not
 /// affected: their command has not run yet, and passes all gates again.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum BlockedClients {
+pub enum RoleChangeUnblockRule {
     /// Reply `-UNBLOCKED` and close the connection at the demotion, in `replicationSetPrimary`
     /// (`disconnectAllBlockedClients`, 8.0.1, replication.c:3754 and blocked.c:279; 7.2 to 8.1).
     ///
@@ -60,7 +60,7 @@ pub enum BlockedClients {
 
 /// The way the target of a failover treats clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum FailoverTarget {
+pub enum TargetRedirectRule {
     /// It redirects them, because it does not know of the failover until `PSYNC … FAILOVER`
     /// promotes it (every version).
     Redirects,
@@ -70,7 +70,7 @@ pub enum FailoverTarget {
 
 /// The point in a failover at which the old primary becomes a replica.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Demotion {
+pub enum DemotionTiming {
     /// As soon as the target has caught up, before connecting to it (every version; 8.0.1,
     /// replication.c:4931, 3754).
     BeforeDialling,
@@ -81,7 +81,7 @@ pub enum Demotion {
 
 /// The handling of a repeated or unanswered `PSYNC … FAILOVER`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Promotion {
+pub enum PromotionRetryRule {
     /// A primary refuses the request, and the sender treats a missing reply as a refusal (every
     /// version; 8.0.1, replication.c:1034, 3564).
     Once,
@@ -102,7 +102,7 @@ pub enum PromotionCheck {
 
 /// The presence of an epoch in redirects.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RedirectEpoch {
+pub enum RedirectEpochSupport {
     /// A redirect carries only the address (every version).
     Absent,
     /// A redirect carries the number of primary changes that the node knew of when it learned of
@@ -128,7 +128,7 @@ pub enum ErrorWording {
 
 /// The effect of `CLIENT UNBLOCK` on a client whose command is postponed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum PostponedUnblock {
+pub enum PostponedUnblockRule {
     /// `ERROR` drops the command. `TIMEOUT` makes the server panic, because
     /// `replyToBlockedClientTimedOut` (8.0.1, blocked.c:233) does not handle such a client (issue
     /// 2111).
@@ -139,7 +139,7 @@ pub enum PostponedUnblock {
 
 /// The old primary's interpretation of `+DUALCHANNELSYNC` in a failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum DualChannelReply {
+pub enum DualChannelReplyRule {
     /// A refusal (8.0.1, replication.c:3564; measured with 8.1.8 and 9.0.0). The target has already
     /// promoted itself, so there are two primaries.
     Refuses,
@@ -149,7 +149,7 @@ pub enum DualChannelReply {
 
 /// The part of a replica that downloads the snapshot of a full resync to a file.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum SnapshotReader {
+pub enum RdbDownloadMode {
     /// The event loop (`readSyncBulkPayload`, 8.0.1, replication.c). The replica loads the snapshot
     /// as soon as it arrives, and reconnects as soon as the connection breaks.
     EventLoop,
@@ -194,7 +194,7 @@ pub struct Behaviour {
     /// The version to which the remedies are applied.
     pub base: BaseVersion,
     /// The remedies applied to [`base`](Self::base).
-    pub remedies: Remedies,
+    pub remedies: FailoverRemedySet,
     /// The checks of `processCommand`, in order.
     pub gates: &'static [Gate],
     /// `CLIENT CAPA redirect` exists, and so does READONLY outside cluster mode (8.0).
@@ -204,17 +204,17 @@ pub struct Behaviour {
     /// The effect of a redirect on a transaction.
     pub redirect_in_multi: RedirectInMulti,
     /// The effect of a role change on blocked clients.
-    pub blocked_clients: BlockedClients,
+    pub blocked_clients: RoleChangeUnblockRule,
     /// The handling of redirects at a replica that is about to be promoted.
-    pub failover_target: FailoverTarget,
+    pub failover_target: TargetRedirectRule,
     /// The point at which a failover demotes the old primary.
-    pub demotion: Demotion,
+    pub demotion: DemotionTiming,
     /// The handling of a repeated `PSYNC … FAILOVER`.
-    pub promotion: Promotion,
+    pub promotion: PromotionRetryRule,
     /// The precondition of a promotion.
     pub promotion_check: PromotionCheck,
     /// The presence of an epoch in redirects.
-    pub redirect_epoch: RedirectEpoch,
+    pub redirect_epoch: RedirectEpochSupport,
     /// The clients' defence against redirect loops. Clients take it from the run's behaviour, not
     /// from a node's.
     pub client_guard: RedirectLoopGuard,
@@ -223,20 +223,20 @@ pub struct Behaviour {
     /// The wording of errors.
     pub wording: ErrorWording,
     /// The effect of `CLIENT UNBLOCK` on a postponed client.
-    pub postponed_unblock: PostponedUnblock,
+    pub postponed_unblock: PostponedUnblockRule,
     /// The interpretation of `+DUALCHANNELSYNC` in a failover.
-    pub dual_channel_reply: DualChannelReply,
+    pub dual_channel_reply: DualChannelReplyRule,
     /// Dual-channel replication exists (8.0).
     pub dual_channel: bool,
     /// The reader of the snapshot in a full resync.
-    pub snapshot_reader: SnapshotReader,
+    pub snapshot_reader: RdbDownloadMode,
     /// The response to the first ACK of an empty replication stream.
     pub empty_stream: EmptyReplStreamRule,
     /// Sentinels keep their peers' reports that the primary is down while they consider it up (PR
     /// 2763). They take this from the run's behaviour, unless the scenario names their release.
     pub stale_down_reports: bool,
     /// The rules that Redis 7.0 changed.
-    pub redis: RedisRules,
+    pub redis: LegacyRedisRules,
     /// The rules of cluster mode.
     pub cluster: ClusterRules,
     /// An injected bug ([`Behaviour::broken_by`]).
@@ -250,27 +250,27 @@ pub(super) const RC1: Behaviour = Behaviour {
     summary: "redirects whenever it is a replica, before it checks the pause or the failover state: issue 821",
     source: "8.0.0-rc1 server.c:3771 processCommand, redirect at 3905",
     base: BaseVersion::V8_0_0Rc1,
-    remedies: Remedies::NONE,
+    remedies: FailoverRemedySet::NONE,
     gates: gate::ORDER_8_0,
     capa: true,
     while_in_progress: RedirectDuringFailover::Redirect,
     redirect_in_multi: RedirectInMulti::LeaveUntouched,
-    blocked_clients: BlockedClients::UnblockAtDemotion,
-    failover_target: FailoverTarget::Redirects,
-    demotion: Demotion::BeforeDialling,
-    promotion: Promotion::Once,
+    blocked_clients: RoleChangeUnblockRule::UnblockAtDemotion,
+    failover_target: TargetRedirectRule::Redirects,
+    demotion: DemotionTiming::BeforeDialling,
+    promotion: PromotionRetryRule::Once,
     promotion_check: PromotionCheck::Nothing,
-    redirect_epoch: RedirectEpoch::Absent,
+    redirect_epoch: RedirectEpochSupport::Absent,
     client_guard: RedirectLoopGuard::AsLibrary,
     replconf_version: true,
     wording: ErrorWording::V8,
-    postponed_unblock: PostponedUnblock::Panics,
-    dual_channel_reply: DualChannelReply::Refuses,
+    postponed_unblock: PostponedUnblockRule::Panics,
+    dual_channel_reply: DualChannelReplyRule::Refuses,
     dual_channel: true,
-    snapshot_reader: SnapshotReader::EventLoop,
+    snapshot_reader: RdbDownloadMode::EventLoop,
     empty_stream: EmptyReplStreamRule::Silent,
     stale_down_reports: false,
-    redis: RedisRules::V7_0,
+    redis: LegacyRedisRules::V7_0,
     cluster: ClusterRules::V8_0_RC1,
     defect: None,
 };
@@ -321,7 +321,7 @@ pub(super) const V8_1: Behaviour = Behaviour {
               candidate with stale slot epochs gets an UPDATE (PR 2178)",
     source: "recordings of 8.1.8; 8.0.1 server.c:3808, whose rules it keeps; 8.1.7 cluster_legacy.c",
     base: BaseVersion::V8_1,
-    postponed_unblock: PostponedUnblock::Refused,
+    postponed_unblock: PostponedUnblockRule::Refused,
     cluster: ClusterRules::V8_1,
     ..V8_1_1
 };
@@ -336,8 +336,8 @@ pub(super) const V9_0: Behaviour = Behaviour {
               timeout (PR 2449)",
     source: "measurements of 9.0.0; blocked.c of 9.x, disconnectOrRedirectAllBlockedClients; replication.c of 9.x, clearFailoverState and handleBioThreadFinishedRDBDownload",
     base: BaseVersion::V9_0,
-    blocked_clients: BlockedClients::RedirectAtCompletion,
-    snapshot_reader: SnapshotReader::Thread,
+    blocked_clients: RoleChangeUnblockRule::RedirectAtCompletion,
+    snapshot_reader: RdbDownloadMode::Thread,
     wording: ErrorWording::V9_0,
     cluster: ClusterRules::V9_0,
     ..V8_1
@@ -354,7 +354,7 @@ pub(super) const V9_1: Behaviour = Behaviour {
     source: "recordings of 9.1.0, 9.1.1 and 9.1.2; blocked.c and replication.c of 9.x",
     base: BaseVersion::V9_1,
     wording: ErrorWording::V9_1,
-    dual_channel_reply: DualChannelReply::Accepts,
+    dual_channel_reply: DualChannelReplyRule::Accepts,
     empty_stream: EmptyReplStreamRule::Ping,
     stale_down_reports: true,
     cluster: ClusterRules::V9_1,
@@ -408,7 +408,7 @@ pub(super) const V6_2_7: Behaviour = Behaviour {
               even if it ends sooner (PR 9676)",
     source: "6.2.7 cluster.c resetManualFailover; compared with 6.2.5",
     base: BaseVersion::V6_2_7,
-    redis: RedisRules::V6_2_7,
+    redis: LegacyRedisRules::V6_2_7,
     ..V6_2
 };
 
@@ -423,7 +423,7 @@ pub(super) const V6_2: Behaviour = Behaviour {
     base: BaseVersion::V6_2,
     gates: gate::ORDER_6_2,
     wording: ErrorWording::V6_2,
-    redis: RedisRules::V6_2,
+    redis: LegacyRedisRules::V6_2,
     cluster: ClusterRules::V6_2,
     ..V7_2_7
 };
@@ -436,7 +436,7 @@ pub(super) const REDIS_7_4: Behaviour = Behaviour {
               primary's announcement moves its slots to the new one",
     source: "Redis 7.4.1 cluster_legacy.c; compared with Redis 7.4.7",
     base: BaseVersion::Redis7_4,
-    postponed_unblock: PostponedUnblock::Refused,
+    postponed_unblock: PostponedUnblockRule::Refused,
     cluster: ClusterRules::REDIS_7_4,
     ..V7_2_7
 };
@@ -550,19 +550,21 @@ impl Behaviour {
             Remedy::PauseFirst => self.gates = gate::ORDER_7_2_PAUSE_FIRST,
             Remedy::Merged => self.while_in_progress = RedirectDuringFailover::Postpone,
             Remedy::UnblockAtCompletion => {
-                self.blocked_clients = BlockedClients::UnblockAtCompletion
+                self.blocked_clients = RoleChangeUnblockRule::UnblockAtCompletion
             }
             Remedy::RedirectAtCompletion => {
-                self.blocked_clients = BlockedClients::RedirectAtCompletion
+                self.blocked_clients = RoleChangeUnblockRule::RedirectAtCompletion
             }
-            Remedy::TargetHolds => self.failover_target = FailoverTarget::Holds,
-            Remedy::DemoteWhenConnected => self.demotion = Demotion::WhenConnected,
-            Remedy::IdempotentPromotion => self.promotion = Promotion::Idempotent,
+            Remedy::TargetHolds => self.failover_target = TargetRedirectRule::Holds,
+            Remedy::DemoteWhenConnected => self.demotion = DemotionTiming::WhenConnected,
+            Remedy::IdempotentPromotion => self.promotion = PromotionRetryRule::Idempotent,
             Remedy::CheckedPromotion => self.promotion_check = PromotionCheck::Link,
-            Remedy::EpochRedirect => self.redirect_epoch = RedirectEpoch::Carried,
+            Remedy::EpochRedirect => self.redirect_epoch = RedirectEpochSupport::Carried,
             Remedy::BounceGuard => self.client_guard = RedirectLoopGuard::Everywhere,
             Remedy::AnswersByVoter => self.cluster.lost_election = LostElectionRule::ByVoter,
-            Remedy::CurableRefusals => self.cluster.counted_refusals = CountedVoteRefusals::Curable,
+            Remedy::CurableRefusals => {
+                self.cluster.counted_refusals = VoteRefusalCountRule::Curable
+            }
             Remedy::NoLateVotes => self.cluster.late_votes = false,
             Remedy::SlotsToldAtOnce => self.cluster.slots_told_at_once = true,
             Remedy::FailoverAfterSlots => self.cluster.failover_after_slots = true,

@@ -4,7 +4,7 @@
 
 /// The delay between the failure of a primary and its replica's request for votes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ElectionDelay {
+pub enum ElectionDelayRule {
     /// 500 ms, plus up to 500 ms at random, plus 1 s for each replica with a better rank (up to
     /// 8.1).
     HalfASecond,
@@ -32,7 +32,7 @@ pub enum StalePacketRule {
 
 /// The way a node counts failure reports.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum FailureReports {
+pub enum FailureReportCountRule {
     /// Every report counts for twice the node timeout, and only a voting primary can withdraw its
     /// report (8.0).
     OfAll,
@@ -46,7 +46,7 @@ pub enum FailureReports {
 
 /// The point at which a node announces a change of its role or epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum BroadcastPolicy {
+pub enum RoleBroadcastTiming {
     /// In its next PING or PONG, unless it was elected (8.0).
     WithNextPing,
     /// At once, by broadcasting a PONG (PR 1295 and PR 1813: 8.1).
@@ -57,7 +57,7 @@ pub enum BroadcastPolicy {
 
 /// The selection of nodes for the gossip section of a packet.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum GossipChoice {
+pub enum GossipSelectionRule {
     /// Each node is picked at random (up to 9.0).
     OneByOne,
     /// Consecutive nodes, from a random start (PR 3258: 9.1).
@@ -79,7 +79,7 @@ pub enum LostElectionRule {
 
 /// The vote refusals that count against an election.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum CountedVoteRefusals {
+pub enum VoteRefusalCountRule {
     /// All of them (9.2).
     All,
     /// Only those whose reason no longer applies in the next epoch
@@ -91,7 +91,7 @@ pub enum CountedVoteRefusals {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ClusterRules {
     /// The delay before a replica asks for votes.
-    pub election_delay: ElectionDelay,
+    pub election_delay: ElectionDelayRule,
     /// Replicas of different failed primaries stagger their elections (PR 1018).
     pub failed_primary_rank: bool,
     /// A replica schedules its election in the turn in which it learns of the FAIL, rather than in
@@ -117,7 +117,7 @@ pub struct ClusterRules {
     /// The test for abandoning an election.
     pub lost_election: LostElectionRule,
     /// The refusals that count against an election.
-    pub counted_refusals: CountedVoteRefusals,
+    pub counted_refusals: VoteRefusalCountRule,
     /// A vote that arrives between two elections counts for the second, although it was cast in the
     /// epoch of the first (every version).
     pub late_votes: bool,
@@ -133,18 +133,18 @@ pub struct ClusterRules {
     /// A voting primary counts the failure reports as soon as it marks a node `PFAIL` (PR 1061).
     pub fail_checked_at_pfail: bool,
     /// The way failure reports are counted.
-    pub failure_reports: FailureReports,
+    pub failure_reports: FailureReportCountRule,
     /// Reconnects to an unreachable node are throttled (PR 2154).
     pub dials_are_rationed: bool,
     /// A link whose PING is unanswered for the node timeout is reopened, even if other data arrive
     /// on it (PR 4171).
     pub renewed_despite_data: bool,
     /// The selection of nodes for gossip.
-    pub gossip_choice: GossipChoice,
+    pub gossip_choice: GossipSelectionRule,
     /// A node accepts gossiped PONG times for a node that it cannot reach itself (until PR 2512).
     pub gossip_about_lost: bool,
     /// The point at which a change of role or epoch is announced.
-    pub news: BroadcastPolicy,
+    pub news: RoleBroadcastTiming,
     /// A primary that announces its demotion keeps its slots until another node claims them (8.0).
     /// In earlier versions the slots have no owner meanwhile, so the receiver considers the cluster
     /// down (`clusterProcessPacket`).
@@ -240,7 +240,7 @@ impl ClusterRules {
 
     /// Redis 8.6 and later (measured with 8.6.2 and 8.8.0).
     pub(crate) const REDIS_8_6: ClusterRules = ClusterRules {
-        news: BroadcastPolicy::AtOnce,
+        news: RoleBroadcastTiming::AtOnce,
         ..ClusterRules::REDIS_7_4
     };
 
@@ -252,7 +252,7 @@ impl ClusterRules {
 
     /// 8.0.1 to 8.0.4, although 8.0.3 and 8.0.4 already drop stale packets.
     pub(crate) const V8_0_1: ClusterRules = ClusterRules {
-        election_delay: ElectionDelay::HalfASecond,
+        election_delay: ElectionDelayRule::HalfASecond,
         failed_primary_rank: false,
         planned_at_fail: false,
         best_replica_at_once: false,
@@ -262,19 +262,19 @@ impl ClusterRules {
         refusal_with_update: false,
         refusal_is_told: false,
         lost_election: LostElectionRule::ByNumbers,
-        counted_refusals: CountedVoteRefusals::All,
+        counted_refusals: VoteRefusalCountRule::All,
         late_votes: true,
         restarted_votes: true,
         manual_resets_election: false,
         manual_in_one_turn: false,
         manual_timeout_option: false,
         fail_checked_at_pfail: false,
-        failure_reports: FailureReports::OfAll,
+        failure_reports: FailureReportCountRule::OfAll,
         dials_are_rationed: false,
         renewed_despite_data: false,
-        gossip_choice: GossipChoice::OneByOne,
+        gossip_choice: GossipSelectionRule::OneByOne,
         gossip_about_lost: true,
-        news: BroadcastPolicy::WithNextPing,
+        news: RoleBroadcastTiming::WithNextPing,
         slots_outlive_role: true,
         keeps_old_place: false,
         slots_by_old_primary: false,
@@ -316,8 +316,8 @@ impl ClusterRules {
         manual_in_one_turn: true,
         manual_timeout_option: true,
         fail_checked_at_pfail: true,
-        failure_reports: FailureReports::OfVoters,
-        news: BroadcastPolicy::AtOnce,
+        failure_reports: FailureReportCountRule::OfVoters,
+        news: RoleBroadcastTiming::AtOnce,
         ..ClusterRules::V8_0_9
     };
 
@@ -329,14 +329,14 @@ impl ClusterRules {
 
     /// 9.0.
     pub(crate) const V9_0: ClusterRules = ClusterRules {
-        election_delay: ElectionDelay::ByNodeTimeout {
+        election_delay: ElectionDelayRule::ByNodeTimeout {
             survives_zero: false,
         },
         planned_at_fail: true,
-        failure_reports: FailureReports::BySecond,
+        failure_reports: FailureReportCountRule::BySecond,
         dials_are_rationed: true,
         gossip_about_lost: false,
-        news: BroadcastPolicy::AlsoOfSubReplicas,
+        news: RoleBroadcastTiming::AlsoOfSubReplicas,
         slots_by_old_primary: true,
         atomic_slot_migration: true,
         ..ClusterRules::V8_1
@@ -344,13 +344,13 @@ impl ClusterRules {
 
     /// 9.1.
     pub(crate) const V9_1: ClusterRules = ClusterRules {
-        election_delay: ElectionDelay::ByNodeTimeout {
+        election_delay: ElectionDelayRule::ByNodeTimeout {
             survives_zero: true,
         },
         best_replica_at_once: true,
         stale_fail_flag: true,
         restarted_votes: false,
-        gossip_choice: GossipChoice::InARow,
+        gossip_choice: GossipSelectionRule::InARow,
         stale_packets: StalePacketRule::DroppedByEither,
         script_slots_first: true,
         ..ClusterRules::V9_0

@@ -7,13 +7,13 @@ use std::sync::Mutex;
 use super::base::BaseVersion;
 use super::behaviour::{BEHAVIOURS, Behaviour};
 use super::defect::InjectedDefect;
-use super::remedy::{Remedies, Remedy, RemedyTargetRule};
+use super::remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};
 use super::spelling::canonical_version;
 use crate::text::{hint, no_such, quoted};
 
 /// An error in the name of a behaviour.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CombinationError {
+pub enum BehaviourNameError {
     /// The name, or its part before the first `+`, is not a known behaviour.
     Unknown(String),
     /// There is no such remedy.
@@ -76,28 +76,28 @@ const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
 /// Adds `remedy` to `remedies`, if it is compatible with them and with `base`.
 fn add_remedy(
     base: BaseVersion,
-    remedies: Remedies,
+    remedies: FailoverRemedySet,
     remedy: Remedy,
-) -> Result<Remedies, CombinationError> {
+) -> Result<FailoverRemedySet, BehaviourNameError> {
     if remedies.has(remedy) {
-        return Err(CombinationError::Twice(remedy));
+        return Err(BehaviourNameError::Twice(remedy));
     }
     if remedy.needs_capa() && !base.behaviour().capa {
-        return Err(CombinationError::NeedsCapa(remedy, base));
+        return Err(BehaviourNameError::NeedsCapa(remedy, base));
     }
     if remedy.needs_refusals() && !base.behaviour().cluster.refusal_is_told {
-        return Err(CombinationError::NeedsRefusals(remedy, base));
+        return Err(BehaviourNameError::NeedsRefusals(remedy, base));
     }
     if remedy.needs_migrations() && !base.behaviour().cluster.atomic_slot_migration {
-        return Err(CombinationError::NeedsMigrations(remedy, base));
+        return Err(BehaviourNameError::NeedsMigrations(remedy, base));
     }
     match built_in(base, remedy.axis()) {
-        Some(there) if there == remedy => return Err(CombinationError::InBase(remedy, base)),
-        Some(there) => return Err(CombinationError::ContradictsBase(remedy, there, base)),
+        Some(there) if there == remedy => return Err(BehaviourNameError::InBase(remedy, base)),
+        Some(there) => return Err(BehaviourNameError::ContradictsBase(remedy, there, base)),
         None => {}
     }
     match remedies.iter().find(|other| other.axis() == remedy.axis()) {
-        Some(other) => Err(CombinationError::Contradiction(other, remedy)),
+        Some(other) => Err(BehaviourNameError::Contradiction(other, remedy)),
         None => Ok(remedies.with(remedy)),
     }
 }
@@ -106,7 +106,7 @@ fn add_remedy(
 static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
 /// Returns the unique behaviour for a valid combination.
-fn intern(base: BaseVersion, remedies: Remedies) -> &'static Behaviour {
+fn intern(base: BaseVersion, remedies: FailoverRemedySet) -> &'static Behaviour {
     let is = |known: &&Behaviour| known.base == base && known.remedies == remedies;
     if let Some(named) = BEHAVIOURS.iter().find(is) {
         return named;
@@ -154,11 +154,11 @@ impl Behaviour {
     ///
     /// # Errors
     /// Returns the invalid part of the name and the reason.
-    pub fn find(name: &str) -> Result<&'static Behaviour, CombinationError> {
+    pub fn find(name: &str) -> Result<&'static Behaviour, BehaviourNameError> {
         if let Some((valid, defect)) = name.split_once(InjectedDefect::BUT) {
             let valid = Behaviour::find(valid)?;
             let defect = InjectedDefect::named(defect)
-                .ok_or_else(|| CombinationError::UnknownDefect(defect.to_owned()))?;
+                .ok_or_else(|| BehaviourNameError::UnknownDefect(defect.to_owned()))?;
             return Ok(valid.broken_by(defect).unwrap_or(valid));
         }
         let exactly = |name: &str| {
@@ -173,11 +173,12 @@ impl Behaviour {
         }
         let mut parts = name.split('+');
         let head = parts.next().unwrap_or_default();
-        let start = is(head).ok_or_else(|| CombinationError::Unknown(head.to_owned()))?;
+        let start = is(head).ok_or_else(|| BehaviourNameError::Unknown(head.to_owned()))?;
         let mut remedies = start.remedies;
         for part in parts {
             let remedy = Remedy::ALL.into_iter().find(|r| r.name() == part);
-            let remedy = remedy.ok_or_else(|| CombinationError::UnknownRemedy(part.to_owned()))?;
+            let remedy =
+                remedy.ok_or_else(|| BehaviourNameError::UnknownRemedy(part.to_owned()))?;
             remedies = add_remedy(start.base, remedies, remedy)?;
         }
         Ok(intern(start.base, remedies))
@@ -222,11 +223,11 @@ fn no_such_defect(name: &str) -> String {
     no_such("defect", "defects", name, &names)
 }
 
-fn describe_error(name: &str, error: &CombinationError) -> String {
+fn describe_error(name: &str, error: &BehaviourNameError) -> String {
     let whole = quoted(name);
     let suggestion = suggest_remedies(name, error);
     match error {
-        CombinationError::Unknown(part) => {
+        BehaviourNameError::Unknown(part) => {
             let names: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
             let mut problem = no_such("behaviour", "behaviours", part, &names);
             if part != name {
@@ -235,51 +236,51 @@ fn describe_error(name: &str, error: &CombinationError) -> String {
             // The message omits a long list of names.
             problem + "; `rebound behaviours` lists them"
         }
-        CombinationError::UnknownRemedy(part) => {
+        BehaviourNameError::UnknownRemedy(part) => {
             let names: Vec<&str> = Remedy::ALL.into_iter().map(Remedy::name).collect();
             let problem = no_such("remedy", "remedies", part, &names);
             format!("behaviour {whole}: {problem}")
         }
-        CombinationError::UnknownDefect(part) => {
+        BehaviourNameError::UnknownDefect(part) => {
             format!("behaviour {whole}: {}", no_such_defect(part))
         }
-        CombinationError::Twice(remedy) => {
+        BehaviourNameError::Twice(remedy) => {
             let remedy = remedy.name();
             format!(
                 "behaviour {whole} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
             )
         }
-        CombinationError::Contradiction(one, other) => format!(
+        BehaviourNameError::Contradiction(one, other) => format!(
             "behaviour {whole}: \"{}\" and \"{}\" both change {}: {suggestion}",
             one.name(),
             other.name(),
             one.axis().description()
         ),
-        CombinationError::InBase(remedy, base) => format!(
+        BehaviourNameError::InBase(remedy, base) => format!(
             "behaviour {whole}: {} includes \"{}\": {suggestion}",
             base.name(),
             remedy.name()
         ),
-        CombinationError::ContradictsBase(remedy, there, base) => format!(
+        BehaviourNameError::ContradictsBase(remedy, there, base) => format!(
             "behaviour {whole}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
             remedy.name(),
             there.name(),
             base.name(),
             remedy.axis().description()
         ),
-        CombinationError::NeedsCapa(remedy, base) => format!(
+        BehaviourNameError::NeedsCapa(remedy, base) => format!(
             "behaviour {whole}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
              {suggestion}",
             remedy.name(),
             base.name()
         ),
-        CombinationError::NeedsRefusals(remedy, base) => format!(
+        BehaviourNameError::NeedsRefusals(remedy, base) => format!(
             "behaviour {whole}: \"{}\" needs vote refusals, which {} does not send \
              (FAILOVER_AUTH_NACK, 9.2): {suggestion}",
             remedy.name(),
             base.name()
         ),
-        CombinationError::NeedsMigrations(remedy, base) => format!(
+        BehaviourNameError::NeedsMigrations(remedy, base) => format!(
             "behaviour {whole}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
              {suggestion}",
             remedy.name(),
@@ -289,18 +290,18 @@ fn describe_error(name: &str, error: &CombinationError) -> String {
 }
 
 /// Lists the remedies that could replace the invalid one, given the part of the name before it.
-fn suggest_remedies(name: &str, error: &CombinationError) -> String {
+fn suggest_remedies(name: &str, error: &BehaviourNameError) -> String {
     let wrong = match error {
-        CombinationError::Unknown(_)
-        | CombinationError::UnknownRemedy(_)
-        | CombinationError::UnknownDefect(_) => return String::new(),
-        CombinationError::Twice(remedy)
-        | CombinationError::Contradiction(_, remedy)
-        | CombinationError::InBase(remedy, _)
-        | CombinationError::ContradictsBase(remedy, ..)
-        | CombinationError::NeedsCapa(remedy, _)
-        | CombinationError::NeedsRefusals(remedy, _)
-        | CombinationError::NeedsMigrations(remedy, _) => remedy.name(),
+        BehaviourNameError::Unknown(_)
+        | BehaviourNameError::UnknownRemedy(_)
+        | BehaviourNameError::UnknownDefect(_) => return String::new(),
+        BehaviourNameError::Twice(remedy)
+        | BehaviourNameError::Contradiction(_, remedy)
+        | BehaviourNameError::InBase(remedy, _)
+        | BehaviourNameError::ContradictsBase(remedy, ..)
+        | BehaviourNameError::NeedsCapa(remedy, _)
+        | BehaviourNameError::NeedsRefusals(remedy, _)
+        | BehaviourNameError::NeedsMigrations(remedy, _) => remedy.name(),
     };
     // The longest valid prefix ends just before the invalid remedy.
     let ends = name.match_indices('+').map(|(end, _)| end);
@@ -430,7 +431,7 @@ mod tests {
 
     #[test]
     fn each_invalid_combination_has_its_own_error() {
-        use CombinationError::*;
+        use BehaviourNameError::*;
         let error = |name: &str| Behaviour::find(name).expect_err(name);
         assert_eq!(error("8.3.1+merged"), Unknown("8.3.1".into()));
         assert_eq!(error("8.0.1+"), UnknownRemedy(String::new()));

@@ -9,7 +9,8 @@ use std::sync::{Mutex, PoisonError};
 use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
 
 use crate::valkey::{
-    Behaviour, BlockedClients, Demotion, Gate, Promotion, RedirectDuringFailover, RedirectInMulti,
+    Behaviour, DemotionTiming, Gate, PromotionRetryRule, RedirectDuringFailover, RedirectInMulti,
+    RoleChangeUnblockRule,
 };
 
 /// An injected bug. Each variant's one-line doc comment is shown to users, and its `message` names
@@ -280,14 +281,14 @@ impl InjectedDefect {
                 to.redirect_in_multi = RedirectInMulti::LeaveUntouched;
             }
             InjectedDefect::ThrownOutLate => {
-                to.blocked_clients = BlockedClients::UnblockAtCompletion
+                to.blocked_clients = RoleChangeUnblockRule::UnblockAtCompletion
             }
             InjectedDefect::ThrownOutEarly => {
-                to.blocked_clients = BlockedClients::UnblockAtDemotion
+                to.blocked_clients = RoleChangeUnblockRule::UnblockAtDemotion
             }
             InjectedDefect::OnePauseForAll => to.redis.pauses_are_apart = false,
-            InjectedDefect::DemotedLate => to.demotion = Demotion::WhenConnected,
-            InjectedDefect::AskedAgain => to.promotion = Promotion::Idempotent,
+            InjectedDefect::DemotedLate => to.demotion = DemotionTiming::WhenConnected,
+            InjectedDefect::AskedAgain => to.promotion = PromotionRetryRule::Idempotent,
             InjectedDefect::VersionUnsaid => to.replconf_version = false,
             InjectedDefect::HistoryDropped => to.redis.history_is_kept = false,
             InjectedDefect::HistoryNotLoaded => to.redis.history_is_loaded = false,

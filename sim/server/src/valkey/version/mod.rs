@@ -18,19 +18,20 @@ mod storage;
 
 pub use base::BaseVersion;
 pub use behaviour::{
-    BEHAVIOURS, Behaviour, BlockedClients, Demotion, DualChannelReply, EmptyReplStreamRule,
-    ErrorWording, FailoverTarget, PostponedUnblock, Promotion, PromotionCheck,
-    RedirectDuringFailover, RedirectEpoch, RedirectInMulti, RedirectLoopGuard, SnapshotReader,
+    BEHAVIOURS, Behaviour, DemotionTiming, DualChannelReplyRule, EmptyReplStreamRule, ErrorWording,
+    PostponedUnblockRule, PromotionCheck, PromotionRetryRule, RdbDownloadMode,
+    RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard,
+    RoleChangeUnblockRule, TargetRedirectRule,
 };
-pub use binaries::{Binaries, ServerBuild, binaries_missing};
+pub use binaries::{ServerBinaries, ServerBuild, binaries_missing};
 pub use cluster_rules::{
-    BroadcastPolicy, ClusterRules, CountedVoteRefusals, ElectionDelay, FailureReports,
-    GossipChoice, LostElectionRule, StalePacketRule,
+    ClusterRules, ElectionDelayRule, FailureReportCountRule, GossipSelectionRule, LostElectionRule,
+    RoleBroadcastTiming, StalePacketRule, VoteRefusalCountRule,
 };
-pub use combination::{CombinationError, behaviour_named, defect_named};
+pub use combination::{BehaviourNameError, behaviour_named, defect_named};
 pub use defect::InjectedDefect;
 pub use gate::Gate;
-pub use redis_rules::RedisRules;
-pub use remedy::{Remedies, Remedy, RemedyTargetRule};
-pub use rule::BehaviourRule;
+pub use redis_rules::LegacyRedisRules;
+pub use remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};
+pub use rule::BehaviourRuleAccessor;
 pub use spelling::canonical_version;

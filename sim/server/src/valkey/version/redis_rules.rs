@@ -7,7 +7,7 @@ use crate::valkey::{CommandKind, Flags};
 
 /// The rules in which Redis 6.2 differs from all later versions.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct RedisRules {
+pub struct LegacyRedisRules {
     /// `CLIENT PAUSE`, a failover and a shutdown each have their own pause (PR 9872). In 6.2 they
     /// share one (`pauseClients`, networking.c): it takes the strictest mode and the latest end,
     /// and any of them lifts it for all.
@@ -40,9 +40,9 @@ pub struct RedisRules {
     pub cluster_hostnames: bool,
 }
 
-impl RedisRules {
+impl LegacyRedisRules {
     /// 7.0 and later.
-    pub(crate) const V7_0: RedisRules = RedisRules {
+    pub(crate) const V7_0: LegacyRedisRules = LegacyRedisRules {
         pauses_are_apart: true,
         history_is_kept: true,
         history_is_loaded: true,
@@ -56,13 +56,13 @@ impl RedisRules {
     };
 
     /// 6.2.0 to 6.2.7.
-    pub(crate) const V6_2_7: RedisRules = RedisRules {
+    pub(crate) const V6_2_7: LegacyRedisRules = LegacyRedisRules {
         manual_failover_unpauses: false,
-        ..RedisRules::V6_2
+        ..LegacyRedisRules::V6_2
     };
 
     /// 6.2.8 and later.
-    pub(crate) const V6_2: RedisRules = RedisRules {
+    pub(crate) const V6_2: LegacyRedisRules = LegacyRedisRules {
         pauses_are_apart: false,
         history_is_kept: false,
         history_is_loaded: false,
@@ -105,11 +105,11 @@ mod tests {
 
     #[test]
     fn versions_differ_in_few_flags() {
-        let differs = |kind: &&CommandKind| RedisRules::V6_2.flags(**kind) != kind.flags();
+        let differs = |kind: &&CommandKind| LegacyRedisRules::V6_2.flags(**kind) != kind.flags();
         let names: Vec<_> = CommandKind::ALL.iter().filter(differs).collect();
         assert_eq!(names.len(), 8, "{names:?}");
         for kind in CommandKind::ALL {
-            assert_eq!(RedisRules::V7_0.flags(*kind), kind.flags());
+            assert_eq!(LegacyRedisRules::V7_0.flags(*kind), kind.flags());
         }
     }
 }

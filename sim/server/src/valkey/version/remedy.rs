@@ -26,10 +26,10 @@ pub enum Remedy {
     /// merged into 8.0.0-rc2).
     Merged,
     /// Blocked clients are disconnected when the failover has succeeded
-    /// ([`BlockedClients::UnblockAtCompletion`](super::BlockedClients::UnblockAtCompletion)).
+    /// ([`RoleChangeUnblockRule::UnblockAtCompletion`](super::RoleChangeUnblockRule::UnblockAtCompletion)).
     UnblockAtCompletion,
     /// Blocked clients are redirected when the failover has succeeded
-    /// ([`BlockedClients::RedirectAtCompletion`](super::BlockedClients::RedirectAtCompletion)).
+    /// ([`RoleChangeUnblockRule::RedirectAtCompletion`](super::RoleChangeUnblockRule::RedirectAtCompletion)).
     RedirectAtCompletion,
     /// The old primary announces the failover in the replication stream. The target then postpones
     /// the commands that it would redirect, until it is promoted, the failover is cancelled, or it
@@ -446,15 +446,15 @@ impl Remedy {
 
 /// A set of remedies.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Remedies(u32);
+pub struct FailoverRemedySet(u32);
 
-impl Remedies {
+impl FailoverRemedySet {
     /// The empty set.
-    pub const NONE: Remedies = Remedies(0);
+    pub const NONE: FailoverRemedySet = FailoverRemedySet(0);
 
     /// Returns the set with `remedy` added.
-    pub const fn with(self, remedy: Remedy) -> Remedies {
-        Remedies(self.0 | 1 << remedy as u32)
+    pub const fn with(self, remedy: Remedy) -> FailoverRemedySet {
+        FailoverRemedySet(self.0 | 1 << remedy as u32)
     }
 
     /// Returns whether the set contains `remedy`.

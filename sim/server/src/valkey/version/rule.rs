@@ -3,7 +3,7 @@
 use super::behaviour::Behaviour;
 
 /// One of the rules in which behaviours differ.
-pub struct BehaviourRule {
+pub struct BehaviourRuleAccessor {
     /// The path of the field, such as `while_in_progress` or `cluster.news`.
     pub name: &'static str,
     /// Formats the rule's value in a behaviour.
@@ -14,7 +14,7 @@ pub struct BehaviourRule {
 
 macro_rules! rules {
     ($($first:ident $(. $second:ident)?;)*) => {
-        static RULES: &[BehaviourRule] = &[$(BehaviourRule {
+        static RULES: &[BehaviourRuleAccessor] = &[$(BehaviourRuleAccessor {
             name: concat!(stringify!($first) $(, ".", stringify!($second))?),
             value: |of| format!("{:?}", of.$first $(. $second)?),
             differs: |one, other| one.$first $(. $second)? != other.$first $(. $second)?,
@@ -99,12 +99,12 @@ rules! {
     cluster.sole_primary_marks_fail;
 }
 
-impl BehaviourRule {
+impl BehaviourRuleAccessor {
     /// Returns the rules in which two behaviours differ.
     pub fn between(
         one: &'static Behaviour,
         other: &'static Behaviour,
-    ) -> impl Iterator<Item = &'static BehaviourRule> {
+    ) -> impl Iterator<Item = &'static BehaviourRuleAccessor> {
         RULES.iter().filter(|rule| (rule.differs)(one, other))
     }
 
@@ -131,7 +131,8 @@ mod tests {
         for one in BEHAVIOURS {
             for other in BEHAVIOURS {
                 let mut mixed = Behaviour { ..*one };
-                BehaviourRule::between(one, other).for_each(|rule| (rule.take)(&mut mixed, other));
+                BehaviourRuleAccessor::between(one, other)
+                    .for_each(|rule| (rule.take)(&mut mixed, other));
                 let same_words = Behaviour {
                     name: other.name,
                     aliases: other.aliases,

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::ClusterFailover;
 
-use super::run::{CommandWithReplies, ManualFailoverRun};
+use super::run::{CommandWithReplies, ManualFailoverHistory};
 use crate::agreement::{ComparedAspect, difference, not_compared, observation};
 use crate::observe::statistics::{Millis, range};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum SampleCoverage {
+pub enum AssumedSampleCoverage {
     /// A single run. Anything missing from it may be missing by chance.
     OneRun,
     /// The runs show the latest time of each event, but not the earliest.
@@ -24,8 +24,8 @@ pub type FactSets = BTreeMap<String, BTreeSet<String>>;
 
 /// Collects the values that `of` yields for each fact over all runs.
 pub fn fact_sets(
-    runs: &[ManualFailoverRun],
-    of: impl Fn(&ManualFailoverRun) -> Vec<(String, String)>,
+    runs: &[ManualFailoverHistory],
+    of: impl Fn(&ManualFailoverHistory) -> Vec<(String, String)>,
 ) -> FactSets {
     let mut sets = FactSets::new();
     for (key, value) in runs.iter().flat_map(of) {
@@ -35,7 +35,7 @@ pub fn fact_sets(
 }
 
 /// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
-pub fn facts(run: &ManualFailoverRun) -> Vec<(String, String)> {
+pub fn facts(run: &ManualFailoverHistory) -> Vec<(String, String)> {
     let fact = |what: &str, is: String| (what.to_owned(), is);
     let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
         .iter()
@@ -68,7 +68,7 @@ pub fn facts(run: &ManualFailoverRun) -> Vec<(String, String)> {
 }
 
 /// Returns the route of each write that the old primary held.
-fn held_routes(run: &ManualFailoverRun) -> Vec<(String, String)> {
+fn held_routes(run: &ManualFailoverHistory) -> Vec<(String, String)> {
     let way = |op: &CommandWithReplies| ("routes of held writes".to_owned(), op.path());
     run.held().map(way).collect()
 }
@@ -108,25 +108,25 @@ const THINK_TIME: Millis = 10.0;
 
 /// Compares recorded manual failovers with runs of the model.
 pub fn compare_manual_failovers(
-    recorded: &[ManualFailoverRun],
-    model: &[ManualFailoverRun],
-    coverage: SampleCoverage,
+    recorded: &[ManualFailoverHistory],
+    model: &[ManualFailoverHistory],
+    coverage: AssumedSampleCoverage,
 ) -> Vec<ComparedAspect> {
     use ValueSetMatchRule::{Equal, Within, WithinWhereAsked};
 
-    let runs = ComparedRuns {
+    let runs = RecordedAndModelRuns {
         recorded,
         model,
         coverage,
     };
     // Few requests reach a given node during a given phase, so a sample may lack some answers.
     let (routes, answers) = match coverage {
-        SampleCoverage::OneRun => (Within, WithinWhereAsked),
-        SampleCoverage::UpperBounds => (Equal, WithinWhereAsked),
-        SampleCoverage::All => (Equal, Equal),
+        AssumedSampleCoverage::OneRun => (Within, WithinWhereAsked),
+        AssumedSampleCoverage::UpperBounds => (Equal, WithinWhereAsked),
+        AssumedSampleCoverage::All => (Equal, Equal),
     };
     let values = |sets: &FactSets| sets.values().map(BTreeSet::len).sum();
-    let replies = ManualFailoverRun::answers;
+    let replies = ManualFailoverHistory::answers;
     let mut rows = vec![
         runs.compare_sets("facts of the failover", facts, Equal, FactSets::len),
         runs.compare_sets("ways of writes that A held", held_routes, routes, values),
@@ -136,10 +136,10 @@ pub fn compare_manual_failovers(
     ];
     for (from, to, packets) in STEPS {
         let what = format!("from `{from}` to `{to}`");
-        let of = |run: &ManualFailoverRun| run.between(from, to);
+        let of = |run: &ManualFailoverHistory| run.between(from, to);
         rows.push(runs.compare_durations(&what, of, PER_PACKET * Millis::from(packets), packets));
     }
-    let of = |run: &ManualFailoverRun| Some(run.longest_hold());
+    let of = |run: &ManualFailoverHistory| Some(run.longest_hold());
     rows.push(runs.compare_durations("the longest that a write is held", of, THINK_TIME, 4));
     rows
 }
@@ -156,40 +156,43 @@ enum ValueSetMatchRule {
 }
 
 /// Returns the longest redirect chain of any command, capped at three.
-fn longest_chain(run: &ManualFailoverRun) -> usize {
+fn longest_chain(run: &ManualFailoverHistory) -> usize {
     let met = run.redirects.iter().rposition(|commands| *commands > 0);
     met.unwrap_or(0)
 }
 
 /// Returns the pairs of events that have the same order in every run, by more than the timestamp
 /// error. For a single run only the causal chain counts, because any other order may be accidental.
-fn stable_orders(recorded: &[ManualFailoverRun], coverage: SampleCoverage) -> Vec<(&str, &str)> {
+fn stable_orders(
+    recorded: &[ManualFailoverHistory],
+    coverage: AssumedSampleCoverage,
+) -> Vec<(&str, &str)> {
     let mut kinds: BTreeSet<&str> = BTreeSet::new();
     if let Some(run) = recorded.first() {
         kinds.extend(run.marks.iter().map(|mark| &*mark.what));
     }
     kinds.retain(|kind| recorded.iter().all(|run| run.at(kind).is_some()));
-    if coverage == SampleCoverage::OneRun {
+    if coverage == AssumedSampleCoverage::OneRun {
         kinds.retain(|kind| CAUSES.contains(kind));
     }
     let pairs = kinds
         .iter()
         .flat_map(|a| kinds.iter().map(move |b| (*a, *b)));
     let apart =
-        |a, b| move |run: &ManualFailoverRun| run.between(a, b).is_some_and(|d| d > run.clock);
+        |a, b| move |run: &ManualFailoverHistory| run.between(a, b).is_some_and(|d| d > run.clock);
     pairs
         .filter(|(a, b)| recorded.iter().all(apart(a, b)))
         .collect()
 }
 
 /// The two sides of a comparison.
-struct ComparedRuns<'a> {
-    recorded: &'a [ManualFailoverRun],
-    model: &'a [ManualFailoverRun],
-    coverage: SampleCoverage,
+struct RecordedAndModelRuns<'a> {
+    recorded: &'a [ManualFailoverHistory],
+    model: &'a [ManualFailoverHistory],
+    coverage: AssumedSampleCoverage,
 }
 
-impl ComparedRuns<'_> {
+impl RecordedAndModelRuns<'_> {
     /// Returns an observation whose differences, as (recorded, model), have the failover's time.
     fn row(
         &self,
@@ -209,7 +212,7 @@ impl ComparedRuns<'_> {
     fn compare_sets(
         &self,
         what: &str,
-        of: fn(&ManualFailoverRun) -> Vec<(String, String)>,
+        of: fn(&ManualFailoverHistory) -> Vec<(String, String)>,
         matching: ValueSetMatchRule,
         count: fn(&FactSets) -> usize,
     ) -> ComparedAspect {
@@ -237,12 +240,13 @@ impl ComparedRuns<'_> {
     }
 
     fn compare_chains(&self) -> ComparedAspect {
-        let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
+        let most =
+            |runs: &[ManualFailoverHistory]| runs.iter().map(longest_chain).max().unwrap_or(0);
         let (real, modelled) = (most(self.recorded), most(self.model));
         // Few commands can meet the longest chain, so a single run may miss it.
         let same = match self.coverage {
-            SampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
-            SampleCoverage::UpperBounds | SampleCoverage::All => real == modelled,
+            AssumedSampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
+            AssumedSampleCoverage::UpperBounds | AssumedSampleCoverage::All => real == modelled,
         };
         let describe = |most: usize| match most {
             3 => "three redirects or more in a row".to_owned(),
@@ -275,7 +279,7 @@ impl ComparedRuns<'_> {
     fn compare_durations(
         &self,
         what: &str,
-        of: impl Fn(&ManualFailoverRun) -> Option<Millis>,
+        of: impl Fn(&ManualFailoverHistory) -> Option<Millis>,
         slack: Millis,
         packets: u8,
     ) -> ComparedAspect {
@@ -289,9 +293,9 @@ impl ComparedRuns<'_> {
         let same = match (real, modelled) {
             (Some((least, most)), Some((low, high))) => match self.coverage {
                 // A single run may be slower than the model, but not faster.
-                SampleCoverage::OneRun => low <= least + PER_PACKET && most <= high + slower,
-                SampleCoverage::UpperBounds => high <= most + slack,
-                SampleCoverage::All => high <= most + slack && low >= least - slack,
+                AssumedSampleCoverage::OneRun => low <= least + PER_PACKET && most <= high + slower,
+                AssumedSampleCoverage::UpperBounds => high <= most + slack,
+                AssumedSampleCoverage::All => high <= most + slack && low >= least - slack,
             },
             (None, _) => true,
             (Some(_), None) => false,

@@ -14,10 +14,10 @@ use crate::agreement::ComparedAspect;
 use crate::observe::statistics::Millis;
 use crate::recording::RecordingFileLine;
 use crate::recording::error::RecordingError;
-use compare::{SampleCoverage, compare_manual_failovers};
+use compare::{AssumedSampleCoverage, compare_manual_failovers};
 use model::model_runs;
 use recorded::read_manual_failover;
-use run::ManualFailoverRun;
+use run::ManualFailoverHistory;
 
 /// The seeds with which the model runs a recorded manual failover.
 pub const SEEDS: Range<u64> = 0..20;
@@ -35,7 +35,7 @@ const SLOW_MS: Millis = 50.0;
 
 /// Returns the `network.paths` entries that reproduce the recorded bus latency. The recording does
 /// not state the latency, so it is estimated from the fastest packet and rounded to 10 ms.
-pub fn bus_paths(run: &ManualFailoverRun) -> String {
+pub fn bus_paths(run: &ManualFailoverHistory) -> String {
     let took = PACKETS
         .iter()
         .filter_map(|(from, to)| run.between(from, to));
@@ -62,6 +62,6 @@ pub fn compare_manual_recording(
     Ok(compare_manual_failovers(
         &[run],
         &model,
-        SampleCoverage::OneRun,
+        AssumedSampleCoverage::OneRun,
     ))
 }

@@ -13,7 +13,7 @@ use rebound_sim::valkey::{
 use rebound_sim::{ScenarioRunner, scenario};
 
 use super::run::{
-    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
 };
 use crate::observe::live_plan::use_loopback_tcp;
 
@@ -63,7 +63,7 @@ pub fn model_runs(
     how: ClusterFailover,
     paths: &str,
     seeds: std::ops::Range<u64>,
-) -> Result<Vec<ManualFailoverRun>, scenario::ScenarioError> {
+) -> Result<Vec<ManualFailoverHistory>, scenario::ScenarioError> {
     let mut plan = scenario::parse(&script(how, paths), "the recorded cluster")?;
     use_loopback_tcp(&mut plan, !paths.is_empty());
     let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
@@ -130,11 +130,11 @@ fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
 
 /// Converts a trace to the form in which recordings are read.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
-fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverRun {
-    let mut run = ManualFailoverRun {
+fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverHistory {
+    let mut run = ManualFailoverHistory {
         blur: 0.25,
         clock: 0.0,
-        ..ManualFailoverRun::new(name, how, START)
+        ..ManualFailoverHistory::new(name, how, START)
     };
     let mut open = BTreeMap::new();
     for record in trace {
@@ -214,13 +214,13 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
     run
 }
 
-fn add_mark(run: &mut ManualFailoverRun, at: f64, node: char, what: &str, number: Option<u64>) {
+fn add_mark(run: &mut ManualFailoverHistory, at: f64, node: char, what: &str, number: Option<u64>) {
     let what = format!("{node} {what}");
     run.marks.push(ManualFailoverMilestone { at, what, number });
 }
 
 /// Adds the marks that a real log would yield for the promotion of `b` or the demotion of `a`.
-fn add_role_marks(run: &mut ManualFailoverRun, at: f64, change: (char, Role), offset: u64) {
+fn add_role_marks(run: &mut ManualFailoverHistory, at: f64, change: (char, Role), offset: u64) {
     if change == ('b', Role::Primary) {
         if run.how == ClusterFailover::Takeover {
             add_mark(run, at, 'b', "won", None);

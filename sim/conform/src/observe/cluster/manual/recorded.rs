@@ -5,7 +5,7 @@ use rebound_sim::valkey::{ClusterFailover, HashSlot};
 use serde_json::Value;
 
 use super::run::{
-    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
 };
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
@@ -80,7 +80,7 @@ fn failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFai
 /// FAILOVER`, and its logs mention the failover.
 pub fn read_manual_failover(
     recording: &[RecordingFileLine],
-) -> Result<ManualFailoverRun, RecordingError> {
+) -> Result<ManualFailoverHistory, RecordingError> {
     let Some((start, target, how)) = failover(recording) else {
         let expected = "the operator's CLUSTER FAILOVER";
         return Err(RecordingError::whole("no such command", expected));
@@ -94,7 +94,7 @@ pub fn read_manual_failover(
         let expected = "primaries A, C and D, and B, a replica of A, that takes over";
         return Err(RecordingError::whole(found, expected));
     }
-    let mut run = ManualFailoverRun::new(run_name(recording), how, start);
+    let mut run = ManualFailoverHistory::new(run_name(recording), how, start);
     let end = end_time(recording).unwrap_or(Millis::INFINITY);
     for (index, line) in recording.iter().enumerate() {
         let at = line.t - start;
@@ -173,7 +173,7 @@ fn number(text: &str, before: &str) -> Option<u64> {
 
 /// Adds the command of an `op` line. The error describes the part that is not supported.
 fn add_command(
-    run: &mut ManualFailoverRun,
+    run: &mut ManualFailoverHistory,
     ports: &[(&str, u16)],
     event: &RecordedEvent,
 ) -> Result<(), String> {

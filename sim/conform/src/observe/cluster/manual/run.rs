@@ -7,7 +7,7 @@ use crate::observe::statistics::Millis;
 /// One run of a manual cluster failover. Times count from `CLUSTER FAILOVER` unless stated
 /// otherwise.
 #[derive(Clone, Debug)]
-pub struct ManualFailoverRun {
+pub struct ManualFailoverHistory {
     /// The name of the run in reports.
     pub name: String,
     /// The mode of `CLUSTER FAILOVER`.
@@ -71,10 +71,10 @@ impl CommandWithReplies {
     }
 }
 
-impl ManualFailoverRun {
+impl ManualFailoverHistory {
     /// Returns a run without events, with the accuracy of a recording.
-    pub(super) fn new(name: String, how: ClusterFailover, start: Millis) -> ManualFailoverRun {
-        ManualFailoverRun {
+    pub(super) fn new(name: String, how: ClusterFailover, start: Millis) -> ManualFailoverHistory {
+        ManualFailoverHistory {
             name,
             how,
             start,

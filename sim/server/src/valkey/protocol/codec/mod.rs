@@ -7,7 +7,8 @@
 use std::collections::BTreeMap;
 
 use super::command::{
-    ClientType, ClusterFailover, Command, PauseKind, PeerAction, SetSlot, Shutdown, UnblockReason,
+    ClientType, ClientUnblockMode, ClusterFailover, Command, MembershipSubcommand, PauseKind,
+    SetSlot, Shutdown,
 };
 use super::config::{ConfigSetting, Parameter};
 use super::error::ErrorKind;
@@ -110,7 +111,7 @@ pub fn parse(text: &str, addresses: &mut AddressBook) -> Result<Command, String>
 pub fn parse_recorded(
     text: &str,
     addresses: &mut AddressBook,
-    symbols: &mut SymbolTable,
+    symbols: &mut RecordingInterner,
 ) -> Result<Command, String> {
     let symbols = Some(symbols);
     CommandParser { addresses, symbols }.parse(text)
@@ -118,7 +119,7 @@ pub fn parse_recorded(
 
 /// The numbers given to the keys, channels and writes of a recording.
 #[derive(Clone, Debug, Default)]
-pub struct SymbolTable {
+pub struct RecordingInterner {
     names: BTreeMap<String, u32>,
     writes: u32,
 }
@@ -126,7 +127,7 @@ pub struct SymbolTable {
 struct CommandParser<'a> {
     addresses: &'a mut AddressBook,
     /// Present for a recording.
-    symbols: Option<&'a mut SymbolTable>,
+    symbols: Option<&'a mut RecordingInterner>,
 }
 
 impl CommandParser<'_> {
@@ -211,10 +212,10 @@ impl CommandParser<'_> {
             ("CLUSTER BUMPEPOCH", []) => Command::ClusterBumpEpoch,
             ("CLUSTER MEET", [host, port]) => self.meet(host, port)?,
             ("CLUSTER FORGET", [node]) => {
-                Command::ClusterPeer(PeerAction::Forget, self.node(node)?)
+                Command::ClusterPeer(MembershipSubcommand::Forget, self.node(node)?)
             }
             ("CLUSTER REPLICATE", [node]) => {
-                Command::ClusterPeer(PeerAction::Replicate, self.node(node)?)
+                Command::ClusterPeer(MembershipSubcommand::Replicate, self.node(node)?)
             }
             (upper, _) if recorded => self.recorded_only(upper, arguments)?,
             (_, _) => return Err(usage(name)),
@@ -357,7 +358,7 @@ impl CommandParser<'_> {
                 "CLUSTER MEET with port {port}: expected {own}, where {host} listens"
             ));
         }
-        Ok(Command::ClusterPeer(PeerAction::Meet, node))
+        Ok(Command::ClusterPeer(MembershipSubcommand::Meet, node))
     }
 
     /// Parses the migration of one range to one node. Valkey accepts several of both.
@@ -557,7 +558,7 @@ pub enum CommandToken<'a> {
 
 /// The reason why a command cannot be sent to a real server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum EncodeError {
+pub enum CommandEncodeError {
     /// Only servers send the command, to each other.
     ServersOwn,
     /// The command calls a function, and no functions are loaded.
@@ -566,13 +567,13 @@ pub enum EncodeError {
     Modules,
 }
 
-impl EncodeError {
+impl CommandEncodeError {
     /// Returns the reason as a clause for an error message.
     pub const fn reason(self) -> &'static str {
         match self {
-            EncodeError::ServersOwn => "only servers send it, to each other",
-            EncodeError::Modules => "a real client sent it",
-            EncodeError::Functions => "no functions are loaded into real servers",
+            CommandEncodeError::ServersOwn => "only servers send it, to each other",
+            CommandEncodeError::Modules => "a real client sent it",
+            CommandEncodeError::Functions => "no functions are loaded into real servers",
         }
     }
 }
@@ -592,7 +593,7 @@ pub fn encode(
     command: Command,
     key: impl Fn(u32) -> String,
     address: impl Fn(Addr) -> (String, u16),
-) -> Result<Vec<String>, EncodeError> {
+) -> Result<Vec<String>, CommandEncodeError> {
     let mut words = Vec::new();
     print(command, |token| match token {
         CommandToken::Keywords(text) => words.extend(text.split(' ').map(str::to_owned)),
@@ -616,7 +617,10 @@ pub fn encode(
 /// # Errors
 /// If a client cannot send the command to a real server. No token is emitted then.
 #[expect(clippy::too_many_lines, reason = "one arm for each command")]
-pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result<(), EncodeError> {
+pub fn print(
+    command: Command,
+    mut emit: impl FnMut(CommandToken<'_>),
+) -> Result<(), CommandEncodeError> {
     use CommandToken::{Address, Channel, Filler, Key, Keywords, Node, Number, Value};
     let name = Keywords(command.kind().name());
     let mut out = |tokens: &[CommandToken<'_>]| tokens.iter().copied().for_each(&mut emit);
@@ -650,7 +654,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         Command::Scan => out(&[name, Filler("0")]),
         Command::Keys => out(&[name, Filler("*")]),
         Command::Script(script, key) => {
-            let (name, body) = script_source(script).ok_or(EncodeError::Functions)?;
+            let (name, body) = script_source(script).ok_or(CommandEncodeError::Functions)?;
             out(&[Keywords(name), Filler(&body), Filler("1"), Key(key)]);
         }
         Command::Subscribe(EVENTS) => out(&[Keywords("PSUBSCRIBE *")]),
@@ -667,8 +671,8 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         Command::ClientPause(kind, ms) => out(&[name, Number(ms), Keywords(kind.name())]),
         Command::ClientKill(kind) => out(&[name, Keywords("TYPE"), Keywords(kind.name())]),
         Command::ClientUnblock(id, reason) => match reason {
-            UnblockReason::Timeout => out(&[name, Number(id), Filler("TIMEOUT")]),
-            UnblockReason::Error => out(&[name, Number(id), Keywords("ERROR")]),
+            ClientUnblockMode::Timeout => out(&[name, Number(id), Filler("TIMEOUT")]),
+            ClientUnblockMode::Error => out(&[name, Number(id), Keywords("ERROR")]),
         },
         Command::ClientCapaUnknown => out(&[Keywords("CLIENT CAPA nothing")]),
         Command::ClientCapaBare => out(&[Keywords("CLIENT CAPA")]),
@@ -724,7 +728,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
             out(&[name, Keywords("SLOTSRANGE"), first, last]);
             out(&[Keywords("NODE"), Node(target)]);
         }
-        Command::ClusterPeer(PeerAction::Meet, node) => {
+        Command::ClusterPeer(MembershipSubcommand::Meet, node) => {
             out(&[name, Address(AddressBook::of(node))])
         }
         Command::ClusterPeer(_, node) => out(&[name, Node(node)]),
@@ -763,8 +767,8 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         | Command::ClusterSyncSlots(_)
         | Command::Hello(_)
         | Command::Sentinel(SentinelQuery::IsPrimaryDown { .. })
-        | Command::Psync { .. } => return Err(EncodeError::ServersOwn),
-        Command::Module(..) => return Err(EncodeError::Modules),
+        | Command::Psync { .. } => return Err(CommandEncodeError::ServersOwn),
+        Command::Module(..) => return Err(CommandEncodeError::Modules),
     }
     Ok(())
 }

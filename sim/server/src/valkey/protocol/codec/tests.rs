@@ -231,7 +231,7 @@ fn commands_are_encoded_for_real_servers() {
 fn server_to_server_commands_are_not_encoded() {
     let at = |_| (String::new(), 0);
     let encoded = encode(Command::ReplConfCapa, |key| key.to_string(), at);
-    assert_eq!(encoded, Err(EncodeError::ServersOwn));
+    assert_eq!(encoded, Err(CommandEncodeError::ServersOwn));
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn only_recordings_have_blocking_commands_and_named_keys() {
     for text in ["BLPOP 5 0.5", "SUBSCRIBE 5", "PSYNC ? -1", "GET name"] {
         assert!(parse(text, &mut book()).is_err(), "{text}");
         assert!(
-            parse_recorded(text, &mut book(), &mut SymbolTable::default()).is_ok(),
+            parse_recorded(text, &mut book(), &mut RecordingInterner::default()).is_ok(),
             "{text}"
         );
     }

@@ -6,8 +6,9 @@ use super::ping::PongRecipients;
 use super::slot_table::set_partner;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, EventLoopTurn, HashSlot,
-    NodeId, PeerAction, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, WriteId,
+    ClusterFailover, ClusterSlotsEntry, ClusterSlotsReplyId, ConnSlot, DroppedWrites, ErrorKind,
+    EventLoopTurn, HashSlot, MembershipSubcommand, NodeId, ReplOp, Reply, Server, SetSlot, WriteId,
+    WriteLossCause,
 };
 use rebound_engine::Time;
 
@@ -71,15 +72,15 @@ impl Server {
     /// `CLUSTER MEET`, `CLUSTER FORGET` and `CLUSTER REPLICATE`
     pub(in crate::valkey::server) fn cluster_peer_command(
         &mut self,
-        how: PeerAction,
+        how: MembershipSubcommand,
         peer: NodeId,
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let has_keys = self.data.keys().next().is_some();
         self.cluster_command(turn, |cluster, turn| match how {
-            PeerAction::Meet => Ok(cluster.meet_command(peer, turn)),
-            PeerAction::Forget => cluster.forget_command(peer, turn),
-            PeerAction::Replicate => cluster.replicate_command(peer, has_keys, turn),
+            MembershipSubcommand::Meet => Ok(cluster.meet_command(peer, turn)),
+            MembershipSubcommand::Forget => cluster.forget_command(peer, turn),
+            MembershipSubcommand::Replicate => cluster.replicate_command(peer, has_keys, turn),
         })
     }
 
@@ -103,7 +104,7 @@ impl Server {
         let lost = |key: &u32| slots.contains(HashSlot::of_key(*key, cluster.spec.keys_per_tag));
         let keys: Vec<u32> = self.data.keys().filter(lost).collect();
         let writes = self.data.writes_on(|key| keys.binary_search(&key).is_ok());
-        let (how, offset) = (DropCause::WithSlots, self.offset);
+        let (how, offset) = (WriteLossCause::WithSlots, self.offset);
         self.dropped
             .extend(DroppedWrites::new(now, how, offset, offset, writes));
         for key in keys {
@@ -118,19 +119,19 @@ impl Server {
 impl Cluster {
     /// `clusterCommandSlots` (8.0.1, cluster.c) lists each range with its owner, and the owner's
     /// replicas that are not failed and have reported an offset (`isNodeAvailable`).
-    fn topology(&mut self, turn: &mut EventLoopTurn<'_>) -> TopologyId {
+    fn topology(&mut self, turn: &mut EventLoopTurn<'_>) -> ClusterSlotsReplyId {
         let replicas = self.available_replicas();
         let ranges = self.owners.ranges().into_iter().map(|(slots, owner)| {
             let own = &replicas[replicas.partition_point(|(primary, _)| *primary < owner)..];
             let own = own.iter().take_while(|(primary, _)| *primary == owner);
-            TopologyRange {
+            ClusterSlotsEntry {
                 first: slots.first,
                 last: slots.last,
                 primary: turn.endpoint(owner),
                 replicas: own.map(|(_, replica)| turn.endpoint(*replica)).collect(),
             }
         });
-        let ranges: Vec<TopologyRange> = ranges.collect();
+        let ranges: Vec<ClusterSlotsEntry> = ranges.collect();
         turn.topologies.intern(ranges)
     }
 

@@ -12,7 +12,7 @@ const RANDOM_NODES: usize = 5;
 
 /// The result of checking a peer for timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum PeerTimeoutCheck {
+enum PeerTimeoutResult {
     Fine,
     PossiblyFailing,
 }
@@ -40,7 +40,7 @@ impl Cluster {
         }
         let mut update_state = false;
         for peer in due.drain(..) {
-            update_state |= self.check_peer(peer, turn) == PeerTimeoutCheck::PossiblyFailing;
+            update_state |= self.check_peer(peer, turn) == PeerTimeoutResult::PossiblyFailing;
             self.summarize(peer);
         }
         self.due = due;
@@ -87,9 +87,9 @@ impl Cluster {
 
     /// Reopens a silent link, pings a peer after half the node timeout, and marks it `PFAIL` after
     /// the whole timeout.
-    fn check_peer(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> PeerTimeoutCheck {
+    fn check_peer(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> PeerTimeoutResult {
         if !self.knows(peer) {
-            return PeerTimeoutCheck::Fine;
+            return PeerTimeoutResult::Fine;
         }
         let now = turn.now;
         let timeout = turn.config.cluster_node_timeout;
@@ -112,14 +112,14 @@ impl Cluster {
                 && self.manual.replica == Some(peer);
             if overdue || fails_over {
                 self.send_ping(peer, BusDirection::Out, BusKind::Ping, turn);
-                return PeerTimeoutCheck::Fine;
+                return PeerTimeoutResult::Fine;
             }
         }
         let Some(waited) = waited else {
-            return PeerTimeoutCheck::Fine;
+            return PeerTimeoutResult::Fine;
         };
         if waited.min(silence) <= timeout || self.node(peer).health != NodeFailureFlag::Reachable {
-            return PeerTimeoutCheck::Fine;
+            return PeerTimeoutResult::Fine;
         }
         self.node_mut(peer).health = NodeFailureFlag::PossiblyFailing;
         self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
@@ -129,7 +129,7 @@ impl Cluster {
         if alone && self.myself().votes() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }
-        PeerTimeoutCheck::PossiblyFailing
+        PeerTimeoutResult::PossiblyFailing
     }
 
     /// Returns whether to reopen a link. Both the PONG and all other data must be missing for half

@@ -4,16 +4,16 @@
 use super::packet::{Packet, PacketBody};
 use super::ping::PongRecipients;
 use super::rank::{ElectionDelayTerms, ReplicaRank};
-use super::{Cluster, ServerAction};
+use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BroadcastPolicy, BusKind, CannotFailOver, ClusterEvent, CountedVoteRefusals, Effect,
-    ElectionReset, EventLoopTurn, InjectedDefect, LostElectionRule, NodeId, VoteRefusal,
+    BusKind, CannotFailOver, ClusterEvent, Effect, ElectionReset, EventLoopTurn, InjectedDefect,
+    LostElectionRule, NodeId, RoleBroadcastTiming, VoteRefusal, VoteRefusalCountRule,
 };
 use rebound_engine::{Duration, Time};
 
 /// A replica's election (`failover_auth_…`).
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Election {
+pub(super) struct ReplicaElectionState {
     /// `failover_auth_time`: the start time, or `None` if no election is scheduled.
     pub(super) at: Option<Time>,
     /// The voters that have voted (`failover_auth_count`).
@@ -30,7 +30,7 @@ pub(super) struct Election {
     cannot: Option<CannotFailOver>,
 }
 
-impl Election {
+impl ReplicaElectionState {
     fn has_answered(&self, voter: NodeId) -> bool {
         self.voted.contains(&voter) || self.refused.contains(&voter)
     }
@@ -153,11 +153,11 @@ impl Cluster {
             let late = wait.without_data(self.server_view.replica_offset);
             wait.unit() + chance + late + wait.of(rank)
         };
-        self.election = Election {
+        self.election = ReplicaElectionState {
             at: Some(turn.now + delay),
             rank,
             epoch: self.election.epoch,
-            ..Election::default()
+            ..ReplicaElectionState::default()
         };
         let in_one_turn = rules.best_replica_at_once || (manual && rules.manual_in_one_turn);
         // The election of a manual failover begins in the next turn at the latest.
@@ -286,8 +286,8 @@ impl Cluster {
             && self.node(sender).votes()
             && !self.node(sender).is_failed()
             && match rules.counted_refusals {
-                CountedVoteRefusals::All => true,
-                CountedVoteRefusals::Curable => why.is_curable(),
+                VoteRefusalCountRule::All => true,
+                VoteRefusalCountRule::Curable => why.is_curable(),
             };
         if !counts {
             return;
@@ -337,18 +337,18 @@ impl Cluster {
         };
         let me = self.me;
         self.set_node_as_primary(me);
-        self.actions.push(ServerAction::UnsetPrimary);
+        self.actions.push(ClusterToServerAction::UnsetPrimary);
         let slots: Vec<_> = self.owners.ranges_of(old).collect();
         self.give_slots(&slots, me, turn);
         self.update_state(turn);
         self.save_config();
         match turn.behaviour.cluster.news {
             // The manual failover has not ended yet, so this PONG carries PAUSED.
-            BroadcastPolicy::WithNextPing => self.broadcast_pong(PongRecipients::All, turn),
+            RoleBroadcastTiming::WithNextPing => self.broadcast_pong(PongRecipients::All, turn),
             // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an
             // idle node broadcasts with its next cron (measured with 8.1.1 and 9.1.0: after 4 to
             // 101 ms).
-            BroadcastPolicy::AtOnce | BroadcastPolicy::AlsoOfSubReplicas => {
+            RoleBroadcastTiming::AtOnce | RoleBroadcastTiming::AlsoOfSubReplicas => {
                 self.todo.broadcast = true
             }
         }

@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use super::packet::Packet;
-use crate::valkey::{BroadcastPolicy, ClusterEvent, EventLoopTurn, InjectedDefect, NodeId};
+use crate::valkey::{ClusterEvent, EventLoopTurn, InjectedDefect, NodeId, RoleBroadcastTiming};
 
 impl Cluster {
     /// `clusterBumpConfigEpochWithoutConsensus` takes a new epoch, unless the node already has the
@@ -24,7 +24,7 @@ impl Cluster {
         self.current_epoch += 1;
         let (me, epoch) = (self.me, self.current_epoch);
         self.node_mut(me).config_epoch = epoch;
-        self.todo.broadcast |= turn.behaviour.cluster.news != BroadcastPolicy::WithNextPing;
+        self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
         let claim = Some(self.claim());
         self.trace(ClusterEvent::EpochTaken { epoch, claim }, turn);
     }

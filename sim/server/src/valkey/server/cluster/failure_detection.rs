@@ -4,9 +4,9 @@
 
 use super::Cluster;
 use super::node::NodeFailureFlag;
-use super::packet::Gossip;
+use super::packet::GossipEntry;
 use crate::valkey::{
-    ClusterEvent, EventLoopTurn, FailureReports, InjectedDefect, NodeId, PacketId,
+    BusPacketId, ClusterEvent, EventLoopTurn, FailureReportCountRule, InjectedDefect, NodeId,
 };
 use rebound_engine::{Duration, Time};
 
@@ -21,7 +21,7 @@ impl Cluster {
     pub(super) fn process_gossip_section(
         &mut self,
         sender: NodeId,
-        packet: PacketId,
+        packet: BusPacketId,
         turn: &mut EventLoopTurn<'_>,
     ) {
         let mut next = 0;
@@ -43,21 +43,21 @@ impl Cluster {
 
     /// Returns `false` if an entry only confirms that a node was healthy.
     #[inline]
-    fn may_be_news(&mut self, entry: Gossip) -> bool {
+    fn may_be_news(&mut self, entry: GossipEntry) -> bool {
         let known = self.summary(entry.node);
         entry.health != NodeFailureFlag::Reachable
             || !known.is_unreported
             || entry.pong_received > known.pong_received
     }
 
-    fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut EventLoopTurn<'_>) {
+    fn process_gossip(&mut self, sender: NodeId, entry: GossipEntry, turn: &mut EventLoopTurn<'_>) {
         let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
         let rules = &turn.behaviour.cluster;
         let voter = self.reports_failures(sender, turn);
         let node = self.node_mut(entry.node);
         match entry.health {
             NodeFailureFlag::Reachable => {
-                if voter || rules.failure_reports != FailureReports::OfAll {
+                if voter || rules.failure_reports != FailureReportCountRule::OfAll {
                     node.remove_report(sender);
                 }
                 // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
@@ -79,7 +79,7 @@ impl Cluster {
                     node.add_report(sender, rules.failure_reports, now);
                 }
                 // Since 8.1 any node's gossip causes a count (8.1.1, cluster_legacy.c:2355).
-                if voter || rules.failure_reports != FailureReports::OfAll {
+                if voter || rules.failure_reports != FailureReportCountRule::OfAll {
                     self.mark_node_as_failing_if_needed(entry.node, turn);
                 }
             }
@@ -98,7 +98,7 @@ impl Cluster {
             return;
         }
         let mut reports = self.node_mut(peer).count_reports(timeout, now);
-        if turn.behaviour.cluster.failure_reports == FailureReports::OfVoters {
+        if turn.behaviour.cluster.failure_reports == FailureReportCountRule::OfVoters {
             let voters = self.node(peer).reporters();
             reports = voters.filter(|from| self.node(*from).votes()).count() as u32;
         }

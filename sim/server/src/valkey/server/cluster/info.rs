@@ -1,7 +1,7 @@
 //! Cluster state as `CLUSTER NODES`, `SHARDS` and `INFO` report it to real clients
 //! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
 
-use super::membership::PeerStatus;
+use super::membership::PeerHandshakeStatus;
 use super::node::{BusLinkState, NodeFailureFlag};
 use crate::valkey::{Addr, ClusterHealth, EventLoopTurn, HashSlot, NodeId, Server, SlotRange};
 
@@ -13,7 +13,7 @@ pub struct ClusterInfo {
     /// `currentEpoch`
     pub epoch: u64,
     /// The nodes that have completed their handshake, including this one.
-    pub members: Vec<ClusterMember>,
+    pub members: Vec<ReportedClusterNode>,
     /// The migrating slots, with their targets.
     pub migrating: Vec<(HashSlot, NodeId)>,
     /// The importing slots, with their sources.
@@ -22,7 +22,7 @@ pub struct ClusterInfo {
 
 /// A node as another one sees it.
 #[derive(Clone, Debug)]
-pub struct ClusterMember {
+pub struct ReportedClusterNode {
     /// The node described.
     pub node: NodeId,
     /// The address given to clients.
@@ -53,10 +53,10 @@ impl Server {
         let cluster = self.cluster.as_ref()?;
         let owned = cluster.owners.ranges();
         let nodes = (0..).map(NodeId).zip(&cluster.nodes);
-        let known = nodes.filter(|(_, node)| node.membership == PeerStatus::Known);
+        let known = nodes.filter(|(_, node)| node.membership == PeerHandshakeStatus::Known);
         let members = known.map(|(id, node)| {
             let own = owned.iter().filter(|(_, owner)| *owner == id);
-            ClusterMember {
+            ReportedClusterNode {
                 node: id,
                 endpoint: turn.endpoint(id),
                 replica_of: node.replicaof,

@@ -3,10 +3,10 @@
 //! cluster_legacy.c:4776–4855).
 
 use super::packet::Packet;
-use super::{BusDirection, Cluster, ServerAction};
+use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
     BusKind, ClusterEvent, ClusterFailover, ElectionReset, ErrorKind, EventLoopTurn,
-    InjectedDefect, ManualFailoverEnd, NodeId, Reply,
+    InjectedDefect, ManualFailoverOutcome, NodeId, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -94,7 +94,7 @@ impl Cluster {
         self.reset_manual_failover(turn);
         self.manual.end = Some(turn.now + timeout(turn));
         self.manual.replica = Some(sender);
-        self.actions.push(ServerAction::PauseWrites {
+        self.actions.push(ClusterToServerAction::PauseWrites {
             until: turn.now + timeout(turn).times(PAUSE_MULT),
         });
         self.trace(
@@ -161,21 +161,21 @@ impl Cluster {
     /// `manualFailoverCheckTimeout`
     pub(super) fn manual_failover_check_timeout(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.manual.end.is_some_and(|end| end < turn.now) {
-            self.end_manual_failover(ManualFailoverEnd::TimedOut, turn);
+            self.end_manual_failover(ManualFailoverOutcome::TimedOut, turn);
         }
     }
 
     /// `resetManualFailover`. This also ends the primary's pause, except up to 6.2.7.
     pub(super) fn reset_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
-        self.end_manual_failover(ManualFailoverEnd::Over, turn);
+        self.end_manual_failover(ManualFailoverOutcome::Over, turn);
     }
 
-    fn end_manual_failover(&mut self, how: ManualFailoverEnd, turn: &mut EventLoopTurn<'_>) {
+    fn end_manual_failover(&mut self, how: ManualFailoverOutcome, turn: &mut EventLoopTurn<'_>) {
         if self.manual.end.is_none() {
             return;
         }
         if self.manual.replica.is_some() && turn.behaviour.redis.manual_failover_unpauses {
-            self.actions.push(ServerAction::Unpause);
+            self.actions.push(ClusterToServerAction::Unpause);
         }
         self.manual = ManualFailover::default();
         self.trace(ClusterEvent::ManualFailoverEnded { how }, turn);

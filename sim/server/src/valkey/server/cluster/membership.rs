@@ -10,7 +10,7 @@ use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A peer's status in the node table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum PeerStatus {
+pub(super) enum PeerHandshakeStatus {
     /// Not in the table.
     Unknown,
     /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     fn begin_handshake(&mut self, peer: NodeId, since: Time) {
-        self.node_mut(peer).membership = PeerStatus::Handshake { since };
+        self.node_mut(peer).membership = PeerHandshakeStatus::Handshake { since };
         self.list_nodes();
         self.todo.save_config = true;
     }
@@ -98,7 +98,7 @@ impl Cluster {
     ) {
         let now = turn.now;
         let node = self.node_mut(peer);
-        node.membership = PeerStatus::Known;
+        node.membership = PeerHandshakeStatus::Known;
         node.shard = packet.shard;
         node.pong_received = now;
         node.ping_sent = None;
@@ -123,7 +123,7 @@ impl Cluster {
             return;
         }
         let node = self.node_mut(unknown);
-        node.membership = PeerStatus::Known;
+        node.membership = PeerHandshakeStatus::Known;
         node.health = health;
         node.failed_at = turn.now;
         self.list_nodes();
@@ -134,16 +134,18 @@ impl Cluster {
     /// (`clusterNodeCronHandleReconnect`). Returns whether the peer is still in the table.
     pub(super) fn check_handshake(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> bool {
         match self.node(peer).membership {
-            PeerStatus::Unknown => false,
-            PeerStatus::Known => {
+            PeerHandshakeStatus::Unknown => false,
+            PeerHandshakeStatus::Known => {
                 self.resend_meet(peer, turn);
                 true
             }
-            PeerStatus::Handshake { since } if turn.now.since(since) > handshake_timeout(turn) => {
+            PeerHandshakeStatus::Handshake { since }
+                if turn.now.since(since) > handshake_timeout(turn) =>
+            {
                 self.del_node(peer, turn);
                 false
             }
-            PeerStatus::Handshake { .. } => true,
+            PeerHandshakeStatus::Handshake { .. } => true,
         }
     }
 

@@ -33,16 +33,16 @@ mod vote;
 
 use std::sync::Arc;
 
-pub use self::info::{ClusterInfo, ClusterMember};
-pub use self::packet::ClusterBusPackets;
-pub use self::startup::ClusterSpec;
+pub use self::info::{ClusterInfo, ReportedClusterNode};
+pub use self::packet::BusPacketStore;
+pub use self::startup::InitialClusterLayout;
 
-use self::election::Election;
+use self::election::ReplicaElectionState;
 use self::manual_failover::ManualFailover;
 use self::membership::BlacklistEntry;
 use self::node::ClusterNode;
-use self::peer_summary::PeerSummary;
-use self::replica_migration::ReplicaCensus;
+use self::peer_summary::CompactClusterNode;
+use self::replica_migration::CachedReplicaCounts;
 use self::slot_table::SlotTable;
 use self::startup::NodesConf;
 use super::blocked::RoleChange;
@@ -67,7 +67,7 @@ pub enum BusDirection {
 
 /// An event on a node's cluster bus links with one peer.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum BusInput {
+pub enum BusLinkEvent {
     /// The outbound link was established.
     Connected,
     /// The outbound link could not be established.
@@ -91,7 +91,7 @@ struct ClusterTodoFlags {
 
 /// A change that the cluster state asks the server to make.
 #[derive(Clone, Debug, Hash)]
-enum ServerAction {
+enum ClusterToServerAction {
     /// `replicationSetPrimary`
     SetPrimary {
         primary: NodeId,
@@ -114,7 +114,7 @@ enum ServerAction {
 
 /// The server's replication state, copied for the cluster logic.
 #[derive(Copy, Clone, Debug, Default, Hash)]
-struct ServerView {
+struct ReplStateForCluster {
     /// `primary_repl_offset`
     offset: u64,
     /// `replicationGetReplicaOffset`
@@ -129,14 +129,14 @@ struct ServerView {
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Cluster {
     me: NodeId,
-    spec: Arc<ClusterSpec>,
+    spec: Arc<InitialClusterLayout>,
     /// By ID, including the nodes that are not in the table.
     nodes: Vec<ClusterNode>,
     /// By ID.
-    summaries: Vec<PeerSummary>,
+    summaries: Vec<CompactClusterNode>,
     /// The nodes in the table, in order.
     table: Vec<NodeId>,
-    census: ReplicaCensus,
+    census: CachedReplicaCounts,
     owners: SlotTable,
     /// `migrating_slots_to`
     migrating: Vec<(HashSlot, NodeId)>,
@@ -149,7 +149,7 @@ pub(super) struct Cluster {
     state: ClusterHealth,
     /// `size`: the number of primaries with slots.
     size: u32,
-    election: Election,
+    election: ReplicaElectionState,
     manual: ManualFailover,
     todo: ClusterTodoFlags,
     /// A message was sent in this turn.
@@ -158,8 +158,8 @@ pub(super) struct Cluster {
     awake: bool,
     /// The node has yet to broadcast its role after `CLUSTER REPLICATE`.
     announces: bool,
-    actions: Vec<ServerAction>,
-    server_view: ServerView,
+    actions: Vec<ClusterToServerAction>,
+    server_view: ReplStateForCluster,
     /// Runs of `clusterCron`.
     iteration: u64,
     /// `stats_pfail_nodes`
@@ -200,7 +200,7 @@ impl Cluster {
     }
 
     fn node_mut(&mut self, node: NodeId) -> &mut ClusterNode {
-        self.summaries[usize::from(node.0)] = PeerSummary::STALE;
+        self.summaries[usize::from(node.0)] = CompactClusterNode::STALE;
         &mut self.nodes[usize::from(node.0)]
     }
 
@@ -301,9 +301,9 @@ impl Server {
         result
     }
 
-    fn apply_action(&mut self, action: ServerAction, turn: &mut EventLoopTurn<'_>) {
+    fn apply_action(&mut self, action: ClusterToServerAction, turn: &mut EventLoopTurn<'_>) {
         match action {
-            ServerAction::SetPrimary { primary, full_sync } => {
+            ClusterToServerAction::SetPrimary { primary, full_sync } => {
                 let (primary, cached) = (AddressBook::of(primary), self.cached);
                 self.replication_set_primary(primary, RoleChange::ClusterSetPrimary, turn);
                 if full_sync {
@@ -315,31 +315,33 @@ impl Server {
                     }
                 }
             }
-            ServerAction::UnsetPrimary => self.replication_unset_primary(turn),
-            ServerAction::PauseWrites { until } => {
+            ClusterToServerAction::UnsetPrimary => self.replication_unset_primary(turn),
+            ClusterToServerAction::PauseWrites { until } => {
                 self.pause_writes(PausePurpose::DuringFailover, until, turn);
             }
-            ServerAction::Unpause => {
+            ClusterToServerAction::Unpause => {
                 self.unpause(PausePurpose::DuringFailover, turn);
             }
-            ServerAction::DeleteKeys(slots) => self.delete_keys_in(&slots, turn.now),
-            ServerAction::Publish(channel, message) => {
+            ClusterToServerAction::DeleteKeys(slots) => self.delete_keys_in(&slots, turn.now),
+            ClusterToServerAction::Publish(channel, message) => {
                 self.publish(channel, message, turn);
             }
-            ServerAction::Unsubscribe(slots) => self.unsubscribe_shard_channels(slots, turn),
+            ClusterToServerAction::Unsubscribe(slots) => {
+                self.unsubscribe_shard_channels(slots, turn)
+            }
         }
     }
 
     /// Copies the replication state. The data age is in whole seconds of the host's clock, as in
     /// `clusterHandleReplicaFailover`.
-    fn server_view(&self, turn: &EventLoopTurn<'_>) -> ServerView {
+    fn server_view(&self, turn: &EventLoopTurn<'_>) -> ReplStateForCluster {
         let connected = self.link.repl_state == ReplState::Connected;
         let since = if connected {
             Some(self.link.last_io)
         } else {
             self.link.down_since
         };
-        ServerView {
+        ReplStateForCluster {
             offset: self.offset,
             replica_offset: match (self.link.state(), self.cached) {
                 (LinkState::Up, _) => self.offset,
@@ -355,14 +357,18 @@ impl Server {
     pub(super) fn bus_input(
         &mut self,
         peer: NodeId,
-        input: BusInput,
+        input: BusLinkEvent,
         turn: &mut EventLoopTurn<'_>,
     ) {
         self.with_cluster(turn, |cluster, turn| match input {
-            BusInput::Connected => cluster.link_connected(peer, turn),
-            BusInput::Failed | BusInput::Closed(BusDirection::Out) => cluster.link_lost(peer),
-            BusInput::Closed(BusDirection::In) => cluster.node_mut(peer).has_inbound_link = false,
-            BusInput::Message(direction, message) => {
+            BusLinkEvent::Connected => cluster.link_connected(peer, turn),
+            BusLinkEvent::Failed | BusLinkEvent::Closed(BusDirection::Out) => {
+                cluster.link_lost(peer)
+            }
+            BusLinkEvent::Closed(BusDirection::In) => {
+                cluster.node_mut(peer).has_inbound_link = false
+            }
+            BusLinkEvent::Message(direction, message) => {
                 cluster.node_mut(peer).has_inbound_link |= direction == BusDirection::In;
                 cluster.process_packet(peer, direction, message, turn);
                 turn.packets.release(message.packet);

@@ -1,8 +1,8 @@
 //! An entry of the node table (`clusterNode`, 8.0.1, cluster_legacy.h).
 
-use super::membership::PeerStatus;
+use super::membership::PeerHandshakeStatus;
 use super::packet::SlotBitmapId;
-use crate::valkey::{BusMessage, FailureReports, NodeId};
+use crate::valkey::{BusMessage, FailureReportCountRule, NodeId};
 use rebound_engine::{Duration, Time};
 
 /// A node's failure flag. At most one of `CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL` is set.
@@ -73,7 +73,7 @@ pub(super) struct ClusterNode {
     pub(super) voted_at: Option<Time>,
     /// `fail_reports`: each reporter with the time of its latest report.
     reports: Vec<(NodeId, Time)>,
-    pub(super) membership: PeerStatus,
+    pub(super) membership: PeerHandshakeStatus,
     /// `CLUSTER_NODE_MEET`: new links send MEET until the peer replies.
     pub(super) meet_pending: bool,
     /// `meet_sent`
@@ -108,7 +108,7 @@ impl ClusterNode {
             offset: 0,
             voted_at: None,
             reports: Vec::new(),
-            membership: PeerStatus::Known,
+            membership: PeerHandshakeStatus::Known,
             meet_pending: false,
             meet_sent: Time::ZERO,
             inbound_freed_at: Time::ZERO,
@@ -121,18 +121,18 @@ impl ClusterNode {
     /// Creates the record of a node that left the table at `since`.
     pub(super) fn unknown(node: NodeId, since: Time) -> ClusterNode {
         ClusterNode {
-            membership: PeerStatus::Unknown,
+            membership: PeerHandshakeStatus::Unknown,
             inbound_freed_at: since,
             ..ClusterNode::new(node)
         }
     }
 
     pub(super) fn is_known(&self) -> bool {
-        self.membership == PeerStatus::Known
+        self.membership == PeerHandshakeStatus::Known
     }
 
     pub(super) fn is_unknown(&self) -> bool {
-        self.membership == PeerStatus::Unknown
+        self.membership == PeerHandshakeStatus::Unknown
     }
 
     /// Returns the time since the node's last PONG.
@@ -154,11 +154,11 @@ impl ClusterNode {
     }
 
     /// `clusterNodeAddFailureReport`
-    pub(super) fn add_report(&mut self, from: NodeId, rule: FailureReports, now: Time) {
+    pub(super) fn add_report(&mut self, from: NodeId, rule: FailureReportCountRule, now: Time) {
         let now = match rule {
-            FailureReports::OfAll | FailureReports::OfVoters => now,
-            FailureReports::BySecond if self.is_failed() => return,
-            FailureReports::BySecond => Time(now.0.next_multiple_of(Duration::secs(1).0)),
+            FailureReportCountRule::OfAll | FailureReportCountRule::OfVoters => now,
+            FailureReportCountRule::BySecond if self.is_failed() => return,
+            FailureReportCountRule::BySecond => Time(now.0.next_multiple_of(Duration::secs(1).0)),
         };
         match self.reports.iter_mut().find(|report| report.0 == from) {
             Some(report) => report.1 = now,
@@ -193,7 +193,7 @@ mod tests {
     fn reports_are_counted_once_for_each_reporter_and_grow_old() {
         let mut node = ClusterNode::new(NodeId(0));
         let timeout = Duration::secs(15);
-        let rule = FailureReports::OfAll;
+        let rule = FailureReportCountRule::OfAll;
         node.add_report(NodeId(1), rule, Time(0));
         node.add_report(NodeId(2), rule, Time(0) + Duration::secs(10));
         node.add_report(NodeId(2), rule, Time(0) + Duration::secs(20));
@@ -207,8 +207,8 @@ mod tests {
     fn reports_by_second_count_up_to_a_second_longer() {
         let timeout = Duration::secs(1);
         for (rule, until) in [
-            (FailureReports::OfAll, 2_001),
-            (FailureReports::BySecond, 3_000),
+            (FailureReportCountRule::OfAll, 2_001),
+            (FailureReportCountRule::BySecond, 3_000),
         ] {
             let mut node = ClusterNode::new(NodeId(0));
             node.add_report(NodeId(1), rule, Time(0) + Duration::millis(1));

@@ -5,16 +5,16 @@
 
 use super::node::NodeFailureFlag;
 use crate::valkey::slot_set::SlotSet;
-use crate::valkey::{BusKind, BusMessage, MessageId, NodeId, PacketId, SlotRange, VoteRefusal};
+use crate::valkey::{BusKind, BusMessage, BusPacketId, MessageId, NodeId, SlotRange, VoteRefusal};
 use rebound_engine::memory;
 
-/// The index of a slot bitmap in [`ClusterBusPackets`].
+/// The index of a slot bitmap in [`BusPacketStore`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct SlotBitmapId(u32);
 
 /// An entry of the gossip section (`clusterMsgDataGossip`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Gossip {
+pub(super) struct GossipEntry {
     pub(super) node: NodeId,
     /// The node's failure flag. The model gossips no other flags.
     pub(super) health: NodeFailureFlag,
@@ -26,7 +26,7 @@ pub(super) struct Gossip {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PacketBody {
     Nothing,
-    /// The gossip of a PING or PONG. [`ClusterBusPackets`] has the entries.
+    /// The gossip of a PING or PONG. [`BusPacketStore`] has the entries.
     Gossip,
     /// The failed node.
     Fail(NodeId),
@@ -72,12 +72,12 @@ pub(super) struct Packet {
 #[derive(Debug)]
 struct StoredPacket {
     packet: Packet,
-    gossip: Vec<Gossip>,
+    gossip: Vec<GossipEntry>,
 }
 
 /// An interned slot bitmap.
 #[derive(Debug)]
-struct InternedSlots {
+struct InternedSlotBitmap {
     set: SlotSet,
     sum: u64,
     ranges: Vec<SlotRange>,
@@ -85,15 +85,15 @@ struct InternedSlots {
 
 /// The gossip section of the next heartbeat.
 #[derive(Debug, Default)]
-pub(super) struct GossipDraft {
-    entries: Vec<Gossip>,
+pub(super) struct GossipSectionBuilder {
+    entries: Vec<GossipEntry>,
     /// The number of sections so far (`cluster_pings_sent`).
     number: u32,
     /// By node: the last section that [claimed](Self::claim) it (`last_in_ping_gossip`).
     claimed_in: Vec<u32>,
 }
 
-impl GossipDraft {
+impl GossipSectionBuilder {
     /// Starts a section of a cluster with this many nodes.
     pub(super) fn begin(&mut self, nodes: usize) {
         self.entries.clear();
@@ -108,7 +108,7 @@ impl GossipDraft {
     }
 
     #[inline]
-    pub(super) fn push(&mut self, entry: Gossip) {
+    pub(super) fn push(&mut self, entry: GossipEntry) {
         self.entries.push(entry);
     }
 }
@@ -116,9 +116,9 @@ impl GossipDraft {
 /// The place of a packet that has been released.
 const RELEASED: u32 = u32::MAX;
 
-/// The packets of a run, by [`PacketId`].
+/// The packets of a run, by [`BusPacketId`].
 #[derive(Debug, Default)]
-pub struct ClusterBusPackets {
+pub struct BusPacketStore {
     /// By ID: the packet's index in `stored`. IDs are part of the trace, and are never reused.
     places: Vec<u32>,
     stored: Vec<StoredPacket>,
@@ -127,14 +127,14 @@ pub struct ClusterBusPackets {
     free: Vec<u32>,
     /// The gossip entries of all packets that have not been released.
     gossip_entries: usize,
-    pub(super) draft: GossipDraft,
-    slots: Vec<InternedSlots>,
+    pub(super) draft: GossipSectionBuilder,
+    slots: Vec<InternedSlotBitmap>,
 }
 
-impl ClusterBusPackets {
+impl BusPacketStore {
     /// Removes all packets and keeps the allocations.
     pub fn clear(&mut self) {
-        let ClusterBusPackets {
+        let BusPacketStore {
             places,
             stored: _,
             used,
@@ -157,17 +157,17 @@ impl ClusterBusPackets {
         const SLOTS: usize = size_of::<[u64; 256]>();
         memory::of_list::<u32>(self.places.len())
             + memory::of_list::<StoredPacket>(self.used)
-            + memory::of_list::<Gossip>(self.gossip_entries)
+            + memory::of_list::<GossipEntry>(self.gossip_entries)
             + (self.slots.len() * SLOTS) as u64
     }
 
     /// Interns a slot bitmap.
     pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotBitmapId {
         let sum = set.sum();
-        let known = |kept: &InternedSlots| kept.sum == sum && kept.set == *set;
+        let known = |kept: &InternedSlotBitmap| kept.sum == sum && kept.set == *set;
         let index = self.slots.iter().rposition(known).unwrap_or_else(|| {
             let (ranges, set) = (set.ranges().collect(), set.clone());
-            self.slots.push(InternedSlots { set, sum, ranges });
+            self.slots.push(InternedSlotBitmap { set, sum, ranges });
             self.slots.len() - 1
         });
         SlotBitmapId(index as u32)
@@ -206,28 +206,28 @@ impl ClusterBusPackets {
         self.places.push(place);
         BusMessage {
             kind,
-            packet: PacketId((self.places.len() - 1) as u32),
+            packet: BusPacketId((self.places.len() - 1) as u32),
             sum,
         }
     }
 
-    fn stored(&self, id: PacketId) -> Option<&StoredPacket> {
+    fn stored(&self, id: BusPacketId) -> Option<&StoredPacket> {
         self.stored.get(self.places[id.0 as usize] as usize)
     }
 
     /// Returns a packet, unless it has been released.
-    pub(super) fn get(&self, id: PacketId) -> Option<&Packet> {
+    pub(super) fn get(&self, id: BusPacketId) -> Option<&Packet> {
         self.stored(id).map(|stored| &stored.packet)
     }
 
     /// Returns a packet's gossip section.
     #[inline]
-    pub(super) fn gossip(&self, id: PacketId) -> &[Gossip] {
+    pub(super) fn gossip(&self, id: BusPacketId) -> &[GossipEntry] {
         self.stored(id).map_or(&[], |stored| &stored.gossip)
     }
 
     /// Frees a heartbeat that its recipient has read. Other packets can have several recipients.
-    pub(super) fn release(&mut self, id: PacketId) {
+    pub(super) fn release(&mut self, id: BusPacketId) {
         if self.get(id).is_some_and(|it| it.body == PacketBody::Gossip) {
             self.gossip_entries -= self.gossip(id).len();
             let place = std::mem::replace(&mut self.places[id.0 as usize], RELEASED);
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn heartbeats_reuse_their_memory_and_broadcasts_stay() {
-        let mut packets = ClusterBusPackets::default();
+        let mut packets = BusPacketStore::default();
         let plain = packet(packets.keep_slots(&SlotSet::default()));
         let broadcast = packets.store(BusKind::FailoverAuthRequest, plain.clone());
         packets.release(broadcast.packet);
@@ -337,7 +337,7 @@ mod tests {
     /// Packets that differ in any field must hash differently in a trace.
     #[test]
     fn the_checksum_tells_packets_apart() {
-        let mut packets = ClusterBusPackets::default();
+        let mut packets = BusPacketStore::default();
         let none = packets.keep_slots(&SlotSet::default());
         let one = SlotSet::from_iter([HashSlot(7).into()]);
         let some = packets.keep_slots(&one);

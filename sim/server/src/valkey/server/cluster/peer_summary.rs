@@ -12,7 +12,7 @@ use rebound_engine::{Duration, Time};
 
 /// The parts of a [`ClusterNode`] that gossip and `clusterCron` read.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct PeerSummary {
+pub(super) struct CompactClusterNode {
     /// The start of the peer's silence, in milliseconds of the run. It is the minimum if the cron
     /// has to visit the peer regardless, and the maximum if never.
     silent_since: i32,
@@ -41,8 +41,8 @@ fn millis(time: Time, earlier: Duration) -> i32 {
     (nanos.div_euclid(1_000_000)).clamp(i32::MIN.into(), i32::MAX.into()) as i32
 }
 
-impl PeerSummary {
-    pub(super) const STALE: PeerSummary = PeerSummary {
+impl CompactClusterNode {
+    pub(super) const STALE: CompactClusterNode = CompactClusterNode {
         silent_since: i32::MIN,
         pong_received: 0,
         health: NodeFailureFlag::Reachable,
@@ -51,11 +51,11 @@ impl PeerSummary {
         is_current: false,
     };
 
-    fn of(node: &ClusterNode) -> PeerSummary {
+    fn of(node: &ClusterNode) -> CompactClusterNode {
         let has_link = node.link.state != BusLinkState::None;
         let is_trusted = node.is_known() && node.health != NodeFailureFlag::PossiblyFailing;
         let is_idle = is_trusted && has_link && node.has_inbound_link && node.ping_sent.is_none();
-        PeerSummary {
+        CompactClusterNode {
             silent_since: if is_idle {
                 millis(node.pong_received, node.silent_before)
             } else if node.is_unknown() && node.health == NodeFailureFlag::Reachable {
@@ -81,7 +81,7 @@ impl PeerSummary {
 impl Cluster {
     /// Returns a node's summary, after renewing it if it is stale.
     #[inline]
-    pub(super) fn summary(&mut self, node: NodeId) -> PeerSummary {
+    pub(super) fn summary(&mut self, node: NodeId) -> CompactClusterNode {
         let summary = self.summaries[usize::from(node.0)];
         if summary.is_current {
             summary
@@ -92,8 +92,8 @@ impl Cluster {
 
     /// Renews a node's summary. This is cheapest just after a change, while the entry is cached.
     #[inline(never)]
-    pub(super) fn summarize(&mut self, node: NodeId) -> PeerSummary {
-        let summary = PeerSummary::of(self.node(node));
+    pub(super) fn summarize(&mut self, node: NodeId) -> CompactClusterNode {
+        let summary = CompactClusterNode::of(self.node(node));
         self.summaries[usize::from(node.0)] = summary;
         summary
     }

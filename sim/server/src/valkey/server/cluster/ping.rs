@@ -2,10 +2,10 @@
 //! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1, cluster_legacy.c).
 
 use super::node::NodeFailureFlag;
-use super::packet::{Gossip, Packet, PacketBody};
-use super::peer_summary::{GossipEligibility, PeerSummary};
+use super::packet::{GossipEntry, Packet, PacketBody};
+use super::peer_summary::{CompactClusterNode, GossipEligibility};
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, ClusterHealth, EventLoopTurn, GossipChoice, NodeId};
+use crate::valkey::{BusKind, ClusterHealth, EventLoopTurn, GossipSelectionRule, NodeId};
 use rebound_engine::{DefaultChoice, Time};
 
 /// The recipients of `clusterBroadcastPong`.
@@ -23,8 +23,8 @@ pub(super) fn seconds(time: Time) -> u32 {
 }
 
 /// `clusterSetGossipEntry`
-fn gossip_entry(node: NodeId, about: PeerSummary) -> Gossip {
-    Gossip {
+fn gossip_entry(node: NodeId, about: CompactClusterNode) -> GossipEntry {
+    GossipEntry {
         node,
         health: about.health,
         pong_received: about.pong_received,
@@ -95,8 +95,8 @@ impl Cluster {
         let count = self.count();
         let wanted = (count / 10).max(3).min(count.saturating_sub(2));
         match turn.behaviour.cluster.gossip_choice {
-            GossipChoice::OneByOne => self.gossip_random_nodes(peer, wanted, turn),
-            GossipChoice::InARow => self.gossip_in_a_row(peer, wanted, turn),
+            GossipSelectionRule::OneByOne => self.gossip_random_nodes(peer, wanted, turn),
+            GossipSelectionRule::InARow => self.gossip_in_a_row(peer, wanted, turn),
         }
         let mut left = self.pfail_nodes;
         for id in self.others() {

@@ -2,9 +2,9 @@
 
 use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
-use super::{BusDirection, Cluster, ServerAction};
+use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, EventLoopTurn, NodeId, PacketId,
+    BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId, RoleBroadcastTiming,
     StalePacketRule,
 };
 use rebound_engine::{Duration, Time};
@@ -64,7 +64,8 @@ impl Cluster {
                 self.process_update(*about, *epoch, *slots, turn);
             }
             (BusKind::Publish | BusKind::PublishShard, PacketBody::Publish(channel, message)) => {
-                self.actions.push(ServerAction::Publish(*channel, *message));
+                self.actions
+                    .push(ClusterToServerAction::Publish(*channel, *message));
             }
             (
                 BusKind::Fail
@@ -149,7 +150,7 @@ impl Cluster {
     }
 
     /// Processes the role, slots, epoch and gossip of a PING or PONG.
-    fn read_heartbeat(&mut self, id: PacketId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
+    fn read_heartbeat(&mut self, id: BusPacketId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
         let sender = packet.sender;
         let was_replica = !self.node(sender).is_primary();
         let node = self.node_mut(sender);
@@ -271,7 +272,7 @@ impl Cluster {
             let full_sync = !self.in_my_shard(above);
             self.set_primary(above, true, full_sync, turn);
             self.todo.broadcast |=
-                turn.behaviour.cluster.news == BroadcastPolicy::AlsoOfSubReplicas;
+                turn.behaviour.cluster.news == RoleBroadcastTiming::AlsoOfSubReplicas;
             self.todo.save_config = true;
             self.todo.update_state = true;
         }

@@ -1,7 +1,7 @@
 //! Pub/sub in a cluster: messages on the bus, and the end of subscriptions to shard channels.
 
 use super::packet::PacketBody;
-use super::{BusDirection, Cluster, ServerAction};
+use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
     BusKind, Effect, EventLoopTurn, HashSlot, Message, MessageId, Reply, RequestTag, Server,
     SlotRange, shard_channel_key,
@@ -35,7 +35,7 @@ impl Cluster {
     /// shard (8.0.1, cluster_legacy.c:5248).
     pub(super) fn unsubscribe_from_slots(&mut self, slots: SlotRange) {
         if self.server_view.has_subscribers {
-            self.actions.push(ServerAction::Unsubscribe(slots));
+            self.actions.push(ClusterToServerAction::Unsubscribe(slots));
         }
     }
 

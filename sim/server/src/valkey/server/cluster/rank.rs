@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::Cluster;
 use crate::valkey::{
-    ClusterRules, ElectionDelay, EventLoopTurn, InjectedDefect, NodeId, RandomSource,
+    ClusterRules, ElectionDelayRule, EventLoopTurn, InjectedDefect, NodeId, RandomSource,
 };
 use rebound_engine::{DefaultChoice, Duration};
 
@@ -41,11 +41,11 @@ impl ElectionDelayTerms {
     /// Returns the terms for a version, or `None` if computing them crashes that version.
     pub(super) fn new(rules: &ClusterRules, node_timeout: Duration) -> Option<ElectionDelayTerms> {
         match rules.election_delay {
-            ElectionDelay::HalfASecond => Some(ElectionDelayTerms {
+            ElectionDelayRule::HalfASecond => Some(ElectionDelayTerms {
                 unit: HALF_A_SECOND,
                 empty: 0,
             }),
-            ElectionDelay::ByNodeTimeout { survives_zero } => {
+            ElectionDelayRule::ByNodeTimeout { survives_zero } => {
                 let unit = (node_timeout.0 / 1_000_000 / 30).min(HALF_A_SECOND);
                 (unit > 0 || survives_zero).then_some(ElectionDelayTerms {
                     unit,

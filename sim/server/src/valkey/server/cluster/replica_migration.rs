@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use super::node::NodeFailureFlag;
-use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId, StartMode};
+use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId, ServerStartMode};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
@@ -12,7 +12,7 @@ const MIGRATION_DELAY: Duration = Duration::secs(5);
 /// The replica counts that `clusterCron` computes in every run. They are kept until a role, a `FAIL`
 /// flag or a slot's owner changes.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct ReplicaCensus {
+pub(super) struct CachedReplicaCounts {
     is_current: bool,
     /// By node: `clusterCountNonFailingReplicas`.
     working: Vec<u16>,
@@ -22,7 +22,7 @@ pub(super) struct ReplicaCensus {
     has_orphans: bool,
 }
 
-impl ReplicaCensus {
+impl CachedReplicaCounts {
     pub(super) fn invalidate(&mut self) {
         self.is_current = false;
     }
@@ -63,12 +63,12 @@ impl Cluster {
     /// (`clusterGenNodesDescription`, 8.0.1, cluster_legacy.c), which is random.
     pub(super) fn mark_migration_targets(
         &mut self,
-        start: StartMode,
+        start: ServerStartMode,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let loaded = start == StartMode::Now || self.spec.loaded;
+        let loaded = start == ServerStartMode::Now || self.spec.loaded;
         let mut lines: Vec<usize> = (0..self.nodes.len()).collect();
-        if start == StartMode::Now {
+        if start == ServerStartMode::Now {
             for last in 1..lines.len() {
                 let stays = DefaultChoice::Always(last as u64);
                 let other = turn.chance.below("nodes-conf", last as u64 + 1, stays);

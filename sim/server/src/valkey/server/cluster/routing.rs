@@ -24,7 +24,7 @@ enum CommandRouting {
 
 /// A summary of the keys of a query seen so far.
 #[derive(Copy, Clone, Debug, Default)]
-struct KeySummary {
+struct KeyPresenceSummary {
     missing: bool,
     existing: bool,
     different: bool,
@@ -89,7 +89,7 @@ impl Server {
         let sharded = (commands.iter()).any(|(_, command)| command.kind().is_sharded_pubsub());
         let mut found: Option<(HashSlot, NodeId, u32)> = None;
         let (mut migrating, mut importing) = (None, false);
-        let mut keys = KeySummary::default();
+        let mut keys = KeyPresenceSummary::default();
         for (_, command) in commands {
             for key in turn.keys_of(*command) {
                 let of = HashSlot::of_key(key, cluster.spec.keys_per_tag);

@@ -1,8 +1,8 @@
 //! A node's map from hash slots to owners (`clusterState.slots`, and each node's slot bitmap).
 
 use super::Cluster;
-use super::packet::{ClusterBusPackets, SlotBitmapId};
-use super::peer_summary::PeerSummary;
+use super::packet::{BusPacketStore, SlotBitmapId};
+use super::peer_summary::CompactClusterNode;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{HASH_SLOTS, HashSlot, NodeId, SlotRange};
 
@@ -11,12 +11,12 @@ use crate::valkey::{HASH_SLOTS, HashSlot, NodeId, SlotRange};
 #[derive(Clone, Debug, Hash)]
 pub(super) struct SlotTable {
     /// Sorted, and starting at slot 0. Adjacent runs have different owners.
-    runs: Vec<SlotRun>,
+    runs: Vec<OwnedSlotRange>,
 }
 
 /// Consecutive slots with the same owner. A run ends where the next one starts.
 #[derive(Copy, Clone, Debug, Hash)]
-struct SlotRun {
+struct OwnedSlotRange {
     first: HashSlot,
     owner: Option<SlotAssignment>,
 }
@@ -31,7 +31,7 @@ pub(super) struct SlotAssignment {
 
 impl Default for SlotTable {
     fn default() -> Self {
-        let nobodys = SlotRun {
+        let nobodys = OwnedSlotRange {
             first: SlotRange::ALL.first,
             owner: None,
         };
@@ -77,18 +77,18 @@ impl SlotTable {
     }
 
     fn set(&mut self, slots: SlotRange, owner: Option<SlotAssignment>) {
-        let begins_by = |last| move |run: &SlotRun| run.first <= last;
+        let begins_by = |last| move |run: &OwnedSlotRange| run.first <= last;
         let from = self.runs.partition_point(|run| run.first < slots.first);
         let until = self.runs.partition_point(begins_by(slots.last));
         let next = HashSlot(slots.last.0 + 1);
         // The remainder of the last overlapped run.
-        let rest = SlotRun {
+        let rest = OwnedSlotRange {
             first: next,
             owner: self.runs[until - 1].owner,
         };
         let ends_here = next.0 == HASH_SLOTS || self.runs.get(until).is_some_and(begins_by(next));
         let first = slots.first;
-        let new = [SlotRun { first, owner }].into_iter();
+        let new = [OwnedSlotRange { first, owner }].into_iter();
         (self.runs).splice(from..until, new.chain((!ends_here).then_some(rest)));
         // Only the new run can have the same owner as a neighbour.
         for index in [from + 1, from] {
@@ -180,7 +180,7 @@ impl Cluster {
                 let about = &mut self.nodes[usize::from(node.0)];
                 about.slots -= part.count();
                 about.slots_id = None;
-                self.summaries[usize::from(node.0)] = PeerSummary::STALE;
+                self.summaries[usize::from(node.0)] = CompactClusterNode::STALE;
             }
         }
         self.census.invalidate();
@@ -204,11 +204,7 @@ impl Cluster {
     }
 
     /// Returns the ID of a node's slot bitmap, for use in packets.
-    pub(super) fn slots_id(
-        &mut self,
-        node: NodeId,
-        packets: &mut ClusterBusPackets,
-    ) -> SlotBitmapId {
+    pub(super) fn slots_id(&mut self, node: NodeId, packets: &mut BusPacketStore) -> SlotBitmapId {
         if let Some(id) = self.node(node).slots_id {
             return id;
         }
@@ -222,7 +218,7 @@ impl Cluster {
         &mut self,
         node: NodeId,
         slots: SlotBitmapId,
-        packets: &ClusterBusPackets,
+        packets: &BusPacketStore,
     ) -> bool {
         if let Some(id) = self.node(node).slots_id {
             return id == slots;

@@ -3,9 +3,9 @@
 
 use super::packet::SlotBitmapId;
 use super::slot_table::{SlotAssignment, set_partner};
-use super::{Cluster, ServerAction};
+use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BroadcastPolicy, ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId,
+    ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId, RoleBroadcastTiming,
     SlotRange,
 };
 
@@ -108,14 +108,15 @@ impl Cluster {
         if (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0 {
             if turn.config.cluster_allow_replica_migration || same_shard {
                 self.set_primary(sender, !same_shard, !same_shard, turn);
-                self.todo.broadcast |= turn.behaviour.cluster.news != BroadcastPolicy::WithNextPing;
+                self.todo.broadcast |=
+                    turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
                 self.todo.save_config = true;
                 self.todo.update_state = true;
             }
         } else if !self.scratch.is_empty() {
             // The node stays a primary, and deletes the keys of the lost slots.
             let lost = Box::new(self.scratch.clone());
-            self.actions.push(ServerAction::DeleteKeys(lost));
+            self.actions.push(ClusterToServerAction::DeleteKeys(lost));
         }
     }
 
@@ -225,7 +226,7 @@ impl Cluster {
         myself.shard = shard;
         // Up to 9.1 a replica keeps its primary-failed flag when it changes primary.
         myself.primary_failed &= turn.behaviour.cluster.stale_fail_flag;
-        self.actions.push(ServerAction::SetPrimary {
+        self.actions.push(ClusterToServerAction::SetPrimary {
             primary,
             full_sync: full_sync && !turn.behaviour.cluster.keeps_old_place,
         });

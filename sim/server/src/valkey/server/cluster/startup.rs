@@ -3,23 +3,23 @@
 
 use std::sync::Arc;
 
-use super::election::Election;
+use super::election::ReplicaElectionState;
 use super::manual_failover::ManualFailover;
-use super::membership::PeerStatus;
+use super::membership::PeerHandshakeStatus;
 use super::node::{ClusterNode, NodeFailureFlag};
-use super::peer_summary::PeerSummary;
-use super::replica_migration::ReplicaCensus;
+use super::peer_summary::CompactClusterNode;
+use super::replica_migration::CachedReplicaCounts;
 use super::slot_table::SlotTable;
-use super::{Cluster, ClusterTodoFlags, ServerView};
+use super::{Cluster, ClusterTodoFlags, ReplStateForCluster};
 use crate::valkey::server::boot::INITIAL_OFFSET;
 use crate::valkey::{
-    ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, SlotRange, StartMode,
+    ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, ServerStartMode, SlotRange,
 };
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct ClusterSpec {
+pub struct InitialClusterLayout {
     /// Each node's slots, as inclusive ranges.
     pub slots: Vec<Vec<(HashSlot, HashSlot)>>,
     /// Each node's primary, or `None` for a primary.
@@ -58,14 +58,14 @@ pub(super) struct NodesConf {
 }
 
 impl Cluster {
-    pub(in crate::valkey::server) fn new(me: NodeId, spec: Arc<ClusterSpec>) -> Cluster {
+    pub(in crate::valkey::server) fn new(me: NodeId, spec: Arc<InitialClusterLayout>) -> Cluster {
         let mut cluster = Cluster {
             me,
             spec,
             nodes: Vec::new(),
             summaries: Vec::new(),
             table: Vec::new(),
-            census: ReplicaCensus::default(),
+            census: CachedReplicaCounts::default(),
             owners: SlotTable::default(),
             migrating: Vec::new(),
             importing: Vec::new(),
@@ -73,14 +73,14 @@ impl Cluster {
             last_vote_epoch: 0,
             state: ClusterHealth::Ok,
             size: 0,
-            election: Election::default(),
+            election: ReplicaElectionState::default(),
             manual: ManualFailover::default(),
             todo: ClusterTodoFlags::default(),
             written: false,
             awake: false,
             announces: false,
             actions: Vec::new(),
-            server_view: ServerView::default(),
+            server_view: ReplStateForCluster::default(),
             iteration: 0,
             pfail_nodes: 0,
             in_minority_at: None,
@@ -111,12 +111,13 @@ impl Cluster {
             node.offset = INITIAL_OFFSET;
             let isolated = spec.alone[index] || spec.alone[usize::from(self.me.0)];
             if isolated && index != usize::from(self.me.0) {
-                node.membership = PeerStatus::Unknown;
+                node.membership = PeerHandshakeStatus::Unknown;
             }
             self.nodes.push(node);
         }
         self.summaries.clear();
-        self.summaries.resize(self.nodes.len(), PeerSummary::STALE);
+        self.summaries
+            .resize(self.nodes.len(), CompactClusterNode::STALE);
         self.list_nodes();
         let mut epoch = 0;
         for primaries in [true, false] {
@@ -190,14 +191,14 @@ impl Cluster {
             scratch: _,
             due: _,
         } = self;
-        *election = Election::default();
+        *election = ReplicaElectionState::default();
         *manual = ManualFailover::default();
         *todo = ClusterTodoFlags::default();
         *written = false;
         *awake = false;
         *announces = false;
         actions.clear();
-        *server_view = ServerView::default();
+        *server_view = ReplStateForCluster::default();
         *iteration = 0;
         *pfail_nodes = 0;
         *in_minority_at = None;
@@ -214,23 +215,23 @@ impl Cluster {
     /// considers the cluster down until its first state update (`clusterInit`).
     pub(in crate::valkey::server) fn boot(
         &mut self,
-        start: StartMode,
+        start: ServerStartMode,
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<NodeId> {
         let now = turn.now;
-        let loaded = start == StartMode::Now || self.spec.loaded;
+        let loaded = start == ServerStartMode::Now || self.spec.loaded;
         self.load_config(loaded, turn);
 
         self.mark_migration_targets(start, turn);
         match start {
-            StartMode::Now => {
+            ServerStartMode::Now => {
                 self.state = ClusterHealth::Starting;
                 self.trace(ClusterEvent::State { state: self.state }, turn);
                 for node in &mut self.nodes {
                     node.offset = 0;
                 }
             }
-            StartMode::Earlier { in_turn, .. } => {
+            ServerStartMode::Earlier { in_turn, .. } => {
                 self.state = if self.spec.alone[usize::from(self.me.0)] {
                     ClusterHealth::NotCovered
                 } else {
@@ -278,9 +279,9 @@ impl Cluster {
             *node = ClusterNode::new(line.shard);
             node.offset = offset;
             node.membership = if line.known {
-                PeerStatus::Known
+                PeerHandshakeStatus::Known
             } else {
-                PeerStatus::Unknown
+                PeerHandshakeStatus::Unknown
             };
             node.replicaof = line.replicaof;
             node.health = line.health;
@@ -297,7 +298,7 @@ impl Cluster {
                 self.nodes[usize::from(owner.0)].slots += slots.count();
             }
         }
-        self.summaries.fill(PeerSummary::STALE);
+        self.summaries.fill(CompactClusterNode::STALE);
         self.list_nodes();
     }
 
@@ -308,7 +309,7 @@ impl Cluster {
         self.disk
             .lines
             .extend(self.nodes.iter().map(|node| NodesConfLine {
-                known: node.membership == PeerStatus::Known,
+                known: node.membership == PeerHandshakeStatus::Known,
                 replicaof: node.replicaof,
                 shard: node.shard,
                 health: node.health,

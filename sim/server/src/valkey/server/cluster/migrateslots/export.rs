@@ -8,7 +8,7 @@ use crate::valkey::server::execute::stream_bytes;
 use crate::valkey::{
     AddressBook, Command, Effect, ErrorKind, ErrorWording, EventLoopTurn, Input, Message,
     MigrationFailure, MigrationStep, NodeId, PrimaryLinkId, ReplOp, Reply, Request, Server,
-    SlotRange, SnapshotId, SyncSlots,
+    SlotRange, SnapshotId, SyncSlotsSubcommand,
 };
 use rebound_engine::{Duration, Time};
 
@@ -34,7 +34,7 @@ enum ExportState {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct ExportJob {
+pub(super) struct SlotExportJob {
     pub(super) link: PrimaryLinkId,
     state: ExportState,
     /// `mf_end`
@@ -53,7 +53,7 @@ const PROPAGATION: Duration = Duration::millis(2_000);
 /// `getClientOutputBufferMemoryUsage`, networking.c).
 const OWN_BUFFER: u64 = 16 * 1_024;
 
-impl ExportJob {
+impl SlotExportJob {
     pub(super) fn pauses(&self) -> bool {
         self.paused_until.is_some()
     }
@@ -92,7 +92,7 @@ impl ExportJob {
         }
     }
 
-    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut EventLoopTurn<'_>) {
+    pub(super) fn send(&self, subcommand: SyncSlotsSubcommand, turn: &mut EventLoopTurn<'_>) {
         let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::LinkSend(self.link, message));
     }
@@ -115,7 +115,7 @@ impl ExportJob {
 
     fn flush(&mut self, turn: &mut EventLoopTurn<'_>) {
         for op in std::mem::take(&mut self.unsent) {
-            self.send(SyncSlots::Write(op), turn);
+            self.send(SyncSlotsSubcommand::Write(op), turn);
         }
     }
 
@@ -174,7 +174,7 @@ impl Server {
             slots,
             peer: target,
             heard_at: turn.now,
-            end: MigrationJobSide::Export(ExportJob {
+            end: MigrationJobSide::Export(SlotExportJob {
                 link,
                 state: ExportState::Connecting,
                 paused_until: None,
@@ -243,10 +243,15 @@ impl Server {
         });
     }
 
-    fn establish(&self, slots: SlotRange, export: &mut ExportJob, turn: &mut EventLoopTurn<'_>) {
+    fn establish(
+        &self,
+        slots: SlotRange,
+        export: &mut SlotExportJob,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         export.state = ExportState::ReadEstablishResponse;
         let source = self.node;
-        export.send(SyncSlots::Establish { source, slots }, turn);
+        export.send(SyncSlotsSubcommand::Establish { source, slots }, turn);
     }
 
     /// Handles a reply or a command from the target.
@@ -268,7 +273,7 @@ impl Server {
                     self.establish(job.slots, export, turn);
                 } else if export.state == ExportState::ReadEstablishResponse {
                     export.state = ExportState::WaitingToSnapshot;
-                    export.send(SyncSlots::Ack, turn);
+                    export.send(SyncSlotsSubcommand::Ack, turn);
                 }
                 return Ok(());
             }
@@ -285,11 +290,14 @@ impl Server {
             }
         };
         match (subcommand, export.state) {
-            (SyncSlots::RequestPause, ExportState::Snapshotted | ExportState::Streaming) => {
+            (
+                SyncSlotsSubcommand::RequestPause,
+                ExportState::Snapshotted | ExportState::Streaming,
+            ) => {
                 export.state = ExportState::WaitingToPause;
                 self.try_to_pause(job, turn);
             }
-            (SyncSlots::RequestFailover, ExportState::FailoverPaused) => {
+            (SyncSlotsSubcommand::RequestFailover, ExportState::FailoverPaused) => {
                 if self.pause_is_over(export, turn) {
                     return Err(MigrationStep::Fails(MigrationFailure::PauseOver));
                 }
@@ -297,7 +305,7 @@ impl Server {
                 export.paused_until = export.paused_until.max(Some(until));
                 self.pause_writes(PausePurpose::DuringSlotMigration, until, turn);
                 export.state = ExportState::FailoverGranted;
-                export.send(SyncSlots::FailoverGranted, turn);
+                export.send(SyncSlotsSubcommand::FailoverGranted, turn);
                 self.trace_job(job, MigrationStep::Grants, turn);
             }
             _ => {}
@@ -318,13 +326,13 @@ impl Server {
         export.paused_until = Some(until);
         export.state = ExportState::FailoverPaused;
         export.flush(turn);
-        export.send(SyncSlots::Paused, turn);
+        export.send(SyncSlotsSubcommand::Paused, turn);
         self.pause_writes(PausePurpose::DuringSlotMigration, until, turn);
         self.trace_job(job, MigrationStep::Pauses, turn);
     }
 
     /// `isSlotExportPauseTimedOut`
-    fn pause_is_over(&self, export: &ExportJob, turn: &EventLoopTurn<'_>) -> bool {
+    fn pause_is_over(&self, export: &SlotExportJob, turn: &EventLoopTurn<'_>) -> bool {
         export.paused_until.is_none_or(|until| until < turn.now)
             || !self
                 .pause
@@ -369,7 +377,7 @@ impl Server {
         match export.state {
             ExportState::Snapshotting { until, snapshot } if until <= turn.now => {
                 export.state = ExportState::Snapshotted;
-                export.send(SyncSlots::Snapshot(snapshot), turn);
+                export.send(SyncSlotsSubcommand::Snapshot(snapshot), turn);
             }
             ExportState::Streaming | ExportState::WaitingToPause => export.flush(turn),
             ExportState::FailoverPaused if self.pause_is_over(export, turn) => {

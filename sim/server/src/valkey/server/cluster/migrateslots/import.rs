@@ -7,12 +7,12 @@ use crate::valkey::server::cluster::ping::PongRecipients;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
     ClusterEvent, Command, ConnSlot, Effect, ErrorKind, EventLoopTurn, HashSlot, Message,
-    MigrationFailure, MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots,
+    MigrationFailure, MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlotsSubcommand,
 };
 
 /// `SLOT_IMPORT_…`
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum ImportState {
+enum SlotImportState {
     WaitAck,
     ReceiveSnapshot,
     WaitingForPaused,
@@ -21,17 +21,17 @@ enum ImportState {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct ImportJob {
+pub(super) struct SlotImportJob {
     pub(super) conn: ConnSlot,
-    state: ImportState,
+    state: SlotImportState,
 }
 
-impl ImportJob {
+impl SlotImportJob {
     pub(super) fn acknowledges(&self) -> bool {
-        self.state != ImportState::WaitAck
+        self.state != SlotImportState::WaitAck
     }
 
-    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut EventLoopTurn<'_>) {
+    pub(super) fn send(&self, subcommand: SyncSlotsSubcommand, turn: &mut EventLoopTurn<'_>) {
         let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::Send(self.conn, message));
     }
@@ -43,10 +43,10 @@ impl Server {
     pub(in crate::valkey::server) fn sync_slots_command(
         &mut self,
         conn: ConnSlot,
-        subcommand: SyncSlots,
+        subcommand: SyncSlotsSubcommand,
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
-        if let SyncSlots::Establish { source, slots } = subcommand {
+        if let SyncSlotsSubcommand::Establish { source, slots } = subcommand {
             return Some(self.establish_import(conn, source, slots, turn));
         }
         self.with_jobs(turn, |server, job, turn| match &job.end {
@@ -90,9 +90,9 @@ impl Server {
             slots,
             peer: source,
             heard_at: turn.now,
-            end: MigrationJobSide::Import(ImportJob {
+            end: MigrationJobSide::Import(SlotImportJob {
                 conn,
-                state: ImportState::WaitAck,
+                state: SlotImportState::WaitAck,
             }),
         };
         cluster.jobs.push(job.clone());
@@ -104,26 +104,28 @@ impl Server {
     fn process_source_command(
         &mut self,
         job: &mut MigrationJob,
-        subcommand: SyncSlots,
+        subcommand: SyncSlotsSubcommand,
         turn: &mut EventLoopTurn<'_>,
     ) {
         let MigrationJobSide::Import(import) = &mut job.end else {
             return;
         };
         match (subcommand, import.state) {
-            (SyncSlots::Ack, ImportState::WaitAck) => import.state = ImportState::ReceiveSnapshot,
-            (SyncSlots::Snapshot(snapshot), ImportState::ReceiveSnapshot) => {
-                import.state = ImportState::WaitingForPaused;
-                import.send(SyncSlots::RequestPause, turn);
+            (SyncSlotsSubcommand::Ack, SlotImportState::WaitAck) => {
+                import.state = SlotImportState::ReceiveSnapshot
+            }
+            (SyncSlotsSubcommand::Snapshot(snapshot), SlotImportState::ReceiveSnapshot) => {
+                import.state = SlotImportState::WaitingForPaused;
+                import.send(SyncSlotsSubcommand::RequestPause, turn);
                 self.import_op(ReplOp::Import(snapshot, job.slots), turn);
             }
-            (SyncSlots::Write(op), _) => self.import_op(op, turn),
-            (SyncSlots::Paused, ImportState::WaitingForPaused) => {
-                import.state = ImportState::FailoverRequested;
-                import.send(SyncSlots::RequestFailover, turn);
+            (SyncSlotsSubcommand::Write(op), _) => self.import_op(op, turn),
+            (SyncSlotsSubcommand::Paused, SlotImportState::WaitingForPaused) => {
+                import.state = SlotImportState::FailoverRequested;
+                import.send(SyncSlotsSubcommand::RequestFailover, turn);
             }
-            (SyncSlots::FailoverGranted, ImportState::FailoverRequested) => {
-                import.state = ImportState::FailoverGranted;
+            (SyncSlotsSubcommand::FailoverGranted, SlotImportState::FailoverRequested) => {
+                import.state = SlotImportState::FailoverGranted;
             }
             _ => {}
         }
@@ -163,7 +165,7 @@ impl Server {
             (MigratingSlotsOwner::Me | MigratingSlotsOwner::Other, _) => {
                 Err(MigrationStep::Fails(MigrationFailure::OwnerChanged))
             }
-            (MigratingSlotsOwner::Peer, ImportState::FailoverGranted) => {
+            (MigratingSlotsOwner::Peer, SlotImportState::FailoverGranted) => {
                 self.with_cluster(turn, |cluster, turn| cluster.take_slots(job.slots, turn));
                 Err(MigrationStep::Succeeds)
             }

@@ -11,10 +11,10 @@ use super::Cluster;
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
     ClusterEvent, ConnSlot, ErrorKind, ErrorWording, EventLoopTurn, HashSlot, MigrationFailure,
-    MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots,
+    MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlotsSubcommand,
 };
-use export::ExportJob;
-use import::ImportJob;
+use export::SlotExportJob;
+use import::SlotImportJob;
 use rebound_engine::Time;
 
 /// One end of a migration (`slotMigrationJob`).
@@ -30,8 +30,8 @@ pub(super) struct MigrationJob {
 
 #[derive(Clone, Debug, Hash)]
 enum MigrationJobSide {
-    Export(ExportJob),
-    Import(ImportJob),
+    Export(SlotExportJob),
+    Import(SlotImportJob),
 }
 
 /// The current owner of a job's slots.
@@ -296,10 +296,10 @@ impl MigrationJob {
     fn acknowledge(&self, turn: &mut EventLoopTurn<'_>) {
         match &self.end {
             MigrationJobSide::Export(export) if export.acknowledges() => {
-                export.send(SyncSlots::Ack, turn)
+                export.send(SyncSlotsSubcommand::Ack, turn)
             }
             MigrationJobSide::Import(import) if import.acknowledges() => {
-                import.send(SyncSlots::Ack, turn)
+                import.send(SyncSlotsSubcommand::Ack, turn)
             }
             MigrationJobSide::Export(_) | MigrationJobSide::Import(_) => {}
         }

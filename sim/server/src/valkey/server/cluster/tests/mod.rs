@@ -1,9 +1,9 @@
 //! Unit tests of version differences, on a single cluster node that is fed packets.
 
 use super::node::{BusLinkState, NodeFailureFlag};
-use super::packet::{Gossip, Packet, PacketBody};
+use super::packet::{GossipEntry, Packet, PacketBody};
 use super::*;
-use crate::valkey::{Behaviour, BusKind, Config, MessagePayloads, RandomSource};
+use crate::valkey::{Behaviour, BusKind, Config, MessagePayloadStore, RandomSource};
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId};
 
 mod votes;
@@ -37,7 +37,7 @@ struct TestNode {
     behaviour: &'static Behaviour,
     config: Config,
     now: Time,
-    payloads: MessagePayloads,
+    payloads: MessagePayloadStore,
     chance: TestRandom,
     effects: Vec<Effect>,
 }
@@ -49,7 +49,7 @@ impl TestNode {
             B => Vec::new(),
             _ => vec![(HashSlot(node), HashSlot(node))],
         };
-        let spec = ClusterSpec {
+        let spec = InitialClusterLayout {
             slots: (0..nodes).map(slot).collect(),
             replica_of: (0..nodes).map(|n| (NodeId(n) == B).then_some(A)).collect(),
             alone: vec![false; usize::from(nodes)],
@@ -70,7 +70,7 @@ impl TestNode {
                 ..Config::default()
             },
             now: Time::ZERO + Duration::secs(100),
-            payloads: MessagePayloads::default(),
+            payloads: MessagePayloadStore::default(),
             chance: TestRandom::new(),
             effects: Vec::new(),
         }
@@ -125,7 +125,7 @@ impl TestNode {
     /// Delivers a PING from `sender` that gossips about `node`.
     fn receive_gossip(&mut self, sender: NodeId, node: NodeId, health: NodeFailureFlag) {
         self.payloads.packets.draft.begin(self.cluster.nodes.len());
-        self.payloads.packets.draft.push(Gossip {
+        self.payloads.packets.draft.push(GossipEntry {
             node,
             health,
             pong_received: (self.now.0 / 1_000_000_000) as u32,
