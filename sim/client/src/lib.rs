@@ -24,12 +24,13 @@ pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, In
 pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommandInfo, WaitReason};
 pub use policy::{
-    Backoff, ClusterPolicy, DialBreaker, DialRound, DialSchedule, DisconnectAction,
-    DiscoveryMethod, EpochPolicy, ErrorAction, InitialTargetNode, KeepalivePolicy, PipelineRetry,
-    Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection, RedirectScope,
-    RefreshPolicy, RefreshTarget, RefreshTrigger, RetriedCommands, RetryBudget, RetryTarget,
-    SelfRedirectAction, SentinelOrder, SentinelPolicy, SubscriptionHandling,
-    SurfacedRedirectHandling, TimeoutAction,
+    Backoff, ClusterClientPolicy, ConnectAttemptPolicy, ConnectBackoffScope, ConnectCircuitBreaker,
+    DisconnectAction, ErrorAction, InitialTargetNode, InternalQueryConnMode, KeepalivePolicy,
+    PipelineResendScope, Policy, PrimaryAddressQuery, ReadFrom, RedirectAction,
+    RedirectConnectionMode, RedirectEpochPolicy, RedirectScope, RefreshPolicy, RefreshTrigger,
+    RetryBudget, RetryTarget, RetryableCommands, SelfRedirectAction, SentinelClientPolicy,
+    SentinelQueryOrder, SlotMapRefreshTarget, SubscriptionHandling, SurfacedRedirectHandling,
+    TimeoutAction,
 };
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};

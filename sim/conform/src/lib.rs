@@ -8,7 +8,7 @@
 //! - A recording of standalone servers is replayed step by step on the [`harness`], which also
 //!   drives the model's servers in tests.
 //! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
-//!   [`sentinels`], and for a live run by an [`ReferenceModelRuns`] and by [`distributions`].
+//!   [`sentinels`], and for a live run by a [`ReferenceModelRuns`] and by [`distributions`].
 //! - [`live`] starts real servers in real time, runs a scenario on them and records it.
 //! - [`virtual_time`] compares many runs of the model and of real servers in the same simulation.
 

@@ -264,7 +264,6 @@ impl serde::Serialize for Duration {
 
 impl<'de> serde::Deserialize<'de> for Duration {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        #[serde(rename = "Visitor")]
         struct DurationVisitor;
         impl serde::de::Visitor<'_> for DurationVisitor {
             type Value = Duration;

@@ -12,16 +12,16 @@ use rebound_engine::Time;
 use rebound_scenario::results::{RedirectChainHop, RedirectEndpoints};
 use rebound_scenario::scenario::Plan;
 
-pub(super) struct Bounce {
+pub(super) struct BounceCheck {
     plan: Arc<Plan>,
     max_hops: u32,
 }
 
-impl Check for Bounce {
+impl Check for BounceCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> Bounce {
-        Bounce {
+    fn new(plan: &Arc<Plan>) -> BounceCheck {
+        BounceCheck {
             plan: plan.clone(),
             max_hops: plan.checks.bounce.max_hops,
         }
@@ -45,7 +45,7 @@ impl Check for Bounce {
     }
 }
 
-impl Bounce {
+impl BounceCheck {
     /// Reports `chain` if it is too long. `issued` is `None` if the command is unfinished.
     fn judge(
         &self,

@@ -55,7 +55,7 @@ impl AcknowledgedCommand {
 /// The number of commands that are kept unpacked.
 const RECENT_COMMANDS: usize = 1 << 17;
 
-pub(super) struct LostWrite {
+pub(super) struct LostWriteCheck {
     plan: Arc<Plan>,
     /// The commands before `recent`, in about seven bytes each. None can be dropped, because a
     /// restart can lose a write of any age.
@@ -63,11 +63,11 @@ pub(super) struct LostWrite {
     recent: Vec<AcknowledgedCommand>,
 }
 
-impl Check for LostWrite {
+impl Check for LostWriteCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> LostWrite {
-        LostWrite {
+    fn new(plan: &Arc<Plan>) -> LostWriteCheck {
+        LostWriteCheck {
             plan: plan.clone(),
             older: PackedRows::default(),
             recent: Vec::new(),
@@ -159,7 +159,7 @@ impl Check for LostWrite {
     }
 }
 
-impl LostWrite {
+impl LostWriteCheck {
     #[cold]
     fn pack(&mut self) {
         for acknowledged in self.recent.drain(..) {

@@ -53,7 +53,7 @@ pub use stale_values::{DetectedStaleRead, StaleReadDetector};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use self::bounce::Bounce;
+use self::bounce::BounceCheck;
 use self::chains::{RedirectChain, RedirectChains};
 use self::connection_storm::ConnectionStormCheck;
 use self::diverged_replica::DivergedReplicaCheck;
@@ -66,7 +66,7 @@ use self::false_quorum::FalseQuorumCheck;
 use self::inconsistent_slots::InconsistentSlotsCheck;
 use self::linearizability::LinearizabilityCheck;
 use self::lost_message::LostMessageCheck;
-use self::lost_write::LostWrite;
+use self::lost_write::LostWriteCheck;
 use self::missing_redirect::MissingRedirectCheck;
 use self::no_primary::NoPrimaryCheck;
 use self::orphaned_replica::OrphanedReplicaCheck;
@@ -398,11 +398,11 @@ impl CheckState {
     }
 }
 
-/// Generates [`Checks`] from pairs of a `AllChecksConfig` field and a type named like its `CheckId`.
+/// Generates [`Checks`] from each check's `AllChecksConfig` field, `CheckId` variant and type.
 /// The dispatch is static, so each call site compiles only the checks that subscribe to its kind of
 /// event.
 macro_rules! checks {
-    ($($field:ident: $Check:ident;)*) => {
+    ($($field:ident: $Id:ident, $Check:ident;)*) => {
         /// All checks of a run.
         pub struct Checks {
             $(
@@ -422,7 +422,7 @@ macro_rules! checks {
                 let mut wanted = CheckState::SUBSCRIPTIONS;
                 $(
                     let enabled = plan.checks.$field.enabled
-                        && judged(CheckId::$Check)
+                        && judged(CheckId::$Id)
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));
                     if enabled {
@@ -480,35 +480,35 @@ macro_rules! checks {
         /// Fails to compile if a `CheckId` has no check. The runner and undecided checks report
         /// `BudgetExceeded`, and the world reports `ServerCrash`.
         const _: fn(CheckId) = |check| match check {
-            $(CheckId::$Check)|* | CheckId::BudgetExceeded | CheckId::ServerCrash => {}
+            $(CheckId::$Id)|* | CheckId::BudgetExceeded | CheckId::ServerCrash => {}
         };
     };
 }
 
 checks! {
-    bounce: Bounce;
-    lost_write: LostWrite;
-    duplicate_write: DuplicateWriteCheck;
-    two_primaries: TwoPrimariesCheck;
-    no_primary: NoPrimaryCheck;
-    stuck_client: StuckClientCheck;
-    lost_message: LostMessageCheck;
-    undone_migration: UndoneMigrationCheck;
-    two_in_one_epoch: TwoInOneEpochCheck;
-    unvoted_election: UnvotedElectionCheck;
-    error_surfaced: ErrorSurfacedCheck;
-    connection_storm: ConnectionStormCheck;
-    stale_redirect: StaleRedirectCheck;
-    thundering_herd: ThunderingHerdCheck;
-    early_unblock: EarlyUnblockCheck;
-    stale_read: StaleReadCheck;
-    linearizability: LinearizabilityCheck;
-    orphaned_replica: OrphanedReplicaCheck;
-    false_quorum: FalseQuorumCheck;
-    diverged_replica: DivergedReplicaCheck;
-    overstated_wait: OverstatedWaitCheck;
-    inconsistent_slots: InconsistentSlotsCheck;
-    missing_redirect: MissingRedirectCheck;
+    bounce: Bounce, BounceCheck;
+    lost_write: LostWrite, LostWriteCheck;
+    duplicate_write: DuplicateWrite, DuplicateWriteCheck;
+    two_primaries: TwoPrimaries, TwoPrimariesCheck;
+    no_primary: NoPrimary, NoPrimaryCheck;
+    stuck_client: StuckClient, StuckClientCheck;
+    lost_message: LostMessage, LostMessageCheck;
+    undone_migration: UndoneMigration, UndoneMigrationCheck;
+    two_in_one_epoch: TwoInOneEpoch, TwoInOneEpochCheck;
+    unvoted_election: UnvotedElection, UnvotedElectionCheck;
+    error_surfaced: ErrorSurfaced, ErrorSurfacedCheck;
+    connection_storm: ConnectionStorm, ConnectionStormCheck;
+    stale_redirect: StaleRedirect, StaleRedirectCheck;
+    thundering_herd: ThunderingHerd, ThunderingHerdCheck;
+    early_unblock: EarlyUnblock, EarlyUnblockCheck;
+    stale_read: StaleRead, StaleReadCheck;
+    linearizability: Linearizability, LinearizabilityCheck;
+    orphaned_replica: OrphanedReplica, OrphanedReplicaCheck;
+    false_quorum: FalseQuorum, FalseQuorumCheck;
+    diverged_replica: DivergedReplica, DivergedReplicaCheck;
+    overstated_wait: OverstatedWait, OverstatedWaitCheck;
+    inconsistent_slots: InconsistentSlots, InconsistentSlotsCheck;
+    missing_redirect: MissingRedirect, MissingRedirectCheck;
 }
 
 impl Checks {

@@ -127,7 +127,6 @@ struct TimeRange {
 
 impl<'de> Deserialize<'de> for ClientStartWindow {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        #[serde(rename = "ArrivalVisitor")]
         struct StartWindowVisitor;
         impl<'de> Visitor<'de> for StartWindowVisitor {
             type Value = ClientStartWindow;

@@ -188,7 +188,7 @@ pub enum Command {
     Hello(SentinelHelloId),
     /// `SENTINEL …`, to a Sentinel.
     Sentinel(SentinelQuery),
-    /// An external client's command, whose arguments a [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores and
+    /// An external client's command, whose arguments an [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores and
     /// executes.
     Module(CommandKind, ExternalRequestId),
     /// The empty line with which a loading replica keeps its link alive.

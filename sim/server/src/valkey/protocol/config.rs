@@ -105,19 +105,19 @@ pub struct Config {
     pub turn_time: Duration,
     /// The time to write and send a snapshot.
     #[serde(deserialize_with = "load_time::read")]
-    #[schemars(with = "LoadTime")]
+    #[schemars(with = "LoadTimeSchema")]
     pub snapshot_save: Duration,
     /// The time that a replica takes to load a snapshot. If it is 50 ms or more, the replica
     /// answers `-LOADING` meanwhile.
     #[serde(deserialize_with = "load_time::read")]
-    #[schemars(with = "LoadTime")]
+    #[schemars(with = "LoadTimeSchema")]
     pub snapshot_load: Duration,
     /// The time from a restart until the server accepts connections.
     pub boot: Duration,
     /// The time that a restarted server then takes to load its dataset, if it has one. If it is 50
     /// ms or more, the server answers `-LOADING` meanwhile.
     #[serde(deserialize_with = "load_time::read")]
-    #[schemars(with = "LoadTime")]
+    #[schemars(with = "LoadTimeSchema")]
     pub dataset_load: Duration,
     /// The dataset and replication ID that survive a restart, as in an RDB file. The role always
     /// comes from the configuration file: that of the run's start or of the last `CONFIG REWRITE`.
@@ -268,7 +268,7 @@ macro_rules! field {
     (set Keyword $field:expr, $setting:expr) => {
         $field = variant($setting.value)
     };
-    (set SavePointList $field:expr, $setting:expr) => {
+    (set SavePoints $field:expr, $setting:expr) => {
         $field = Some(SavePointList::unpack($setting.bits()))
     };
     (set BufferLimit $field:expr, $setting:expr) => {
@@ -301,7 +301,7 @@ macro_rules! field {
     (get Keyword $field:expr) => {
         ConfigFieldValue::Number($field as u64)
     };
-    (get SavePointList $field:expr) => {
+    (get SavePoints $field:expr) => {
         ConfigFieldValue::Lines($field.iter().flat_map(SavePointList::lines).collect())
     };
     (get BufferLimit $field:expr) => {
@@ -399,7 +399,7 @@ parameters! {
     ClientOutputBufferLimit "client-output-buffer-limit" client_output_buffer_limit BufferLimit;
     Appendonly "appendonly" appendonly YesNo;
     Appendfsync "appendfsync" appendfsync Keyword(<AppendFsync as VariantNames>::VARIANTS);
-    Save "save" save SavePointList;
+    Save "save" save SavePoints;
     ShutdownOnSigterm "shutdown-on-sigterm" shutdown_on_sigterm ShutdownOptions;
 }
 

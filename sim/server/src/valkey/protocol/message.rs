@@ -291,7 +291,7 @@ pub enum Reply {
     DualChannelSync,
     /// A Sentinel's reply or event.
     Sentinel(SentinelReply),
-    /// The reply to an external client's request, which a [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores.
+    /// The reply to an external client's request, which an [`ExternalCommandHandler`](crate::valkey::ExternalCommandHandler) stores.
     Module(ExternalRequestId),
     /// `sunsubscribe`, pushed to a subscriber of this shard channel when its slot changes owner.
     Unsubscribed(u32),
