@@ -69,10 +69,24 @@ pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), 
         }
         return Ok(());
     }
+    check_model_can_run(plan, behaviour, "run this scenario with --server PATH")
+}
+
+/// Checks that the model has all that `plan` needs. `remedy` says how to run it on real servers.
+pub fn check_model_can_run(
+    plan: &Plan,
+    behaviour: &'static Behaviour,
+    remedy: &str,
+) -> Result<(), Failure> {
     check_modelled(&plan.overrides)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
     plan.check_shutdown_options(behaviour).map_err(refuse)?;
-    plan.needs_real_servers().map_or(Ok(()), |place| Err(refuse(format!("{place}: the model has no logs, files, wall clock or raw commands; run this scenario with --server PATH"))))
+    let Some(place) = plan.needs_real_servers() else {
+        return Ok(());
+    };
+    Err(refuse(format!(
+        "{place}: the model has no logs, files, wall clock or raw commands; {remedy}"
+    )))
 }
 
 /// The input that a scenario argument refers to.

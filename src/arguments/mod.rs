@@ -18,8 +18,8 @@ mod window;
 pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_runnable, load, load_plan,
-    report_all,
+    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_model_can_run, check_runnable, load,
+    load_plan, report_all,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};

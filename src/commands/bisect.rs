@@ -10,7 +10,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
 
 use crate::arguments::{
-    BehaviourArgument, JobsArgument, SeedRange, check_parser, check_runnable, load_plan,
+    BehaviourArgument, JobsArgument, SeedRange, check_model_can_run, check_parser, load_plan,
     parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
@@ -41,12 +41,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let named = arguments.behaviour.find()?;
     let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
     let behaviour = named.unwrap_or(plan.behaviour);
-    check_runnable(&plan, behaviour).map_err(|Failure { message, .. }| {
-        Failure::usage(format!(
-            "{message}; bisect runs only the model, but `rebound compare` can run the scenario on \
-             several real builds"
-        ))
-    })?;
+    let remedy = "bisect runs only the model, but `rebound compare` can run several real builds";
+    check_model_can_run(&plan, behaviour, remedy)?;
     let version = named.map(|it| format!(" --behaviours {}", shell_word(it.name)));
     let suggest = format!(
         "rebound compare {} --suggest{}",

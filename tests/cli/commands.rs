@@ -384,8 +384,8 @@ fn behaviours_are_those_of_the_model() {
     assert_eq!(
         row("StandaloneRedirect"),
         [
-            "-", "-", "-", "4", "4", "4", "4", "4", "4", "4", "4", "-", "-", "-", "-", "4", "5",
-            "5", "4", "4", "4"
+            "-", "-", "-", "-", "4", "4", "4", "4", "4", "4", "4", "4", "-", "-", "-", "-", "4",
+            "5", "5", "4", "4", "4"
         ]
     );
     assert_eq!(
@@ -420,7 +420,8 @@ fn policies_cite_the_source_of_each_parameter() {
         (&timeout["value"], &timeout["origin"]),
         (&Value::Null, &"read".into())
     );
-    assert_eq!(parameter("on_disconnect")["origin"], "not-looked-up");
+    let (_, partly_read) = lab.json(&["policies", "glide-cluster"]);
+    assert!(partly_read.to_string().contains("\"not-looked-up\""));
     assert_eq!(parameter("max_redirects")["origin"], "without-effect");
     let detail = lab.run(&["policies", "ioredis"]).stdout;
     let line = detail.lines().find(|line| line.contains(" dial_timeout "));

@@ -286,8 +286,9 @@ fn a_small_sample_refutes_a_share_or_does_not_judge_it() {
 
 #[test]
 fn surprising_combinations_get_a_warning_that_names_the_fix() {
-    let mut unverified = case("sentinel-undoes-failover");
-    unverified["clients"][0]["policy"] = json!("redis-rs-sentinel");
+    let crash = json!({"at": "1s", "do": {"crash": {"node": "a"}}});
+    let mut unverified = cluster(json!({"timeline": [crash]}));
+    unverified["clients"][0]["policy"] = json!("glide-cluster");
     let mut lettuce = case("lettuce-ignores-sentinel");
     lettuce["clients"][0]["count"] = json!(2);
     for (scenario, parts) in [
@@ -307,7 +308,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             case("orphaned-replicas"),
             ["7.2.4 is simulated as 7.2.7", "rebound behaviours"],
         ),
-        (unverified, ["nobody looked up", "dial_timeout"]),
+        (unverified, ["nobody looked up", "dial_attempts"]),
     ] {
         assert_says(&run(&scenario).stdout, usize::MAX, &parts);
     }
@@ -467,7 +468,7 @@ fn a_replica_that_does_not_replicate_is_a_finding() {
 
 #[test]
 fn the_answer_comes_first_and_fits_a_screen() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let text = lab.run(&["run", SLOW]).stdout;
     let answer = "13 of 35 clients were bounced between old and new for 2s (up to 6,921 redirects \
                   for one command).";

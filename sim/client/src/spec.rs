@@ -138,8 +138,8 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
     for (name, is_zero) in [
         ("dial_round.dials", policy.dials_per_round() == 0),
         (
-            "dial_breaker.after",
-            breaker.is_some_and(|it| it.after == 0),
+            "dial_breaker.failures",
+            breaker.is_some_and(|it| it.failures == 0),
         ),
         (
             "dial_breaker.probe_every",
@@ -406,7 +406,7 @@ mod tests {
         };
         rejects(|p, _| p.dial_round = Some(round), "dial_round.dials");
         let breaker = ConnectCircuitBreaker {
-            after: 1,
+            failures: 1,
             probe_every: Duration::ZERO,
         };
         rejects(|p, _| p.dial_breaker = Some(breaker), "probe_every");

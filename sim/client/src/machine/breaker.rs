@@ -49,7 +49,7 @@ impl Client {
         let breaker = &mut self.breakers[index];
         if breaker.probe_at.is_none() {
             breaker.failed_rounds += 1;
-            breaker.probe_at = (breaker.failed_rounds >= policy.after).then_some(now);
+            breaker.probe_at = (breaker.failed_rounds >= policy.failures).then_some(now);
         }
     }
 

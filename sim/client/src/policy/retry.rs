@@ -58,7 +58,7 @@ pub struct ConnectAttemptPolicy {
 #[serde(rename = "DialBreaker")]
 pub struct ConnectCircuitBreaker {
     /// The number of failed rounds, since the last successful probe, that opens the breaker.
-    pub after: u32,
+    pub failures: u32,
     /// The interval between probes.
     pub probe_every: Duration,
 }

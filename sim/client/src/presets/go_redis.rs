@@ -181,9 +181,9 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
 /// cluster, and its breaker opens after as many failed rounds.
 const PROCESSORS: u32 = 2;
 
-const fn breaker(after: u32) -> ConnectCircuitBreaker {
+const fn breaker(failures: u32) -> ConnectCircuitBreaker {
     ConnectCircuitBreaker {
-        after,
+        failures,
         probe_every: Duration::secs(1),
     }
 }

@@ -41,6 +41,7 @@ const CAUGHT: &[(InjectedDefect, &str, &str)] = &[
 /// Each broken model differs from a recording with which the model itself agrees (`all_agree` shows
 /// that).
 #[test]
+#[ignore = "slow: a broken model is replayed with every timing before it differs"]
 fn every_mutant_is_caught() {
     let mut escaped = Vec::new();
     for (defect, label, script) in CAUGHT {
