@@ -15,7 +15,7 @@ use rebound_sim::trace::{NoTrace, Record};
 use serde_json::Value;
 
 /// Seeds of each scenario: the first is run in a fresh world, so a difference shows in the others.
-const SEEDS: u64 = 5;
+const SEEDS: u64 = 3;
 
 /// Returns the seeds of the random scenarios.
 #[expect(

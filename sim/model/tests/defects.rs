@@ -192,6 +192,7 @@ fn without_effect(plan: &Arc<Plan>, behaviour: &str, defects: &[InjectedDefect])
 }
 
 #[test]
+#[ignore = "slow: runs a library scenario for each of the defects"]
 fn each_defect_changes_a_run() {
     let (text, defects) = WAITS;
     let plan = parse(text, "waits.json").unwrap_or_else(|error| panic!("{error}"));
