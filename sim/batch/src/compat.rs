@@ -24,6 +24,7 @@ pub mod bisect {
 }
 
 pub mod cause {
+    pub use crate::cause::RootCauseReport as CauseReport;
     pub use crate::cause::{
         RandomChoiceAblation as ChoiceTried, ReproductionRatePoint as Point,
         RootCauseInterval as Turn, TimelineStepAblation as StepTried,
@@ -32,6 +33,7 @@ pub mod cause {
 }
 
 pub mod check {
+    pub use crate::check::RegressionCheckOptions as CheckOptions;
     pub use crate::check::{
         FileLocation as Location, InputFileError as Mistake, RegressionCheckResults as Checks,
         RegressionTask as Item, RegressionTaskKind as What, RegressionTaskResult as Judged,
@@ -80,6 +82,7 @@ pub mod shrink {
 }
 
 pub mod swarm {
+    pub use crate::swarm::FaultSearchOptions as SwarmOptions;
     pub use crate::swarm::FaultSearchReport as SwarmReport;
     pub use crate::swarm::{
         FaultSearchFinding as Find, FaultSearchResult as Swarmed, MinimalFaultSet as Way,

@@ -128,3 +128,7 @@ impl ObservedRun {
         self.record_reply(at, ends, link, what);
     }
 }
+
+pub mod answer {
+    pub use crate::answer::UnmodelledReply as UnknownReply;
+}

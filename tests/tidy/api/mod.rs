@@ -100,8 +100,9 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
             }
             "variant" | "field" if was_exhaustive.contains(owner) => {
                 let is_new = !released_member(&promised, subject, keyword);
-                let short_owner = owner.rsplit("::").next().unwrap_or(owner);
-                if is_new && !is_listed(changelog, short_owner, member) {
+                let short_owner = last_segment(owner);
+                let mut names = aliases.paths_of(owner).map(last_segment);
+                if is_new && !names.any(|name| is_listed(changelog, name, member)) {
                     breaks.push(format!(
                         "new {keyword} of an exhaustive type: {subject}; \
                          if it cannot be avoided, list `{short_owner}::{member}` in CHANGELOG.md"
@@ -117,6 +118,10 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
     let new_types = exhaustive_new_types.into_iter();
     breaks.extend(new_types.map(|path| format!("new type without #[non_exhaustive]: {path}")));
     breaks
+}
+
+fn last_segment(path: &str) -> &str {
+    path.rsplit("::").next().unwrap_or(path)
 }
 
 /// Returns whether the changelog has `Owner::member` or `Owner::{other, member}`.
@@ -136,11 +141,12 @@ fn released_member(promised: &BTreeSet<String>, subject: &str, keyword: &str) ->
 
 /// Renamed types without a public path, and renamed generic parameters. Released signatures show
 /// these names, but no program can write them.
-const UNNAMEABLE: [(&str, &str); 4] = [
+const UNNAMEABLE: [(&str, &str); 5] = [
     ("MOST", "MAX"),
-    ("Mark", "FindingMark"),
-    ("Often", "OutcomeOccurrences"),
-    ("Progress", "CommandProgress"),
+    ("Mark", "TimelineFindingMarker"),
+    ("MemberState", "ClusterStateReport"),
+    ("Often", "CommandOutcomeStats"),
+    ("Progress", "CommandEventKind"),
 ];
 
 /// The canonical path of each type that has several public paths.
@@ -152,6 +158,12 @@ impl<'a> Aliases<'a> {
         let aliases = lines.filter(|(_, keyword, _)| *keyword == "is");
         let aliases = aliases.map(|(path, _, target)| (path, target));
         Aliases(aliases.chain(UNNAMEABLE).collect())
+    }
+
+    /// Returns a type's canonical path and its other paths.
+    fn paths_of(&self, canonical: &'a str) -> impl Iterator<Item = &'a str> {
+        let others = self.0.iter().filter(move |(_, to)| **to == canonical);
+        others.map(|(path, _)| *path).chain([canonical])
     }
 
     /// Rewrites every path in `line`, so that a type compares equal after it has moved.
