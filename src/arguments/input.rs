@@ -17,7 +17,7 @@ use crate::arguments::stdin;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{ReportDocument, ReportDocumentKind};
+use crate::render::report::{ReportDocument, ReportPageKind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 10] = [
@@ -178,8 +178,8 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
         None => (schema, None),
     };
-    let is_named = |kind: &ReportDocumentKind| kind.schema().split('/').next() == Some(stem);
-    if let Some(kind) = ReportDocumentKind::iter().find(is_named) {
+    let is_named = |kind: &ReportPageKind| kind.schema().split('/').next() == Some(stem);
+    if let Some(kind) = ReportPageKind::iter().find(is_named) {
         if schema == kind.schema() {
             return parse(bytes, kind).map(ReportInput::Document);
         }
@@ -210,25 +210,25 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         };
         return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
     }
-    let names: Vec<_> = ReportDocumentKind::iter().map(|it| it.schema()).collect();
+    let names: Vec<_> = ReportPageKind::iter().map(|it| it.schema()).collect();
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {EXPECTED}"))
 }
 
-fn parse(bytes: &[u8], kind: ReportDocumentKind) -> Result<ReportDocument, String> {
+fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
     Ok(match kind {
-        ReportDocumentKind::Run => ReportDocument::Run(Box::new(RunPageData {
+        ReportPageKind::Run => ReportDocument::Run(Box::new(RunPageData {
             report: deserialize(bytes, kind)?,
             details: Err("only the run's report is known.".to_owned()),
             cause: None,
         })),
-        ReportDocumentKind::Sweep => ReportDocument::Sweep(Box::new(match strip_timing(bytes) {
+        ReportPageKind::Sweep => ReportDocument::Sweep(Box::new(match strip_timing(bytes) {
             None => deserialize(bytes, kind)?,
             Some(bytes) => deserialize(&bytes, kind)?,
         })),
-        ReportDocumentKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
-        ReportDocumentKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }
 
@@ -244,7 +244,7 @@ fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&report).ok()
 }
 
-fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportDocumentKind) -> Result<T, String> {
+fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportPageKind) -> Result<T, String> {
     serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",

@@ -22,7 +22,7 @@ pub use load::{
     load_plan, report_all,
 };
 pub use overrides::{OverrideArguments, check_modelled};
-pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};
+pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
 pub use servers::{ModelOrServerArguments, RealServerArguments};
 pub use window::{TimeWindowArguments, parse_wall_time};

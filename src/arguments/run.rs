@@ -15,7 +15,7 @@ use crate::output::print_message;
 
 /// `--behaviour` and `--set`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
-pub struct BehaviourArgument {
+pub struct BehaviourAndSetArguments {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
     #[arg(long, value_name = "NAME", alias = "behavior")]
     pub behaviour: Option<String>,
@@ -23,7 +23,7 @@ pub struct BehaviourArgument {
     pub overrides: OverrideArguments,
 }
 
-impl BehaviourArgument {
+impl BehaviourAndSetArguments {
     /// Returns the named behaviour, if any.
     pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
         self.behaviour.as_deref().map(behaviour_named).transpose()

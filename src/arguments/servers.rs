@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use clap::Args;
 use itertools::{Either, Itertools};
 use rebound_engine::{Duration, Time};
-use rebound_host::{DebuggerBreakpoint, ServerBinarySelection};
+use rebound_host::{DebuggerAttachPoint, ServerBinarySelection};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
@@ -135,7 +135,7 @@ impl RealServerArguments {
                     _ => logs.join(format!("server-{number}")),
                 });
             selection.breakpoint = (self.stop_at).map(|at| {
-                DebuggerBreakpoint::new(Time::ZERO + at, move |servers| {
+                DebuggerAttachPoint::new(Time::ZERO + at, move |servers| {
                     wait_for_debugger(at, servers)
                 })
             });

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::Error;
-use rebound_batch::stored::ScenarioRef;
+use rebound_batch::stored::CheckpointScenarioRef;
 use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
@@ -21,7 +21,7 @@ pub fn warn_if_other_model(subject: &str, model: &str) {
 /// Looks for a checkpoint's scenario at its path and in the built-in library.
 ///
 /// A missing or edited scenario only gets a warning, because the finished seeds are still valid.
-pub fn find_scenario(scenario: ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error> {
+pub fn find_scenario(scenario: CheckpointScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error> {
     let error = match scenario.load() {
         Ok(plan) => return Ok(Some(plan)),
         Err(error) => error,

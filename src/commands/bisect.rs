@@ -10,8 +10,8 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
 
 use crate::arguments::{
-    BehaviourArgument, JobsArgument, SeedRange, check_model_can_run, check_parser, load_plan,
-    parse_seed_range,
+    BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_parser,
+    load_plan, parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
@@ -29,7 +29,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: BehaviourAndSetArguments,
     /// The check to investigate [default: that of the first finding]
     #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
-    CheckVerdict, Counterexample, ExplorationBounds, ExploreEarlyStop, ExploreOptions,
+    CheckVerdict, Counterexample, EarlyStopDetails, ExplorationBounds, ExploreOptions,
     ExploreReport, ExploreStopReason, RequestedSearchBounds, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{portable_file_name, shell_path};
 
-use crate::arguments::{BehaviourArgument, JobsArgument, check_parser, load};
+use crate::arguments::{BehaviourAndSetArguments, JobsArgument, check_parser, load};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
@@ -23,7 +23,7 @@ pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: BehaviourAndSetArguments,
     /// Number of clients [default: as many as --states allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=8))]
     clients: Option<u8>,
@@ -151,7 +151,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
 }
 
 /// Explains why the search stopped, and estimates the cost of going deeper.
-fn describe_stop(arguments: &Arguments, stopped: ExploreEarlyStop) -> String {
+fn describe_stop(arguments: &Arguments, stopped: EarlyStopDetails) -> String {
     let why = match stopped.by {
         ExploreStopReason::States => format!("It reached --states {}.", arguments.states),
         ExploreStopReason::Memory => format!("It reached --memory {}.", arguments.memory),

@@ -14,7 +14,7 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    SummaryFigures, abridged, affected, chain, events, figure_rows, grouped, instant,
+    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, grouped, instant,
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::latency;
@@ -220,7 +220,7 @@ fn add_body(
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
-    let figures = SummaryFigures::of_run(report);
+    let figures = RunOrSweepMetrics::of_run(report);
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));

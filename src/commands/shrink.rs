@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use rebound_batch::shrink::RunSize;
+use rebound_batch::shrink::ShrinkSizeMetrics;
 use rebound_batch::{ShrinkOptions, ShrinkReport, files};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
@@ -101,7 +101,7 @@ fn text(
     text
 }
 
-fn size(size: &RunSize) -> String {
+fn size(size: &ShrinkSizeMetrics) -> String {
     format!(
         "{}, {}, {}, {}, {}, {}",
         count(size.clients, "client"),

@@ -6,7 +6,7 @@ use crate::arguments::{SeededRunArguments, TimeWindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::tui::{self, RecordingWindow};
+use crate::render::tui::{self, RecordedTraceWindow};
 
 /// Arguments of `rebound tui`.
 #[derive(Args)]
@@ -34,7 +34,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let chosen = chosen.map(|client| case.names().client_named(client));
     let chosen = chosen.transpose().map_err(Failure::usage)?;
     let (from, until) = arguments.window.times()?;
-    let window = RecordingWindow { from, until };
+    let window = RecordedTraceWindow { from, until };
     tui::check_terminal()?;
     let marks = if arguments.cause {
         cause::of(&case, out)?.marks()

@@ -1,6 +1,6 @@
 //! The workload on `rebound-engine`: a world with small events and one random stream per client.
 
-use rebound_engine::{Agenda, RunEndPhase, RunLimits, SimulatedSystem, Stop, TieBreak, Time};
+use rebound_engine::{Agenda, PostFaultPhase, RunLimits, SimulatedSystem, Stop, TieBreak, Time};
 
 use crate::dice::Dice;
 use crate::storm::{Answer, END, Node, Server, Storm};
@@ -71,7 +71,7 @@ impl SimulatedSystem for Cluster {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Agenda<Event>) {}
 
     /// The run has no settling phase after the load ends.
     fn settled(&self) -> bool {

@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use rebound_generate::Draw;
 use rebound_serve::{
     ClientAction, RealClientRecording, RequestReader, ServeEndReason, SessionConfig,
-    TimedClientAction,
+    TimedClientSocketAction,
 };
 use rebound_sim::scenario::{Plan, behaviour_named, parse};
 use rebound_sim::trace::Record;
@@ -138,12 +138,12 @@ pub(super) fn session(text: &str) -> RealClientRecording {
         all.extend(draw.once_in(3).then_some(ClientAction::Close { on }));
         let mut at_ns = 0;
         for action in all {
-            steps.push(TimedClientAction { at_ns, action });
+            steps.push(TimedClientSocketAction { at_ns, action });
             at_ns += draw.entry(&[0, 100_000, 2_000_000, 12_000_000]);
         }
     }
     let at_ns = *draw.entry(&[40_000_000, 300_000_000]);
-    steps.push(TimedClientAction {
+    steps.push(TimedClientSocketAction {
         at_ns,
         action: ClientAction::End(ServeEndReason::Stopped),
     });

@@ -46,20 +46,20 @@ pub mod check {
 pub mod compare {
     pub use crate::compare::DistributionSummary as Spread;
     pub use crate::compare::{
-        BehaviourComparison as Comparison, BehaviourResults as BehaviourColumn,
-        CompareCompletion as CompareOutcome, ComparisonTallies as SavedComparison,
+        BehaviourResults as BehaviourColumn, CompareCompletion as CompareOutcome,
+        ComparisonAccumulator as Comparison, ComparisonTallies as SavedComparison,
         ConfidenceMethod as IntervalMethod,
     };
     pub use crate::compare::{
-        CheckFindingCounts as CheckFound, CommandTimeSeries as Course, CompareResult as Compared,
-        MeanDifference as Difference, MetricUnit as Unit, MetricsSink as Measures,
+        CheckFindingCounts as CheckFound, CompareResult as Compared, MeanDifference as Difference,
+        MetricUnit as Unit, MetricsSink as Measures, RedirectPostponeTimeSeries as Course,
         RunMetrics as RunMeasures, TimeSeriesAccumulator as Series,
     };
 }
 
 pub mod mutate {
     pub use crate::mutate::{
-        Mutant as Tried, MutantOutcome as Outcome, ScenarioMutants as Mutated,
+        MutantOutcome as Outcome, MutantResult as Tried, ScenarioMutationResults as Mutated,
     };
 }
 
@@ -78,7 +78,7 @@ pub mod rediscover {
 }
 
 pub mod shrink {
-    pub use crate::shrink::RunSize as Size;
+    pub use crate::shrink::ShrinkSizeMetrics as Size;
 }
 
 pub mod swarm {

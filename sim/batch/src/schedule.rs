@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use rebound_engine::{RandomStreamValues, Schedule};
+use rebound_engine::{LegacyScheduleStream, Schedule};
 use rebound_sim::results::{RecordedRandomChoices, RegressionSeedFile};
 use rebound_sim::scenario::quoted;
 use serde::Deserialize;
@@ -140,13 +140,13 @@ fn convert(
 
 /// Returns the meaning that d236899 gave to the values of a stream. Returns `None` for Sentinel
 /// and cluster bus streams, on which the current model asks different questions.
-fn interpret(stream: &str, values: Vec<u64>) -> Option<RandomStreamValues> {
+fn interpret(stream: &str, values: Vec<u64>) -> Option<LegacyScheduleStream> {
     let (kind, _) = stream.split_once('/')?;
     let (_, purpose) = stream.rsplit_once('/')?;
     match (kind, purpose) {
-        ("net", _) | ("client", "workload") => Some(RandomStreamValues::Draws(values)),
+        ("net", _) | ("client", "workload") => Some(LegacyScheduleStream::Draws(values)),
         ("client", "arrival" | "policy") | ("node", "phase") | ("fault", _) | ("engine", "tie") => {
-            Some(RandomStreamValues::Offsets(values))
+            Some(LegacyScheduleStream::Offsets(values))
         }
         (_, _) => None,
     }

@@ -9,7 +9,7 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
-pub use crate::checkpoint::ScenarioRef;
+pub use crate::checkpoint::CheckpointScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
 use crate::compare::{CompareCheckpointState, CompareReport};
 use crate::error::Error;
@@ -47,7 +47,8 @@ pub struct SweepFromCheckpoints {
 
 /// Looks up a checkpoint's scenario. `Ok(None)` gives a report without `not_compared`, the one
 /// field that needs the scenario.
-pub type ScenarioLookup<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error>;
+pub type ScenarioLookup<'a> =
+    &'a dyn Fn(CheckpointScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error>;
 
 /// Returns whether `path` is a regular file with the schema of a checkpoint.
 pub fn is_checkpoint(path: &Path) -> bool {

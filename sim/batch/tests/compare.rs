@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{BehaviourComparison, BehaviourResults, MetricsSink};
+use rebound_batch::compare::{BehaviourResults, ComparisonAccumulator, MetricsSink};
 use rebound_engine::Schedule;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{self, Plan};
@@ -48,7 +48,7 @@ fn behaviour(name: &str) -> &'static Behaviour {
 fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourResults> {
     let plan = plan(name);
     let behaviours: Vec<_> = behaviours.iter().copied().map(behaviour).collect();
-    let mut comparison = BehaviourComparison::new(&behaviours);
+    let mut comparison = ComparisonAccumulator::new(&behaviours);
     let mut runners: Vec<ScenarioRunner> = behaviours
         .iter()
         .map(|behaviour| ScenarioRunner::new(plan.clone(), behaviour))

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use rebound_batch::mutate::{MutantOutcome, ScenarioMutants};
+use rebound_batch::mutate::{MutantOutcome, ScenarioMutationResults};
 use rebound_batch::{Error, MutateOptions, MutateProgress, ProgressListener, Seeds, mutate};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::InjectedDefect;
@@ -37,7 +37,7 @@ fn options(expect: &str, defects: &[InjectedDefect], threads: usize) -> MutateOp
     }
 }
 
-fn tried(expect: &str, defects: &[InjectedDefect], threads: usize) -> ScenarioMutants {
+fn tried(expect: &str, defects: &[InjectedDefect], threads: usize) -> ScenarioMutationResults {
     let report = mutate(&options(expect, defects, threads), &mut ());
     let mut scenarios = report.unwrap_or_else(|error| panic!("{error}")).scenarios;
     scenarios.remove(0)

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::shrink::RunSize;
+use rebound_batch::shrink::ShrinkSizeMetrics;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{
     Error, ProgressListener, RootCauseReport, ShrinkOptions, ShrinkProgress, ShrinkReport, cause,
@@ -54,7 +54,7 @@ fn issue_821_is_one_client_and_one_failover() {
     let report = shrunk("handover-slow", "8.0.0-rc1", 1, 2);
     assert!(report.complete);
     assert_eq!(report.same.hops.as_deref(), Some("A B A"));
-    let RunSize {
+    let ShrinkSizeMetrics {
         clients,
         nodes,
         steps,

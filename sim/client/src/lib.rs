@@ -29,7 +29,7 @@ pub use policy::{
     PipelineResendScope, Policy, PrimaryAddressQuery, ReadFrom, RedirectAction,
     RedirectConnectionMode, RedirectEpochPolicy, RedirectScope, RefreshPolicy, RefreshTrigger,
     RetryBudget, RetryTarget, RetryableCommands, SelfRedirectAction, SentinelClientPolicy,
-    SentinelQueryOrder, SlotMapRefreshTarget, SubscriptionHandling, SurfacedRedirectHandling,
+    SentinelQueryOrder, SlotMapRefreshTarget, SubscribeReplyPolicy, SurfacedRedirectHandling,
     TimeoutAction,
 };
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};

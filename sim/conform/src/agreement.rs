@@ -45,7 +45,7 @@ pub enum ConformanceOutcome {
     /// The model matches the recording.
     Agrees,
     /// The model differs from the recording.
-    Differs(Vec<ModelDifference>),
+    Differs(Vec<ModelVsRecordingMismatch>),
     /// The aspect could not be compared.
     NotCompared {
         /// The reason.
@@ -56,7 +56,7 @@ pub enum ConformanceOutcome {
 /// One difference between a recording and the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename = "Difference")]
-pub struct ModelDifference {
+pub struct ModelVsRecordingMismatch {
     /// Milliseconds since the start of the recording.
     pub at_ms: f64,
     /// The behaviour of the real servers.
@@ -123,7 +123,7 @@ pub fn format_observations(observations: &[ComparedAspect]) -> String {
 }
 
 /// Appends differences in three columns: time, recording, model.
-fn append_differences(differences: &[ModelDifference], table: &mut String) {
+fn append_differences(differences: &[ModelVsRecordingMismatch], table: &mut String) {
     let recorded: Vec<String> = differences.iter().map(|d| sanitize(&d.recorded)).collect();
     let width = recorded.iter().map(|recorded| recorded.chars().count());
     let width = width.max().unwrap_or(0).max("recorded".len());
@@ -146,7 +146,7 @@ pub(crate) fn sanitize(text: &str) -> String {
 pub(crate) fn observation(
     what: impl Into<String>,
     compared: usize,
-    differences: impl IntoIterator<Item = ModelDifference>,
+    differences: impl IntoIterator<Item = ModelVsRecordingMismatch>,
 ) -> ComparedAspect {
     let differences = Vec::from_iter(differences);
     ComparedAspect {
@@ -173,8 +173,8 @@ pub(crate) fn difference(
     at_ms: f64,
     recorded: impl Into<String>,
     model: impl Into<String>,
-) -> ModelDifference {
-    ModelDifference {
+) -> ModelVsRecordingMismatch {
+    ModelVsRecordingMismatch {
         at_ms,
         recorded: recorded.into(),
         model: model.into(),
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn differences_stand_side_by_side() {
-        let difference = ModelDifference {
+        let difference = ModelVsRecordingMismatch {
             at_ms: 12.345,
             recorded: "+OK".to_owned(),
             model: "-READONLY".to_owned(),

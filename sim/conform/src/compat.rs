@@ -11,8 +11,8 @@ use crate::{ComparedAspect, LiveFindings, ObservedRun, ReferenceModelRuns};
 
 pub mod root {
     pub use crate::{
-        ComparedAspect as Observation, ModelAgreement as Agreement, ModelDifference as Difference,
-        ReferenceModelRuns as Envelope,
+        ComparedAspect as Observation, ModelAgreement as Agreement,
+        ModelVsRecordingMismatch as Difference, ReferenceModelRuns as Envelope,
     };
     pub use crate::{
         ConformanceOutcome as Outcome, LiveFindings as Judged, ObservedHandshake as Exchange,
@@ -37,14 +37,14 @@ pub mod recording {
 
 pub mod cluster {
     pub use crate::cluster::{
-        AssumedSampleCoverage as Known, ClusterHistory as Story, ClusterMilestone as Milestone,
-        ClusterMilestoneKind as What, ClusterTraceSink as Kept, CommandWithReplies as Op,
+        ClusterHistory as Story, ClusterMilestoneKind as What, ClusterNodeEvent as Milestone,
+        ClusterTraceSink as Kept, CommandHopReply as Step, CommandWithReplies as Op,
         FactSets as Sets, ManualFailoverHistory as Run, ManualFailoverMilestone as Mark,
-        RedirectChainReply as Step, bus_paths as paths_of, compare_distributions as distributions,
-        compare_histories as against, compare_manual_failovers as observations,
-        compare_manual_recording as observe, compare_recordings as together, fact_sets as sets,
-        has_topology as describes_itself, histories as stories, live_history as driven,
-        read_manual_failover as read,
+        RecordedRunsCompleteness as Known, bus_paths as paths_of,
+        compare_distributions as distributions, compare_histories as against,
+        compare_manual_failovers as observations, compare_manual_recording as observe,
+        compare_recordings as together, fact_sets as sets, has_topology as describes_itself,
+        histories as stories, live_history as driven, read_manual_failover as read,
     };
 }
 
@@ -75,7 +75,7 @@ pub mod trampoline {
 
 pub mod verdict {
     pub use crate::live::verdict::{
-        FindingConfirmation as Verdict, LiveVerifiedFindings as FindingJudged,
+        FindingConfirmation as Verdict, FindingsWithLiveVerdict as FindingJudged,
         aborted_run as no_end, check_replies as sound, judge_findings as findings,
     };
 }

@@ -24,7 +24,8 @@ mod replay;
 pub mod virtual_time;
 
 pub use agreement::{
-    ComparedAspect, ConformanceOutcome, ModelAgreement, ModelDifference, format_observations,
+    ComparedAspect, ConformanceOutcome, ModelAgreement, ModelVsRecordingMismatch,
+    format_observations,
 };
 pub use dispatch::compare_recording;
 pub use observe::envelope::ReferenceModelRuns;

@@ -2,7 +2,7 @@
 //! received a hundred pings. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    Distribution, Duration, PostFaultPhase, Probability, RunLimits, Scheduler, SimulatedSystem,
     StopReason, StreamId, TieBreak, Time,
 };
 
@@ -60,7 +60,7 @@ impl SimulatedSystem for Peers {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.heard.iter().any(|heard| *heard >= 100)

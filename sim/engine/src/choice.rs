@@ -209,8 +209,8 @@ impl Serialize for Schedule {
 
 impl<'de> Deserialize<'de> for Schedule {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Schedule, D::Error> {
-        struct ScheduleVisitor;
-        impl<'de> serde::de::Visitor<'de> for ScheduleVisitor {
+        struct ChoiceScheduleVisitor;
+        impl<'de> serde::de::Visitor<'de> for ChoiceScheduleVisitor {
             type Value = Schedule;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -233,7 +233,7 @@ impl<'de> Deserialize<'de> for Schedule {
                 Ok(Schedule { choices })
             }
         }
-        from.deserialize_map(ScheduleVisitor)
+        from.deserialize_map(ChoiceScheduleVisitor)
     }
 }
 

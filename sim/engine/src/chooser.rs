@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::choice::{RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
 use crate::distribution::Distribution;
-use crate::positional::{LegacyScheduleImport, RandomStreamValues};
+use crate::positional::{LegacyScheduleImport, LegacyScheduleStream};
 use crate::prefetch;
 use crate::probability::Probability;
 use crate::replay::{
@@ -174,7 +174,7 @@ impl RandomChooser {
 
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
     /// names. Every other choice takes its default. Call this before the first draw.
-    pub fn import(&mut self, streams: BTreeMap<String, RandomStreamValues>) {
+    pub fn import(&mut self, streams: BTreeMap<String, LegacyScheduleStream>) {
         let recording = RandomChoiceLog::default();
         self.mode = ReplayableRngMode::Importing(LegacyScheduleImport { streams, recording });
     }
@@ -390,7 +390,7 @@ impl RandomChooser {
         generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
         generator.fill_bytes(self.batches[index].0.as_flattened_mut());
         if let ReplayableRngMode::Importing(import) = &self.mode
-            && let Some(RandomStreamValues::Draws(draws)) =
+            && let Some(LegacyScheduleStream::Draws(draws)) =
                 import.streams.get(&self.names[index].name)
         {
             let draws = draws.iter().skip(*batches as usize * usize::from(DRAWS));
@@ -429,8 +429,10 @@ impl RandomChooser {
                 let stream = streams.get(&self.names[index].name);
                 let answer = match stream.filter(|stream| position < stream.as_slice().len()) {
                     None => return recording.count_default(subject, topic, spec),
-                    Some(RandomStreamValues::Draws(_)) => drawn,
-                    Some(RandomStreamValues::Offsets(offsets)) => spec.at_offset(offsets[position]),
+                    Some(LegacyScheduleStream::Draws(_)) => drawn,
+                    Some(LegacyScheduleStream::Offsets(offsets)) => {
+                        spec.at_offset(offsets[position])
+                    }
                 };
                 recording.record((self.now, subject), topic, spec, answer);
                 answer
@@ -636,10 +638,13 @@ mod tests {
         // More than one batch.
         let draws: Vec<u64> = (1..=40).collect();
         chooser.import(BTreeMap::from([
-            ("draws".to_owned(), RandomStreamValues::Draws(draws.clone())),
+            (
+                "draws".to_owned(),
+                LegacyScheduleStream::Draws(draws.clone()),
+            ),
             (
                 "offsets".to_owned(),
-                RandomStreamValues::Offsets(vec![2, 99, 1]),
+                LegacyScheduleStream::Offsets(vec![2, 99, 1]),
             ),
         ]));
         let ask = |chooser: &mut RandomChooser| {

@@ -11,7 +11,7 @@ pub use crate::probability::Probability as Odds;
 pub use crate::queue::EventQueue as Queue;
 pub use crate::replay::{DefaultChoice as Calm, ReplayFallback as Unnamed};
 pub use crate::{
-    RandomChoiceName as ChoiceName, RandomStreamName as StreamName, RunEndPhase as Phase,
+    PostFaultPhase as Phase, RandomChoiceName as ChoiceName, RandomStreamName as StreamName,
     SimulatedSystem as World, TraceHashable as Hashed,
 };
 pub use crate::{RandomChooser as Chooser, RunLimits as Limits};

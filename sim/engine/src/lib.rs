@@ -37,10 +37,10 @@ pub use chooser::{RandomChooser, RandomStreamName, StreamId};
 #[doc(hidden)]
 pub use compat::*;
 pub use distribution::{Distribution, QuantileTable};
-pub use event_loop::{RunEndPhase, RunLimits, Scheduler, SimulatedSystem, StopReason, TieBreak};
+pub use event_loop::{PostFaultPhase, RunLimits, Scheduler, SimulatedSystem, StopReason, TieBreak};
 pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, MAX_RECORD_BYTES, TraceHashable};
 pub use packed::PackedRows;
-pub use positional::RandomStreamValues;
+pub use positional::LegacyScheduleStream;
 pub use probability::Probability;
 pub use queue::EventQueue;
 pub use replay::{DefaultChoice, ReplayFallback};

@@ -10,18 +10,18 @@ use crate::replay::RandomChoiceLog;
 /// The values of one stream of a positional schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum RandomStreamValues {
+pub enum LegacyScheduleStream {
     /// Raw draws, uniform over `u64`, from which each choice derives its value.
     Draws(Vec<u64>),
     /// Values, each counted from the lower bound of its choice.
     Offsets(Vec<u64>),
 }
 
-impl RandomStreamValues {
+impl LegacyScheduleStream {
     /// Returns the values in order.
     pub fn as_slice(&self) -> &[u64] {
         match self {
-            RandomStreamValues::Draws(values) | RandomStreamValues::Offsets(values) => values,
+            LegacyScheduleStream::Draws(values) | LegacyScheduleStream::Offsets(values) => values,
         }
     }
 }
@@ -30,7 +30,7 @@ impl RandomStreamValues {
 #[derive(Debug)]
 pub(crate) struct LegacyScheduleImport {
     /// The positional schedule, by stream name.
-    pub streams: BTreeMap<String, RandomStreamValues>,
+    pub streams: BTreeMap<String, LegacyScheduleStream>,
     /// The named choices so far.
     pub recording: RandomChoiceLog,
 }

@@ -3,7 +3,7 @@
 pub mod root {
     pub use crate::ExplorationBounds as Bounds;
     pub use crate::{
-        CheckVerdict as Explored, ExploreEarlyStop as Stopped, ExploreStopReason as Limit,
+        CheckVerdict as Explored, EarlyStopDetails as Stopped, ExploreStopReason as Limit,
         RequestedSearchBounds as Asked,
     };
 }

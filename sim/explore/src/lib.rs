@@ -58,7 +58,7 @@ mod wire;
 
 pub use bounds::{ExplorationBounds, RequestedSearchBounds};
 pub use report::{
-    CheckVerdict, Counterexample, ExploreEarlyStop, ExploreReport, ExploreStopReason,
+    CheckVerdict, Counterexample, EarlyStopDetails, ExploreReport, ExploreStopReason,
 };
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};
 

@@ -28,7 +28,7 @@ pub struct ExploreReport {
     /// The reason for stopping, with an estimate of the remaining work. Missing if the search is
     /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<ExploreEarlyStop>,
+    pub stopped: Option<EarlyStopDetails>,
     /// The result of each check.
     pub checks: Vec<CheckVerdict>,
     /// The parts of the scenario that the exploration ignores, with the reasons.
@@ -43,7 +43,7 @@ impl ExploreReport {
 /// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Stopped", deny_unknown_fields)]
-pub struct ExploreEarlyStop {
+pub struct EarlyStopDetails {
     /// The limit that stopped it.
     pub by: ExploreStopReason,
     /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
@@ -64,11 +64,11 @@ pub enum ExploreStopReason {
     Interrupt,
 }
 
-impl ExploreEarlyStop {
+impl EarlyStopDetails {
     /// Estimates from the number of states at each depth. The last depth is incomplete.
-    pub(crate) fn new(by: ExploreStopReason, widths: &[u64]) -> ExploreEarlyStop {
+    pub(crate) fn new(by: ExploreStopReason, widths: &[u64]) -> EarlyStopDetails {
         let [earlier @ .., before, last, _] = widths else {
-            return ExploreEarlyStop { by, estimate: None };
+            return EarlyStopDetails { by, estimate: None };
         };
         let next = |width: &u64| {
             let wider = (u128::from(*width) * u128::from(*last)).checked_div((*before).into())?;
@@ -77,7 +77,7 @@ impl ExploreEarlyStop {
         // The last complete depth, the incomplete one, and five more.
         let ahead = std::iter::successors(Some(*last), next).take(7);
         let estimate = ahead.fold(earlier.iter().sum::<u64>() + before, u64::saturating_add);
-        ExploreEarlyStop {
+        EarlyStopDetails {
             by,
             estimate: Some(estimate.max(widths.iter().sum())),
         }
@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn the_estimate_continues_the_last_whole_step() {
         let estimate =
-            |widths: &[u64]| ExploreEarlyStop::new(ExploreStopReason::States, widths).estimate;
+            |widths: &[u64]| EarlyStopDetails::new(ExploreStopReason::States, widths).estimate;
         assert_eq!(estimate(&[1, 2, 4, 3]), Some(511));
         assert_eq!(estimate(&[1, 8, 4, 1]), Some(16));
         assert_eq!(estimate(&[1, 10_000, 7]), Some(u64::MAX));

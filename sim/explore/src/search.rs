@@ -20,7 +20,7 @@ use stateright::{Checker, Model};
 use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
 use crate::model::ScenarioStateSpace;
 use crate::report::{
-    CheckVerdict, Counterexample, ExploreEarlyStop, ExploreReport, ExploreStopReason,
+    CheckVerdict, Counterexample, EarlyStopDetails, ExploreReport, ExploreStopReason,
 };
 use crate::scenario::UntimedScenario;
 use crate::step::SearchStep;
@@ -69,7 +69,7 @@ struct BoundedSearchResult {
     bounds: ExplorationBounds,
     states: u64,
     depth: u64,
-    stopped: Option<ExploreEarlyStop>,
+    stopped: Option<EarlyStopDetails>,
     broken: Vec<(CheckId, Counterexample)>,
 }
 
@@ -207,7 +207,7 @@ fn search(
     })?;
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
-    let stopped = halted.then(|| ExploreEarlyStop::new(limit, &model.widths()));
+    let stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));
     model.lift_limit();
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();

@@ -40,7 +40,7 @@ const MAX_EVENTS: u64 = 1_000_000;
 const LATE_ARRIVAL: Duration = Duration::millis(300);
 
 /// An interleaving, with the connection events of each step and of the start-up.
-pub(crate) struct Interleaving {
+pub(crate) struct InterleavingWithNetEvents {
     pub steps: Vec<SearchStep>,
     events: Vec<Vec<ExploredNetworkEvent>>,
     first: Vec<ExploredNetworkEvent>,
@@ -136,7 +136,7 @@ struct PlannedSegmentArrival {
 
 pub(crate) struct TimedInterleaving<'t> {
     pub scenario: &'t UntimedScenario,
-    pub path: &'t Interleaving,
+    pub path: &'t InterleavingWithNetEvents,
     pub times: Vec<Time>,
     /// The group name of each client that starts.
     pub names: Vec<Option<String>>,
@@ -145,7 +145,7 @@ pub(crate) struct TimedInterleaving<'t> {
 impl<'t> TimedInterleaving<'t> {
     fn new(
         scenario: &'t UntimedScenario,
-        path: &'t Interleaving,
+        path: &'t InterleavingWithNetEvents,
         gap: Duration,
     ) -> TimedInterleaving<'t> {
         let mut last = START_TIME;
@@ -383,9 +383,9 @@ impl<'t> TimedInterleaving<'t> {
 
 impl ScenarioStateSpace {
     /// Replays `steps` and records their connection events.
-    fn path(&self, steps: &[SearchStep]) -> Interleaving {
+    fn path(&self, steps: &[SearchStep]) -> InterleavingWithNetEvents {
         let (mut state, first) = self.recording(|| self.first());
-        let mut path = Interleaving {
+        let mut path = InterleavingWithNetEvents {
             steps: steps.to_vec(),
             events: Vec::new(),
             first,

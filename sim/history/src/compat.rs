@@ -3,12 +3,12 @@
 pub mod root {
     pub use crate::HistoryDataType as ObjectKind;
     pub use crate::HistoryParseOptions as Reading;
+    pub use crate::LabelledRegisterOperation as Recorded;
     pub use crate::LinearizabilityViolation as Misfit;
     pub use crate::MAX_OPEN as MOST_OPEN;
     pub use crate::OperationOutcomeCounts as Counts;
-    pub use crate::OperationSummary as Told;
+    pub use crate::OperationSourceText as Told;
     pub use crate::ParseError as Mistake;
-    pub use crate::RecordedOperation as Recorded;
     pub use crate::to_edn as edn;
     pub use crate::{LinearizabilityResult as Judgement, SearchLimitReached as Undecided};
 }

@@ -11,7 +11,7 @@ use crate::single::{Action, Operation, Value};
 
 /// An operation of a run, with the labels for its export.
 #[derive(Clone, Debug)]
-pub struct RecordedOperation {
+pub struct LabelledRegisterOperation {
     /// The key's number.
     pub key: u32,
     /// The operation.
@@ -30,7 +30,7 @@ pub struct RecordedOperation {
 /// value]`. A written value is the write's number as a string, to distinguish it from a counter.
 /// Processes do not correspond to clients, because a Jepsen process has one open operation at a
 /// time and stops after an unknown outcome.
-pub fn to_edn(operations: &[RecordedOperation]) -> String {
+pub fn to_edn(operations: &[LabelledRegisterOperation]) -> String {
     let spans = operations.iter().map(|one| &one.operation);
     let boundaries = boundaries(spans.map(|one| (one.invoked, one.returned)));
     let mut text = String::new();
@@ -68,7 +68,7 @@ fn format_record(
     at: Time,
     process: u32,
     kind: HistoryRecordType,
-    one: &RecordedOperation,
+    one: &LabelledRegisterOperation,
 ) -> String {
     let completed = kind == HistoryRecordType::Ok;
     let step = match one.operation.action {

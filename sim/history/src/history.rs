@@ -24,7 +24,7 @@ pub struct HistoryParseOptions {
 
 /// An operation as it appears in the history's text, for reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OperationSummary {
+pub struct OperationSourceText {
     /// The ID of the process that invoked it.
     pub process: i64,
     /// The function and its argument, such as `read` or `cas [1 2]`.
@@ -62,7 +62,7 @@ pub struct History {
     /// The operations that observed a value or may have changed one.
     pub(crate) calls: Vec<KeyedOperation>,
     /// Parallel to `calls`.
-    pub(crate) summaries: Vec<OperationSummary>,
+    pub(crate) summaries: Vec<OperationSourceText>,
 }
 
 impl History {
@@ -203,7 +203,7 @@ impl HistoryBuilder {
             returned: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,
         });
-        self.history.summaries.push(OperationSummary {
+        self.history.summaries.push(OperationSourceText {
             process: begin.process,
             what,
             returned,

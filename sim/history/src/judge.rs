@@ -6,7 +6,7 @@ use clojure_reader::edn::Edn;
 
 use crate::call::{KeyEffect, KeyedOperation, UnlinearizableOperation};
 use crate::distinct_writes;
-use crate::history::{History, OperationSummary};
+use crate::history::{History, OperationSourceText};
 use crate::object::HistoryDataType;
 use crate::partition::{HistoryPartition, partition};
 use crate::record::abbreviate;
@@ -45,7 +45,7 @@ pub struct LinearizabilityViolation {
     /// has no keys.
     pub keys: Vec<String>,
     /// The operation.
-    pub operation: OperationSummary,
+    pub operation: OperationSourceText,
     /// The number of operations on the object that completed earlier. Those are linearizable.
     pub before: usize,
     /// The first few states that the object could have had at that point.

@@ -67,8 +67,8 @@ mod values;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use error::ParseError;
-pub use export::{RecordedOperation, to_edn};
-pub use history::{History, HistoryParseOptions, OperationOutcomeCounts, OperationSummary};
+pub use export::{LabelledRegisterOperation, to_edn};
+pub use history::{History, HistoryParseOptions, OperationOutcomeCounts, OperationSourceText};
 pub use judge::{LinearizabilityResult, LinearizabilityViolation};
 pub use object::HistoryDataType;
 pub use search::{MAX_OPEN, SearchLimitReached};

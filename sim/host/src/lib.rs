@@ -33,7 +33,7 @@ mod selection;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
-pub use selection::{DebuggerBreakpoint, ServerBinarySelection};
+pub use selection::{DebuggerAttachPoint, ServerBinarySelection};
 
 impl ServerBinarySelection {
     /// Checks that each program is a server that can be hosted, and returns their behaviour.

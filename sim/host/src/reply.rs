@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 use rebound_sim::sentinel::{SentinelEvent, SentinelReply};
 use rebound_sim::valkey::{
     Addr, ClusterSlotsEntry, ClusterSlotsReplyId, CommandKind, Encoding, ErrorKind, HashSlot,
-    InfoFieldsId, LinkState, MessageId, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply,
-    ReplyValuesRef, Role, WriteId,
+    LinkState, MessageId, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply, ReplyValuesRef,
+    Role, StableInfoFieldsId, WriteId,
 };
 
 /// A RESP2 value.
@@ -302,7 +302,7 @@ fn info_reply(belief: ReplicationStatus, primary: Option<Addr>) -> Reply {
         primary,
         offset: 0.into(),
         link_down_seconds: 0,
-        particulars: InfoFieldsId::default(),
+        particulars: StableInfoFieldsId::default(),
     }
 }
 

@@ -22,7 +22,7 @@ pub struct ServerBinarySelection {
     /// The directory that receives each run's logs, in `SCENARIO-seed-N/NODE.log`.
     pub logs: Option<PathBuf>,
     /// Stops the first run that reaches its time.
-    pub breakpoint: Option<DebuggerBreakpoint>,
+    pub breakpoint: Option<DebuggerAttachPoint>,
     /// Receives warnings for the user.
     pub warn: fn(&str),
 }
@@ -48,25 +48,25 @@ type BreakpointCallback = dyn Fn(&[(String, i32)]) + Send + Sync;
 /// A virtual instant at which a run stops so that a debugger can attach.
 #[derive(Clone)]
 #[non_exhaustive]
-pub struct DebuggerBreakpoint {
+pub struct DebuggerAttachPoint {
     /// The instant.
     pub at: Time,
     /// Called at that instant. Afterwards the run has no real-time limits.
     pub on_stop: Arc<BreakpointCallback>,
 }
 
-impl DebuggerBreakpoint {
+impl DebuggerAttachPoint {
     /// Creates a breakpoint that calls `on_stop` with each server's name and real process ID.
     pub fn new(
         at: Time,
         on_stop: impl Fn(&[(String, i32)]) + Send + Sync + 'static,
-    ) -> DebuggerBreakpoint {
+    ) -> DebuggerAttachPoint {
         let on_stop = Arc::new(on_stop);
-        DebuggerBreakpoint { at, on_stop }
+        DebuggerAttachPoint { at, on_stop }
     }
 }
 
-impl fmt::Debug for DebuggerBreakpoint {
+impl fmt::Debug for DebuggerAttachPoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (f.debug_struct("Breakpoint").field("at", &self.at)).finish_non_exhaustive()
     }

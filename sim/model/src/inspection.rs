@@ -17,7 +17,7 @@ pub struct InspectedNodeState {
     /// Its replies to the operator's `WAIT` that counted at least one replica.
     pub waits: Vec<WaitReply>,
     /// Its replies to raw commands, in order.
-    pub replies: Vec<SendStepReply>,
+    pub replies: Vec<RawCommandReply>,
 }
 
 /// The comparison of a replica's keys with those of its primary.
@@ -115,7 +115,7 @@ impl WaitReply {
 /// A real server's reply to a command of a `send` step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct SendStepReply {
+pub struct RawCommandReply {
     /// The time of the reply.
     pub at: Time,
     /// The command's index in `RealServerPlan::commands`.
@@ -124,9 +124,9 @@ pub struct SendStepReply {
     pub error: Option<String>,
 }
 
-impl SendStepReply {
+impl RawCommandReply {
     /// Creates a reply.
-    pub fn new(at: Time, command: u32, error: Option<String>) -> SendStepReply {
-        SendStepReply { at, command, error }
+    pub fn new(at: Time, command: u32, error: Option<String>) -> RawCommandReply {
+        RawCommandReply { at, command, error }
     }
 }

@@ -4,7 +4,7 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::prefetch::{self, Stage};
 use rebound_engine::{
-    Distribution, Duration, Probability, RandomChooser, RunEndPhase, RunLimits, Scheduler,
+    Distribution, Duration, PostFaultPhase, Probability, RandomChooser, RunLimits, Scheduler,
     SimulatedSystem, StreamId, TieBreak, Time,
 };
 use rebound_net::{
@@ -134,7 +134,7 @@ impl SimulatedSystem for Echo {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false

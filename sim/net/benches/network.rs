@@ -3,7 +3,7 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::{
-    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    Distribution, Duration, PostFaultPhase, Probability, RunLimits, Scheduler, SimulatedSystem,
     StopReason, TieBreak, Time,
 };
 use rebound_net::{
@@ -64,7 +64,7 @@ impl SimulatedSystem for Hosts {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.awaited == 0

@@ -2,7 +2,7 @@
 //! of them 200 ms late, after a retransmission. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Probability, RunEndPhase, RunLimits, Scheduler, SimulatedSystem,
+    Distribution, Duration, PostFaultPhase, Probability, RunLimits, Scheduler, SimulatedSystem,
     StopReason, TieBreak, Time,
 };
 use rebound_net::{
@@ -58,7 +58,7 @@ impl SimulatedSystem for Hosts {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.last >= PINGS

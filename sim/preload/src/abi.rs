@@ -153,7 +153,7 @@ impl<const N: usize> SharedByteBuffer<N> {
 /// The descriptor state that lets the guest serve a call without the simulator.
 #[repr(C)]
 #[non_exhaustive]
-pub struct SharedFdCacheEntry {
+pub struct SharedFdFastPathState {
     /// The offset in [`SharedMemoryLayout::read_ahead`] of the next unread byte.
     pub start: AtomicU32,
     /// The offset after the last one.
@@ -198,7 +198,7 @@ pub struct SharedMemoryLayout {
     /// True if the guest reports reads and writes of files.
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.
-    pub descriptors: [SharedFdCacheEntry; MAX_FDS],
+    pub descriptors: [SharedFdFastPathState; MAX_FDS],
     /// The descriptor of the server's last `epoll_wait`, or 0 if it has none that is open.
     pub epoll: AtomicU32,
     /// The result of `epoll_wait`.

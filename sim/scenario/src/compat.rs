@@ -7,15 +7,15 @@ use serde_json::{Map, Value};
 
 use crate::results::{RecordedRandomChoices, RunReport};
 use crate::scenario::Plan;
-use crate::scenario::external_clients::{ExternalClient, RecordedClients};
+use crate::scenario::external_clients::{ExternalClientIdentity, RecordedClients};
 
 /// The former name of [`crate::scenario::external_clients`].
 pub mod guests {
     pub use crate::scenario::external_clients::{
-        ClientExitState as Departure, ExternalClient as Guest, ExternalClients as Guests,
+        ClientExitState as Departure, ExternalClientIdentity as Guest, ExternalClients as Guests,
         RecordedClients as Visit,
     };
-    pub use crate::scenario::external_clients::{Effects, RealReply, RealReplySource};
+    pub use crate::scenario::external_clients::{Effects, RealReply, ReplyingRealServer};
 }
 
 pub mod request {
@@ -23,6 +23,7 @@ pub mod request {
 }
 
 pub mod results {
+    pub use crate::results::LongRedirectChainSeed as WorstSeed;
     pub use crate::results::{
         AllChecksConfig as CheckConfig, RecordedRandomChoices as RecordedChoices,
         RedirectHeatMap as HeatMap, RegressionSeed as Regression,
@@ -32,24 +33,24 @@ pub mod results {
         TruncatedSeedList as SeedList,
     };
     pub use crate::results::{
-        BounceConfig as Bounce, CauseSummary as SweptCause, ClientCounts as Clients,
-        CommandCounts as Commands, ConnectionStormConfig as ConnectionStorm,
-        EarlyUnblockConfig as EarlyUnblock, ErrorSurfacedConfig as ErrorSurfaced,
+        BounceCheckConfig as Bounce, CauseSummary as SweptCause, ClientCounts as Clients,
+        CommandCounts as Commands, ConnectionStormCheckConfig as ConnectionStorm,
+        EarlyUnblockCheckConfig as EarlyUnblock, ErrorSurfacedCheckConfig as ErrorSurfaced,
         FindingSignature as Same, FindingsOfCause as Alike, FlaggedCleanContrast as FigureApart,
-        FlaggedVsClean as Apart, LinearizabilityConfig as Linearizability,
-        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary,
+        LinearizabilityCheckConfig as Linearizability, LostMessageCheckConfig as LostMessage,
+        MetricHistogramsByVerdict as Apart, NoPrimaryCheckConfig as NoPrimary,
         RedirectHeatMapTally as Heat, RedirectPatternSummary as SweptHops,
-        SeedByChainLength as Ranked, SeedTraceHash as SeedMark, StaleReadConfig as StaleRead,
-        StaleRedirectConfig as StaleRedirect, StuckClientConfig as StuckClient,
+        SeedByChainLength as Ranked, SeedTraceHash as SeedMark, StaleReadCheckConfig as StaleRead,
+        StaleRedirectCheckConfig as StaleRedirect, StuckClientCheckConfig as StuckClient,
         SweepDetailTally as Detail, SweepIdentity as SweepOf,
-        ThunderingHerdConfig as ThunderingHerd, TwoPrimariesConfig as TwoPrimaries,
+        ThunderingHerdCheckConfig as ThunderingHerd, TwoPrimariesCheckConfig as TwoPrimaries,
         WriteCounts as Writes, describe_outcome as found_words,
     };
     pub use crate::results::{
         BounceCounts as Bounces, ChainLengthBucket as ChainLengths, CheckToggle as Toggle,
         ClientGroupReport as GroupReport, ClientGroupTally as GroupTally, HeatMapRow as HeatRow,
-        HistogramBucket as Bucket, LatencyHistogram as Latencies,
-        LatencyOutageReport as ServiceReport, LatencyOutageTally as ServiceTally,
+        HistogramBucket as Bucket, LatencyAndOutageReport as ServiceReport,
+        LatencyAndOutageTally as ServiceTally, LatencyHistogram as Latencies,
         LogScaleHistogram as Buckets, ReadOrWrite as ServiceKind, RedirectChainHop as ChainHop,
         RedirectCounts as Hops, RedirectEndpoints as Redirection, ResyncCounts as Resyncs,
         SweepDetailReport as DetailReport, TimeBins as Bins, VerdictCounts as Verdicts,
@@ -77,7 +78,7 @@ impl Plan {
     pub fn with_guests(
         &self,
         origin: (usize, Addr),
-        clients: &[ExternalClient],
+        clients: &[ExternalClientIdentity],
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
         self.with_external_clients(origin, clients, recording)

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::external_clients::{ExternalClient, RecordedClients};
+use rebound_sim::scenario::external_clients::{ExternalClientIdentity, RecordedClients};
 use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, no_such};
 use rebound_sim::sentinel::SentinelCommand;
 use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
@@ -124,7 +124,7 @@ impl SessionConfig {
     /// Returns the scenario's plan with these real clients in place of the simulated ones.
     pub(crate) fn plan_with(
         &self,
-        guests: &[ExternalClient],
+        guests: &[ExternalClientIdentity],
         visit: impl RecordedClients + 'static,
     ) -> Arc<Plan> {
         let place = (self.group, self.start());

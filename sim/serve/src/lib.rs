@@ -7,7 +7,7 @@
 //!              └─► session file
 //! ```
 //!
-//! The only nondeterministic input is the sequence of [`TimedClientAction`]s, which is recorded.
+//! The only nondeterministic input is the sequence of [`TimedClientSocketAction`]s, which is recorded.
 //! Everything else follows from the seed, so a [`RealClientRecording`] gives the same replies in every replay.
 //!
 //! The checks rely on this. While a client runs, it is not known whether it will follow a redirect
@@ -46,8 +46,10 @@ mod transcript;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use config::SessionConfig;
-pub use live::{ListenAddress, LoopbackDeployment, ServeOptions, ServeOutcome, ServerAddresses};
+pub use live::{
+    NamedListenAddress, ServeOptions, ServeOutcome, ServerAddresses, SimServersOnLoopback,
+};
 pub use report::{RealClientStats, WireTrafficReport};
 pub use resp::{Arg, RequestReader};
 pub use session::{ClientRecordingFile, RealClientRecording};
-pub use step::{ClientAction, ServeEndReason, TimedClientAction};
+pub use step::{ClientAction, ServeEndReason, TimedClientSocketAction};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
-use rebound_sim::scenario::external_clients::ExternalClient;
+use rebound_sim::scenario::external_clients::ExternalClientIdentity;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -61,7 +61,7 @@ impl WireTrafficReport {
         transcript: &ClientTrafficTranscript,
         reconstruction: &ReconstructedCommands,
     ) -> WireTrafficReport {
-        let named = |guest: &ExternalClient| RealClientStats {
+        let named = |guest: &ExternalClientIdentity| RealClientStats {
             name: guest.name.clone(),
             ..RealClientStats::default()
         };

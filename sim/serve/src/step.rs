@@ -9,7 +9,7 @@ use crate::resp::Arg;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Step")]
-pub struct TimedClientAction {
+pub struct TimedClientSocketAction {
     /// The virtual time in nanoseconds.
     pub at_ns: u64,
     /// The action.
@@ -70,7 +70,7 @@ pub enum ServeEndReason {
 }
 
 /// Checks that the steps are in order and refer only to existing listeners and connections.
-pub(crate) fn check(steps: &[TimedClientAction], listeners: usize) -> Result<(), String> {
+pub(crate) fn check(steps: &[TimedClientSocketAction], listeners: usize) -> Result<(), String> {
     let (mut latest, mut opened) = (0, 0);
     for (place, step) in steps.iter().enumerate() {
         let wrong = |what: String| Err(format!("steps[{place}]: {what}"));

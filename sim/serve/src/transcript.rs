@@ -9,7 +9,8 @@ use rebound_sim::valkey::{
 };
 
 use crate::commands::{
-    ClientInfo, CommandTableEntry, ProtocolAndSubscriptions, RealClientDataStore, ServerKind,
+    CommandTableEntry, KeyspaceForRealClients, ProtocolAndSubscriptions, ServerKind,
+    ServerSideClientState,
 };
 use crate::resp::{Arg, RespFrame};
 use crate::step::ServeEndReason;
@@ -28,7 +29,7 @@ pub(crate) struct ClientTrafficTranscript {
     pub connections: Vec<TranscriptConnection>,
     /// Indexed by [`ExternalRequestId`].
     pub exchanges: Vec<RequestReplyExchange>,
-    pub store: RealClientDataStore,
+    pub store: KeyspaceForRealClients,
     /// Subscription events at nodes, with their connections.
     pub subscriptions: Vec<(TranscriptPosition, u32, SubscriptionEvent)>,
     /// The number of requests for each command that Rebound does not implement.
@@ -51,7 +52,7 @@ impl ClientTrafficTranscript {
 #[derive(Debug)]
 pub(crate) struct TranscriptConnection {
     /// The server's state for the connection.
-    pub client: ClientInfo,
+    pub client: ServerSideClientState,
     /// The mode as of the replies delivered so far.
     pub mode: ProtocolAndSubscriptions,
     pub server_kind: ServerKind,

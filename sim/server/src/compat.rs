@@ -7,39 +7,40 @@ use crate::sentinel::{
 };
 use crate::valkey::{
     Behaviour, BehaviourRuleAccessor, Belief, CannotFailOver, ClusterSlotsEntry,
-    ClusterSlotsReplies, ClusterSlotsReplyId, Config, ElectionReset, InfoFields, InfoFieldsId,
-    InfoFieldsInterner, InjectedDefect, MgetValueTable, MigrationFailure, NodeId, Remedy,
-    RemedyTargetRule, ReplId, ReplyValuesRef, Server, StoredValue, VoteRefusal,
+    ClusterSlotsReplies, ClusterSlotsReplyId, Config, ElectionReset, InjectedDefect,
+    MgetValueTable, MigrationFailure, NodeId, Remedy, RemedyTargetRule, ReplId, ReplyValuesRef,
+    Server, StableInfoFields, StableInfoFieldsId, StableInfoFieldsInterner, StoredValue,
+    VoteRefusal,
 };
 
 pub mod valkey {
     pub use crate::valkey::StoredValue as Value;
     pub use crate::valkey::{
-        BaseVersion as Base, BehaviourRuleAccessor as Rule, BusDirection as Way,
-        ClusterInfo as ClusterSurvey, ConfigSetting as Setting, Dataset as Data,
-        DroppedWrites as Dropped, ErrorWording as Wording, ExternalCommandOutcome as Outcome,
-        HostClock as Clock, InfoFields as Particulars, InfoFieldsId as ParticularsId,
-        InfoFieldsInterner as ParticularsLog, ManualFailoverOutcome as ManualEnd,
+        AdvertisedSlotsAndEpoch as Claim, BaseVersion as Base, BehaviourRuleAccessor as Rule,
+        BusDirection as Way, ClusterInfo as ClusterSurvey, ConfigSetting as Setting,
+        Dataset as Data, DroppedWrites as Dropped, ErrorWording as Wording,
+        ExternalCommandOutcome as Outcome, HostClock as Clock, ManualFailoverOutcome as ManualEnd,
         MembershipSubcommand as Relation, RandomSource as Chance, RemedyTargetRule as Axis,
         ReplicaInfo as ReplicaSurvey, ReplicationInfo as ReplicationSurvey,
         ReplicationStatus as Belief, RoleBroadcastTiming as News, ServerEvent as Note,
-        ServerStartMode as Start, SlotClaim as Claim, WriteEffect as Writes,
-        WriteLossCause as Replaced,
+        ServerStartMode as Start, StableInfoFields as Particulars,
+        StableInfoFieldsId as ParticularsId, StableInfoFieldsInterner as ParticularsLog,
+        WriteEffect as Writes, WriteLossCause as Replaced,
     };
     pub use crate::valkey::{
         BehaviourNameError as CombinationError, BusLinkEvent as BusInput, BusPacketId as PacketId,
         ClientUnblockMode as UnblockReason, ClusterSlotsEntry as TopologyRange,
         ClusterSlotsReplyId as TopologyId, DatasetOrigin as LoadedFrom, DemotionTiming as Demotion,
-        DualChannelReplyRule as DualChannelReply, ElectionDelayRule as ElectionDelay,
-        ExternalCommandContext as ModuleContext, ExternalCommandHandler as Module,
-        FailoverRemedySet as Remedies, FailureReportCountRule as FailureReports,
-        GossipSelectionRule as GossipChoice, InitialClusterLayout as ClusterSpec,
-        LegacyRedisRules as RedisRules, PostponedUnblockRule as PostponedUnblock,
-        PromotionRetryRule as Promotion, RdbDownloadMode as SnapshotReader,
-        RdbSnapshotStore as Snapshots, RedirectEpochSupport as RedirectEpoch, ReplOffset as Offset,
+        ElectionDelayRule as ElectionDelay, ExternalCommandContext as ModuleContext,
+        ExternalCommandHandler as Module, FailoverRemedySet as Remedies,
+        FailoverTargetRedirectRule as FailoverTarget, FailureReportCountRule as FailureReports,
+        GossipSelectionRule as GossipChoice, HandOverDualChannelRule as DualChannelReply,
+        InitialClusterLayout as ClusterSpec, LegacyRedisRules as RedisRules,
+        PostponedUnblockRule as PostponedUnblock, PromotionRetryRule as Promotion,
+        RdbDownloadMode as SnapshotReader, RdbSnapshotStore as Snapshots,
+        RedirectEpochSupport as RedirectEpoch, ReplOffset as Offset,
         ReplStreamEntry as StreamEntry, ReportedClusterNode as ClusterMember,
         RoleChangeUnblockRule as BlockedClients, SyncSlotsSubcommand as SyncSlots,
-        TargetRedirectRule as FailoverTarget,
     };
     pub use crate::valkey::{
         BusPacketStore as Packets, ClusterSlotsReplies as Topologies,
@@ -131,10 +132,10 @@ impl SentinelHelloInterner {
     }
 }
 
-impl InfoFieldsInterner {
+impl StableInfoFieldsInterner {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `intern`")]
-    pub fn keep(&mut self, fields: InfoFields) -> InfoFieldsId {
+    pub fn keep(&mut self, fields: StableInfoFields) -> StableInfoFieldsId {
         self.intern(fields)
     }
 }

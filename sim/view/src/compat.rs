@@ -14,11 +14,11 @@ pub mod root {
     };
     pub use crate::{
         ChangedHost as Changed, ColumnarEvents as Events, ColumnarHostStates as States,
-        MessageClass as Class, ReplicationRoleState as Said, RunDivergence as Parting,
-        RunState as Run, StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
-        TimelineBuilder as Painter, TimelineEventText as Told, TrackedClientState as Client,
-        TrackedCommand as Command, TrackedNodeState as Node, describe_choice as choice_in_words,
-        render_line as line,
+        ReplicationRoleState as Said, RunDivergence as Parting, RunState as Run,
+        StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
+        TimelineBuilder as Painter, TimelineEventClass as Class, TimelineEventText as Told,
+        TrackedClientState as Client, TrackedCommand as Command, TrackedNodeState as Node,
+        describe_choice as choice_in_words, render_line as line,
     };
     pub use crate::{
         StateBandKind as BandKind, TimelineLane as Lane, TimelineLaneKind as LaneKind,

@@ -36,8 +36,8 @@ pub use story::{
     render_line,
 };
 pub use timeline::{
-    ColumnarEvents, ColumnarHostStates, MessageClass, RunDivergence, StateBandKind,
-    TextTemplateTable, TimeWindow, Timeline, TimelineBuilder, TimelineEventText, TimelineLane,
+    ColumnarEvents, ColumnarHostStates, RunDivergence, StateBandKind, TextTemplateTable,
+    TimeWindow, Timeline, TimelineBuilder, TimelineEventClass, TimelineEventText, TimelineLane,
     TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
 };
 

@@ -1,11 +1,11 @@
 //! The rules in which server versions differ, with their JSON names and their display names.
 
 use rebound_sim::valkey::{
-    Behaviour, DemotionTiming, DualChannelReplyRule, ElectionDelayRule, EmptyReplStreamRule,
-    FailureReportCountRule, Gate, GossipSelectionRule, LostElectionRule, PostponedUnblockRule,
-    PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport,
-    RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming, RoleChangeUnblockRule,
-    StalePacketRule, TargetRedirectRule, VoteRefusalCountRule,
+    Behaviour, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule, FailoverTargetRedirectRule,
+    FailureReportCountRule, Gate, GossipSelectionRule, HandOverDualChannelRule, LostElectionRule,
+    PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover,
+    RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming,
+    RoleChangeUnblockRule, StalePacketRule, VoteRefusalCountRule,
 };
 
 /// One row of `rebound behaviours`.
@@ -359,8 +359,8 @@ pub(super) fn blocked_clients(behaviour: &Behaviour) -> &'static str {
 
 pub(super) fn failover_target(behaviour: &Behaviour) -> &'static str {
     match behaviour.failover_target {
-        TargetRedirectRule::Redirects => "redirect",
-        TargetRedirectRule::Holds => "hold",
+        FailoverTargetRedirectRule::Redirects => "redirect",
+        FailoverTargetRedirectRule::Holds => "hold",
     }
 }
 
@@ -398,8 +398,8 @@ pub(super) fn dual_channel_reply(behaviour: &Behaviour) -> &'static str {
         return "-";
     }
     match behaviour.dual_channel_reply {
-        DualChannelReplyRule::Refuses => "abort",
-        DualChannelReplyRule::Accepts => "success",
+        HandOverDualChannelRule::Refuses => "abort",
+        HandOverDualChannelRule::Accepts => "success",
     }
 }
 

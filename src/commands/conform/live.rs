@@ -19,11 +19,11 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
 use super::list::LiveUnsupportedFeature;
-use super::random::{self, RandomScenarioTrial};
+use super::random::{self, LiveRandomScenarioJob};
 use super::repeated::RepeatedRunCollector;
 use super::report::{ConformResults, ConformRun};
 use super::scenarios::load_selected;
-use super::trial::{LagFreeLiveRun, LiveScenarioTrial};
+use super::trial::{LagFreeLiveRun, LiveScenarioRunner};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::panic::catch;
@@ -63,14 +63,14 @@ pub fn run(
         }
         // Seeds are the outer loop, so that the lowest seeds finish first on all servers.
         let items = seeds.0.clone().flat_map(|seed| {
-            binaries.iter().map(move |binary| RandomScenarioTrial {
+            binaries.iter().map(move |binary| LiveRandomScenarioJob {
                 binary,
                 seed,
                 timeout,
                 tries: arguments.tries,
             })
         });
-        let items: Vec<RandomScenarioTrial<'_>> = items.collect();
+        let items: Vec<LiveRandomScenarioJob<'_>> = items.collect();
         let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
             catch(name, || item.run(arguments.out.as_deref()))?
@@ -165,7 +165,7 @@ impl LiveRunJob<'_> {
         envelopes: &ModelRunCache,
         repeats: &RepeatedRunCollector,
     ) -> Result<ConformRun, Failure> {
-        let trial = LiveScenarioTrial {
+        let trial = LiveScenarioRunner {
             binary: self.binary,
             plan: &self.driven,
             // With one seed for all repeats, live runs would vary less than the model's.

@@ -21,7 +21,7 @@ use rebound_batch::Seeds;
 use rebound_conform::live::{ServerBinary, end_servers_on_signals};
 use rebound_sim::valkey::Behaviour;
 
-use hosted::VirtualTimeBinaries;
+use hosted::VirtualTimeServerBinaries;
 use report::ConformResults;
 
 use crate::arguments::{OverrideArguments, behaviour_named};
@@ -144,7 +144,7 @@ fn run_servers(
     if !arguments.real_time && arguments.record.is_none() {
         let needs_virtual_time =
             arguments.all || arguments.defects || arguments.seeds.is_some() || forced.len() > 1;
-        match VirtualTimeBinaries::probe(&arguments.server, &binaries) {
+        match VirtualTimeServerBinaries::probe(&arguments.server, &binaries) {
             Ok(servers) => return hosted::run(arguments, &servers, forced, out),
             Err(failure) if needs_virtual_time => return Err(failure),
             Err(failure) => print_message(&format!(

@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use super::report::ConformRun;
 use super::stories::LiveAndModelEvents;
-use super::trial::LiveScenarioTrial;
+use super::trial::LiveScenarioRunner;
 use crate::exit::Failure;
 use crate::render::text::table::TextAlign::Left;
 
@@ -34,13 +34,13 @@ pub struct RandomScenarioResult {
     /// Observations that differed only intermittently. They do not count as differences.
     pub once: Vec<String>,
     /// The smallest scenario found that shows a persistent difference, if there is one.
-    pub smallest: Option<MinimalScenario>,
+    pub smallest: Option<MinimisedMismatchScenario>,
 }
 
 /// A minimised scenario in which real servers and the model differ.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Smallest")]
-pub struct MinimalScenario {
+pub struct MinimisedMismatchScenario {
     /// The scenario, as in a scenario file.
     pub scenario: Value,
     /// The events on real servers and in the model.
@@ -50,7 +50,7 @@ pub struct MinimalScenario {
 }
 
 /// A random scenario on one server.
-pub struct RandomScenarioTrial<'a> {
+pub struct LiveRandomScenarioJob<'a> {
     pub binary: &'a ServerBinary,
     pub seed: u64,
     pub timeout: Duration,
@@ -67,7 +67,7 @@ struct ComparedLiveRun {
 }
 
 /// Consecutive runs of one scenario.
-struct ConsecutiveLiveRuns {
+struct RepeatedLiveRunMismatches {
     /// The observations that differed in every run.
     persistent: BTreeSet<String>,
     /// The observations that differed in any run.
@@ -96,7 +96,7 @@ pub fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
     plan.map(Arc::new).map_err(Failure::usage)
 }
 
-impl RandomScenarioTrial<'_> {
+impl LiveRandomScenarioJob<'_> {
     /// Runs the seed's scenario. A persistent difference is minimised and saved in `folder`.
     ///
     /// # Errors
@@ -131,7 +131,7 @@ impl RandomScenarioTrial<'_> {
             }
             Ok::<_, Failure>(differs)
         })?;
-        let mut smallest = MinimalScenario {
+        let mut smallest = MinimisedMismatchScenario {
             stories: LiveAndModelEvents::collect(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
@@ -161,8 +161,8 @@ impl RandomScenarioTrial<'_> {
         &self,
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
-    ) -> Result<ConsecutiveLiveRuns, LiveError> {
-        let trial = LiveScenarioTrial {
+    ) -> Result<RepeatedLiveRunMismatches, LiveError> {
+        let trial = LiveScenarioRunner {
             binary: self.binary,
             plan,
             seed: 0,
@@ -183,7 +183,7 @@ impl RandomScenarioTrial<'_> {
             persistent = &persistent & &differing;
             observed.extend(differing);
         }
-        Ok(ConsecutiveLiveRuns {
+        Ok(RepeatedLiveRunMismatches {
             persistent,
             observed,
             last,
@@ -194,7 +194,7 @@ impl RandomScenarioTrial<'_> {
 
 /// Runs the trial once. A run that starts but does not finish counts as a difference, not an error.
 fn attempt(
-    trial: &LiveScenarioTrial<'_>,
+    trial: &LiveScenarioRunner<'_>,
     n: u32,
     envelope: &mut ReferenceModelRuns,
 ) -> Result<ComparedLiveRun, LiveError> {
@@ -213,7 +213,7 @@ fn attempt(
     }
 }
 
-impl MinimalScenario {
+impl MinimisedMismatchScenario {
     /// Returns the saved file's path, or else the scenario and the events themselves.
     pub fn text(&self) -> String {
         match &self.file {

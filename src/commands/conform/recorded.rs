@@ -17,7 +17,7 @@ use rebound_sim::valkey::Behaviour;
 use super::report::ConformRun;
 use crate::exit::Failure;
 
-struct RecordingFile {
+struct LiveRecordingPath {
     path: PathBuf,
     /// True if the command line names the file, and false if it was found in a folder.
     named: bool,
@@ -128,11 +128,15 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
 }
 
 /// Adds `path` to `files` or, if it is a folder, the recordings below it in sorted order.
-fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Result<(), Failure> {
+fn collect_files(
+    path: &Path,
+    named: bool,
+    files: &mut Vec<LiveRecordingPath>,
+) -> Result<(), Failure> {
     let failed =
         |error: std::io::Error| Failure::usage(format!("cannot read {}: {error}", path.display()));
     if !std::fs::metadata(path).map_err(failed)?.is_dir() {
-        files.push(RecordingFile {
+        files.push(LiveRecordingPath {
             path: path.to_owned(),
             named,
         });

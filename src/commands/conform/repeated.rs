@@ -19,7 +19,7 @@ use crate::output::{Output, Style};
 /// A comparison of phase lengths and counts between repeated live runs and the model's runs.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Together")]
-pub struct RepeatedRunComparison {
+pub struct LiveVsModelStatistics {
     /// The path of the server binary.
     source: String,
     /// The server's short version name.
@@ -34,19 +34,19 @@ pub struct RepeatedRunComparison {
     observations: Vec<ComparedAspect>,
 }
 
-/// The overall result of [`RepeatedRunComparison`].
+/// The overall result of [`LiveVsModelStatistics`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RepeatedRunsVerdict {
+pub enum LiveVsModelStatsVerdict {
     Agrees,
     Differs,
     NotCompared,
 }
 
-impl RepeatedRunComparison {
+impl LiveVsModelStatistics {
     /// Restates a comparison in virtual time, which always covers several runs.
-    pub fn of(run: &ConformRun) -> RepeatedRunComparison {
+    pub fn of(run: &ConformRun) -> LiveVsModelStatistics {
         let real_runs = run.distributions.as_ref().map(|all| all.real_runs);
-        RepeatedRunComparison {
+        LiveVsModelStatistics {
             source: run.source.clone(),
             label: run.agreement.label.clone(),
             behaviour: run.agreement.behaviour,
@@ -56,29 +56,29 @@ impl RepeatedRunComparison {
         }
     }
 
-    pub fn verdict(&self) -> RepeatedRunsVerdict {
+    pub fn verdict(&self) -> LiveVsModelStatsVerdict {
         let mut all = self.observations.iter();
         let agrees = all.any(|one| one.outcome == ConformanceOutcome::Agrees);
         if self.observations.iter().any(ComparedAspect::differs) {
-            RepeatedRunsVerdict::Differs
+            LiveVsModelStatsVerdict::Differs
         } else if agrees {
-            RepeatedRunsVerdict::Agrees
+            LiveVsModelStatsVerdict::Agrees
         } else {
-            RepeatedRunsVerdict::NotCompared
+            LiveVsModelStatsVerdict::NotCompared
         }
     }
 
     /// Returns one line, or a table if `full` is set or the runs do not agree.
     pub fn text(&self, full: bool, out: &Output) -> String {
         let word = match self.verdict() {
-            RepeatedRunsVerdict::Agrees => out.paint(Style::Good, "agrees"),
-            RepeatedRunsVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
-            RepeatedRunsVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
+            LiveVsModelStatsVerdict::Agrees => out.paint(Style::Good, "agrees"),
+            LiveVsModelStatsVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
+            LiveVsModelStatsVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
         };
         let (label, scenario, runs) = (&self.label, &self.scenario, self.runs);
         let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");
         let title = format!("{title}, against {}", self.behaviour);
-        if full || self.verdict() != RepeatedRunsVerdict::Agrees {
+        if full || self.verdict() != LiveVsModelStatsVerdict::Agrees {
             return format!("{title}\n{}", format_observations(&self.observations));
         }
         let compared: u32 = self.observations.iter().map(|o| o.compared).sum();
@@ -96,7 +96,7 @@ pub struct RepeatedRunCollector {
     /// The value of `--seed`.
     seed: Option<u64>,
     measured: Mutex<BTreeMap<ServerAndScenario, Vec<PhaseTimesAndCounts>>>,
-    compared: Mutex<BTreeMap<ServerAndScenario, RepeatedRunComparison>>,
+    compared: Mutex<BTreeMap<ServerAndScenario, LiveVsModelStatistics>>,
 }
 
 impl RepeatedRunCollector {
@@ -130,7 +130,7 @@ impl RepeatedRunCollector {
                 not_compared("with --seed, clients make the same choices in every run".to_owned())
             }
         };
-        let together = RepeatedRunComparison {
+        let together = LiveVsModelStatistics {
             source: binary.path.display().to_string(),
             label: binary.label.clone(),
             behaviour: binary.behaviour.name,
@@ -142,7 +142,7 @@ impl RepeatedRunCollector {
     }
 
     /// Removes and returns the comparison, if all repeats have finished.
-    pub fn take(&self, binary: &ServerBinary, plan: &Plan) -> Option<RepeatedRunComparison> {
+    pub fn take(&self, binary: &ServerBinary, plan: &Plan) -> Option<LiveVsModelStatistics> {
         let key = (binary.path.clone(), plan.path.clone());
         lock(&self.compared).remove(&key)
     }

@@ -4,16 +4,16 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_conform::ModelAgreement;
-use rebound_conform::live::verdict::{FindingConfirmation, LiveVerifiedFindings};
+use rebound_conform::live::verdict::{FindingConfirmation, FindingsWithLiveVerdict};
 use rebound_conform::virtual_time::DistributionComparison;
 use rebound_sim::scenario::escape;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::hosted::{DefectDetection, MismatchGroup};
+use super::hosted::{InjectedDefectResult, ScenariosByMismatchKind};
 use super::list::LiveUnsupportedFeature;
 use super::random::{RandomScenarioResult, field};
-use super::repeated::{RepeatedRunComparison, RepeatedRunsVerdict};
+use super::repeated::{LiveVsModelStatistics, LiveVsModelStatsVerdict};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
@@ -24,10 +24,10 @@ use crate::render::text::table::TextAlign::Left;
 #[derive(Default)]
 pub struct ConformResults {
     pub runs: Vec<ConformRun>,
-    pub together: Vec<RepeatedRunComparison>,
+    pub together: Vec<LiveVsModelStatistics>,
     pub skipped: Vec<LiveUnsupportedFeature>,
-    pub kinds: Vec<MismatchGroup>,
-    pub defects: Vec<DefectDetection>,
+    pub kinds: Vec<ScenariosByMismatchKind>,
+    pub defects: Vec<InjectedDefectResult>,
     /// The first failure, which cancelled the remaining comparisons.
     pub failure: Option<Failure>,
 }
@@ -48,13 +48,13 @@ pub struct ConformReport {
     /// time.
     pub thrown_away: u64,
     /// With `--repeat`, the comparison of distributions for each scenario and server.
-    pub together: Vec<RepeatedRunComparison>,
+    pub together: Vec<LiveVsModelStatistics>,
     /// With `--all` or `--random`, the scenarios that could not be compared.
     pub skipped: Vec<LiveUnsupportedFeature>,
     /// With `--random` in virtual time, the differences by kind.
-    pub kinds: Vec<MismatchGroup>,
+    pub kinds: Vec<ScenariosByMismatchKind>,
     /// With `--defects`, each defect that applies to the model of each server.
-    pub defects: Vec<DefectDetection>,
+    pub defects: Vec<InjectedDefectResult>,
 }
 
 /// A run of real servers, compared with the model.
@@ -70,7 +70,7 @@ pub struct ConformRun {
     /// With `--seed`, the parts of the simulated run that live servers do not support.
     pub left_out: Vec<LiveUnsupportedFeature>,
     /// With `--seed`, the verdict of the real servers on each simulated finding.
-    pub findings: Vec<LiveVerifiedFindings>,
+    pub findings: Vec<FindingsWithLiveVerdict>,
     /// The path of the saved recording.
     pub recording: Option<String>,
     /// The number of earlier attempts that were discarded because the machine was too busy to keep
@@ -102,7 +102,7 @@ impl ConformRun {
     /// only persistent differences count.
     fn agrees(&self) -> bool {
         let refuted =
-            |finding: &LiveVerifiedFindings| finding.verdict == FindingConfirmation::Refuted;
+            |finding: &FindingsWithLiveVerdict| finding.verdict == FindingConfirmation::Refuted;
         match &self.random {
             Some(random) => random.smallest.is_none(),
             None => self.agreement.agrees() && !self.findings.iter().any(refuted),
@@ -129,10 +129,10 @@ impl ConformReport {
 
     /// Returns whether any run or any distribution differs from the model.
     pub fn differs(&self) -> bool {
-        self.differ > 0 || self.count(RepeatedRunsVerdict::Differs) > 0
+        self.differ > 0 || self.count(LiveVsModelStatsVerdict::Differs) > 0
     }
 
-    fn count(&self, verdict: RepeatedRunsVerdict) -> u64 {
+    fn count(&self, verdict: LiveVsModelStatsVerdict) -> u64 {
         let all = self.together.iter();
         all.filter(|one| one.verdict() == verdict).count() as u64
     }
@@ -158,7 +158,7 @@ impl ConformReport {
         let is_live = self.runs.iter().all(|run| run.distributions.is_none());
         for together in self.together.iter().filter(|_| is_live) {
             let full = self.together.len() == 1 && !out.quiet();
-            if full || !out.quiet() || together.verdict() == RepeatedRunsVerdict::Differs {
+            if full || !out.quiet() || together.verdict() == LiveVsModelStatsVerdict::Differs {
                 text.push_str(&together.text(full, out));
             }
         }
@@ -182,9 +182,9 @@ impl ConformReport {
         if is_live && !self.together.is_empty() {
             text.push_str(&format!(
                 "taken together: {} agree, {} differ, {} not compared\n",
-                grouped(self.count(RepeatedRunsVerdict::Agrees)),
-                grouped(self.count(RepeatedRunsVerdict::Differs)),
-                grouped(self.count(RepeatedRunsVerdict::NotCompared))
+                grouped(self.count(LiveVsModelStatsVerdict::Agrees)),
+                grouped(self.count(LiveVsModelStatsVerdict::Differs)),
+                grouped(self.count(LiveVsModelStatsVerdict::NotCompared))
             ));
         }
         text
@@ -206,7 +206,7 @@ impl ConformReport {
                 kind.seeds.iter().join(", ")
             ));
         }
-        let same_model = |one: &DefectDetection, other: &DefectDetection| {
+        let same_model = |one: &InjectedDefectResult, other: &InjectedDefectResult| {
             (&one.label, one.behaviour) == (&other.label, other.behaviour)
         };
         for defects in self.defects.chunk_by(same_model) {

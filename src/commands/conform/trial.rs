@@ -18,7 +18,7 @@ const MAX_DISCARDED: u32 = 5;
 
 /// A scenario and the server binary to run it on.
 #[derive(Clone, Copy)]
-pub struct LiveScenarioTrial<'a> {
+pub struct LiveScenarioRunner<'a> {
     pub binary: &'a ServerBinary,
     pub plan: &'a Arc<Plan>,
     /// The seed for the clients' random choices.
@@ -33,7 +33,7 @@ pub struct LagFreeLiveRun {
     pub thrown_away: u32,
 }
 
-impl LiveScenarioTrial<'_> {
+impl LiveScenarioRunner<'_> {
     /// Returns the simulated runs to compare with.
     pub fn envelope(&self) -> ReferenceModelRuns {
         let mut plan = (**self.plan).clone();

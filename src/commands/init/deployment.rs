@@ -9,7 +9,7 @@ use super::directive::InputLineError;
 use super::info::{InfoOutput, member};
 use super::input::{InitInput, InitInputContent};
 use super::options::{Arguments, DeploymentMode};
-use super::report::{InitInputReport, SettingImportReport};
+use super::report::{InitInputFileEntry, SettingImportReport};
 use super::sentinel::{self, MonitoredPrimary};
 use super::settings::ImportedSettings;
 
@@ -35,13 +35,13 @@ impl ImportedDeployment {
         inputs: Vec<InitInput>,
         arguments: &Arguments,
         assumptions: &mut Vec<String>,
-    ) -> Result<(ImportedDeployment, Vec<InitInputReport>), String> {
+    ) -> Result<(ImportedDeployment, Vec<InitInputFileEntry>), String> {
         let mut deployment = ImportedDeployment::default();
         deployment.service.name = choose_service(&inputs, arguments, assumptions)?;
         let mut reports = Vec::new();
         for input in inputs {
             let settings = deployment.add(&input.file, input.content, assumptions);
-            reports.push(InitInputReport {
+            reports.push(InitInputFileEntry {
                 settings: settings.map_err(|error| error.in_file(&input.file))?,
                 file: input.file,
                 format: input.format,

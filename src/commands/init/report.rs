@@ -24,7 +24,7 @@ pub struct InitReport {
     /// The file that was written, if any.
     pub(super) file: Option<String>,
     /// The inputs, in the order of the command line.
-    pub(super) inputs: Vec<InitInputReport>,
+    pub(super) inputs: Vec<InitInputFileEntry>,
     /// The facts that no input gave, as sentences.
     pub(super) assumptions: Vec<String>,
     /// The scenario.
@@ -34,7 +34,8 @@ pub struct InitReport {
 /// An input file.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct InitInputReport {
+#[serde(rename = "InitInputReport")]
+pub struct InitInputFileEntry {
     /// Its path, or `standard input`.
     pub file: String,
     /// The format that its content has.
@@ -161,7 +162,7 @@ impl InitReport {
     }
 }
 
-impl InitInputReport {
+impl InitInputFileEntry {
     fn text(&self, out: &Output) -> String {
         let rows = SettingTreatment::VARIANTS
             .iter()

@@ -9,7 +9,7 @@ use rebound_batch::{MutateOptions, MutateReport, RegressionCheckOptions, Seeds};
 use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::InjectedDefect;
 
-use crate::arguments::{BehaviourArgument, JobsArgument, SeedRange, parse_seed_range};
+use crate::arguments::{BehaviourAndSetArguments, JobsArgument, SeedRange, parse_seed_range};
 use crate::commands::compare::plans;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -25,7 +25,7 @@ pub struct Arguments {
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: Option<SeedRange>,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: BehaviourAndSetArguments,
     /// Inject only these defects, such as pause-lifted-early
     #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
     broken: Vec<InjectedDefect>,

@@ -1,7 +1,7 @@
 //! The text output of `rebound mutate`.
 
 use rebound_batch::MutateReport;
-use rebound_batch::mutate::{Mutant, MutantOutcome, ScenarioMutants};
+use rebound_batch::mutate::{MutantOutcome, MutantResult, ScenarioMutationResults};
 use rebound_sim::valkey::InjectedDefect;
 
 use crate::output::{Output, Style};
@@ -9,7 +9,7 @@ use crate::render::text::format::{count, labelled, wrap};
 
 /// Returns the details for a single scenario, or a summary by defect for several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
-    let (passing, others): (Vec<&ScenarioMutants>, Vec<&ScenarioMutants>) =
+    let (passing, others): (Vec<&ScenarioMutationResults>, Vec<&ScenarioMutationResults>) =
         (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
     let mut text: String = others
         .iter()
@@ -24,7 +24,7 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
 }
 
 /// Reports a scenario that fails without any defect, which makes its mutants meaningless.
-fn unexpected(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> String {
+fn unexpected(out: &Output, scenario: &ScenarioMutationResults, seeds: &str) -> String {
     let (expected, found) = (&scenario.expected, &scenario.unexpected);
     let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
     format!(
@@ -37,7 +37,7 @@ fn unexpected(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> String {
     )
 }
 
-fn single_scenario(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> String {
+fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str) -> String {
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
         "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
@@ -55,7 +55,7 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> Str
              a detection.";
         text.push_str(&wrap(how, "  "));
     }
-    let detected = |tried: &Mutant| {
+    let detected = |tried: &MutantResult| {
         let by = tried.by.as_deref().unwrap_or_default();
         let seed = tried.seed.as_deref().unwrap_or_default();
         entry(&tried.defect, &format!("{by}, seed {seed}"))
@@ -102,12 +102,12 @@ fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     )
 }
 
-fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutants], seeds: &str) -> String {
+fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &str) -> String {
     let (mut detected, mut survived, mut not_reached) = (String::new(), Vec::new(), Vec::new());
     let (mut tried, mut number) = (0, 0);
     for defect in InjectedDefect::ALL.map(InjectedDefect::name) {
         let with = |outcome: MutantOutcome| {
-            let has = move |scenario: &&&ScenarioMutants| {
+            let has = move |scenario: &&&ScenarioMutationResults| {
                 scenario.with(outcome).any(|tried| tried.defect == defect)
             };
             scenarios.iter().filter(has)

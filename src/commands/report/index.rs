@@ -9,8 +9,8 @@ use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
 
 use super::Arguments;
 use crate::exit::Failure;
-use crate::render::report::index::{IndexEntry, KIND, page};
-use crate::render::report::metadata::{PageMetadata, title};
+use crate::render::report::index::{KIND, ReportIndexEntry, page};
+use crate::render::report::metadata::{ReportIndexColumns, title};
 
 /// The name that browsers and web servers look for.
 const INDEX_FILE: &str = "index.html";
@@ -98,16 +98,16 @@ fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// Returns `None` for an index, and for a page that Rebound did not write.
-fn read_entry(path: &Path) -> Option<IndexEntry> {
+fn read_entry(path: &Path) -> Option<ReportIndexEntry> {
     let head = read_head(path);
-    let metadata = PageMetadata::read(&head);
+    let metadata = ReportIndexColumns::read(&head);
     if metadata
         .as_ref()
         .is_some_and(|metadata| metadata.kind == KIND)
     {
         return None;
     }
-    Some(IndexEntry {
+    Some(ReportIndexEntry {
         file: path.file_name()?.to_str()?.to_owned(),
         title: title(&head)?,
         metadata,
@@ -115,7 +115,7 @@ fn read_entry(path: &Path) -> Option<IndexEntry> {
 }
 
 fn is_index(path: &Path) -> bool {
-    PageMetadata::read(&read_head(path)).is_some_and(|metadata| metadata.kind == KIND)
+    ReportIndexColumns::read(&read_head(path)).is_some_and(|metadata| metadata.kind == KIND)
 }
 
 /// Returns whether a JSON file starts with `"schema"`, as all of Rebound's results do.

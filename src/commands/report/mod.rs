@@ -87,12 +87,12 @@ struct ReportCommandOutput<'a> {
     path: String,
     /// The status of each finding, if earlier reports were given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    findings: Vec<FindingBaselineEntry<'a>>,
+    findings: Vec<FindingStatusEntry<'a>>,
 }
 
 /// A finding's status relative to earlier reports.
 #[derive(Serialize)]
-struct FindingBaselineEntry<'a> {
+struct FindingStatusEntry<'a> {
     course: &'a str,
     #[serde(flatten)]
     same: &'a FindingSignature,
@@ -101,9 +101,9 @@ struct FindingBaselineEntry<'a> {
     first_seed: &'a str,
 }
 
-impl<'a> From<&'a FindingWithStatus> for FindingBaselineEntry<'a> {
-    fn from(entry: &'a FindingWithStatus) -> FindingBaselineEntry<'a> {
-        FindingBaselineEntry {
+impl<'a> From<&'a FindingWithStatus> for FindingStatusEntry<'a> {
+    fn from(entry: &'a FindingWithStatus) -> FindingStatusEntry<'a> {
+        FindingStatusEntry {
             course: entry.course.name(),
             same: &entry.same,
             runs: entry.seen.runs,
@@ -164,7 +164,7 @@ fn announce(
             schema: "rebound.report/1",
             kind,
             path: shown,
-            findings: statuses.iter().map(FindingBaselineEntry::from).collect(),
+            findings: statuses.iter().map(FindingStatusEntry::from).collect(),
         })?;
     } else if out.quiet() {
         out.text(&format!("{}\n", sanitize::file_name(&shown)))?;

@@ -8,7 +8,7 @@ use rebound_sim::results::{CheckId, RunReport};
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
-use crate::render::text::format::{SummaryFigures, count, judged_checks};
+use crate::render::text::format::{RunOrSweepMetrics, count, judged_checks};
 
 pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) {
     let verdict = report.verdict.name();
@@ -16,7 +16,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         "{} under {}, with real clients: {verdict}",
         report.scenario, report.behaviour
     );
-    ci_report.figures = SummaryFigures::of_run(report).named();
+    ci_report.figures = RunOrSweepMetrics::of_run(report).named();
     let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(
         CiAssertionKind::Verdict,

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use clap::{Args, value_parser};
 use rebound_batch::files;
 use rebound_serve::{
-    LoopbackDeployment, ServeEndReason, ServeOptions, ServeOutcome, SessionConfig,
+    ServeEndReason, ServeOptions, ServeOutcome, SessionConfig, SimServersOnLoopback,
     WireTrafficReport,
 };
 use rebound_sim::results::RunReport;
@@ -150,7 +150,7 @@ fn serve(
         stays: !arguments.program.is_empty(),
     };
     let setting = setting.map_err(Failure::usage)?;
-    let server = LoopbackDeployment::bind(setting, options).map_err(Failure::usage)?;
+    let server = SimServersOnLoopback::bind(setting, options).map_err(Failure::usage)?;
     let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;

@@ -7,7 +7,7 @@ use std::process::{Child, ExitStatus};
 
 use itertools::Itertools;
 use rebound_conform::live::trampoline;
-use rebound_serve::{ListenAddress, ServerAddresses};
+use rebound_serve::{NamedListenAddress, ServerAddresses};
 use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
@@ -34,7 +34,7 @@ impl ChildProgram {
         if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
             return Err(failed(io::Error::other("there is no such program")));
         }
-        let join_addresses = |all: &[ListenAddress]| all.iter().map(|it| it.address).join(",");
+        let join_addresses = |all: &[NamedListenAddress]| all.iter().map(|it| it.address).join(",");
         let mut command = trampoline::command(name, arguments).map_err(failed)?;
         command
             .env("REBOUND_MODE", addresses.mode)

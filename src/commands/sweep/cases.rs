@@ -12,7 +12,7 @@ use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
-use crate::render::text::format::{SummaryFigures, count, grouped, share};
+use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
 use crate::render::text::summary::step_count;
 
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
@@ -48,7 +48,7 @@ fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
         ("seeds", seeds_done(report, finished.seeds)),
         ("verdicts", verdicts(report)),
     ]);
-    figures.extend(SummaryFigures::of_sweep(report).named());
+    figures.extend(RunOrSweepMetrics::of_sweep(report).named());
     figures.extend(worst(report).map(|worst| ("worst", worst)));
     if let Some(notice) = model_notice(&report.model) {
         figures.push(("model", format!("this result {notice}")));

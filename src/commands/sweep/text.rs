@@ -16,7 +16,7 @@ use super::finished::FinishedSweep;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    SummaryFigures, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
+    RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
     unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
@@ -132,7 +132,7 @@ fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
         done = out.paint(Style::Warning, &done);
     }
     let speed = finished.progress.filter(|progress| progress.seeds > 0);
-    let figures = SummaryFigures::of_sweep(report);
+    let figures = RunOrSweepMetrics::of_sweep(report);
     let steps = report.steps.iter().map(|step| {
         let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
         let text = format!("{}: took effect in {applied} of {runs}", step.action);

@@ -1,9 +1,10 @@
 //! The HTML chart of served and failed commands over time, with the scenario's steps marked.
 
-use rebound_batch::compare::{CommandTimeSeries, ExecutedTimelineStep};
+use rebound_batch::compare::{ExecutedTimelineStep, RedirectPostponeTimeSeries};
 
 use crate::render::html::chart::{
-    AxisUnit, ChartAnnotations, CommandRateScale, CommandRates, command_rates, figure, label,
+    AxisUnit, ChartTitleAndCaption, CommandRateScale, ServedAndFailedRates, command_rates, figure,
+    label,
 };
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
@@ -12,14 +13,14 @@ use crate::render::text::format::short_span;
 const MAX_OPEN_STEPS: usize = 12;
 
 /// The data of one figure.
-pub struct CommandRateFigure<'a> {
+pub struct CommandRateChartInput<'a> {
     pub name: &'a str,
-    pub activity: &'a CommandTimeSeries,
+    pub activity: &'a RedirectPostponeTimeSeries,
     /// The steps that ran, in the order of their times.
     pub steps: &'a [ExecutedTimelineStep],
 }
 
-impl CommandRateFigure<'_> {
+impl CommandRateChartInput<'_> {
     /// Returns the commands served and failed per second and run, for each time bin.
     fn rates(&self) -> [Vec<f64>; 2] {
         [&self.activity.served, &self.activity.failed].map(|counts| {
@@ -45,14 +46,14 @@ impl CommandRateFigure<'_> {
             table.row(vec![from, rate(*served), rate(*failed)]);
         }
         let marks: Vec<u64> = self.steps.iter().map(|step| step.at_ns).collect();
-        let rates = CommandRates {
+        let rates = ServedAndFailedRates {
             served: &served,
             failed: &failed,
             step_ns,
             marks: &marks,
             scale,
         };
-        let frame = ChartAnnotations {
+        let frame = ChartTitleAndCaption {
             name: self.name,
             caption: markup!("Averages over {} of virtual time.", short_span(step_ns)),
             table: &table,
@@ -82,7 +83,7 @@ impl CommandRateFigure<'_> {
 
 /// Renders a section with a figure for each of `all`, on shared scales. It is empty if no command
 /// ended.
-pub fn section(all: &[CommandRateFigure<'_>]) -> Markup {
+pub fn section(all: &[CommandRateChartInput<'_>]) -> Markup {
     let mut scale = CommandRateScale::default();
     for one in all {
         let [served, failed] = one.rates();

@@ -36,12 +36,12 @@ impl ReportDocument {
         }
     }
 
-    pub fn kind(&self) -> ReportDocumentKind {
+    pub fn kind(&self) -> ReportPageKind {
         match self {
-            ReportDocument::Run(_) | ReportDocument::SideBySide(_) => ReportDocumentKind::Run,
-            ReportDocument::Sweep(_) => ReportDocumentKind::Sweep,
-            ReportDocument::Compare(_) => ReportDocumentKind::Compare,
-            ReportDocument::Check(_) => ReportDocumentKind::Check,
+            ReportDocument::Run(_) | ReportDocument::SideBySide(_) => ReportPageKind::Run,
+            ReportDocument::Sweep(_) => ReportPageKind::Sweep,
+            ReportDocument::Compare(_) => ReportPageKind::Compare,
+            ReportDocument::Check(_) => ReportPageKind::Check,
         }
     }
 }
@@ -49,14 +49,14 @@ impl ReportDocument {
 /// The command that produced a [`ReportDocument`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub enum ReportDocumentKind {
+pub enum ReportPageKind {
     Run,
     Sweep,
     Compare,
     Check,
 }
 
-impl ReportDocumentKind {
+impl ReportPageKind {
     /// Returns the name of the subcommand.
     pub fn name(self) -> &'static str {
         self.into()
@@ -65,10 +65,10 @@ impl ReportDocumentKind {
     /// Returns the `schema` field of this kind of JSON result.
     pub const fn schema(self) -> &'static str {
         match self {
-            ReportDocumentKind::Run => RunReport::SCHEMA,
-            ReportDocumentKind::Sweep => SweepReport::SCHEMA,
-            ReportDocumentKind::Compare => CompareReport::SCHEMA,
-            ReportDocumentKind::Check => ScenarioTestReport::SCHEMA,
+            ReportPageKind::Run => RunReport::SCHEMA,
+            ReportPageKind::Sweep => SweepReport::SCHEMA,
+            ReportPageKind::Compare => CompareReport::SCHEMA,
+            ReportPageKind::Check => ScenarioTestReport::SCHEMA,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::iter::once;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::assets;
-use super::metadata::PageMetadata;
+use super::metadata::ReportIndexColumns;
 use crate::render::html::{self, Cell, Table, markup};
 use crate::render::text::format::count;
 
@@ -13,17 +13,17 @@ use crate::render::text::format::count;
 const MAX_NAMED_BEHAVIOURS: usize = 6;
 
 /// One page in the index.
-pub struct IndexEntry {
+pub struct ReportIndexEntry {
     pub file: String,
     pub title: String,
     /// `None` for a page from a Rebound version that wrote no metadata.
-    pub metadata: Option<PageMetadata>,
+    pub metadata: Option<ReportIndexColumns>,
 }
 
-/// The value of [`PageMetadata::kind`] for an index.
+/// The value of [`ReportIndexColumns::kind`] for an index.
 pub const KIND: &str = "index";
 
-pub fn page(pages: &[IndexEntry]) -> String {
+pub fn page(pages: &[ReportIndexEntry]) -> String {
     let number = count(pages.len() as u64, "page");
     let mut table = Table::new("The pages of this folder")
         .text("Page")
@@ -37,7 +37,7 @@ pub fn page(pages: &[IndexEntry]) -> String {
     }
     let heading = html::heading("Reports", &markup!("{} in this folder.", number));
     let page = assets::page("Reports", [heading, table.render()], None);
-    let metadata = PageMetadata {
+    let metadata = ReportIndexColumns {
         kind: KIND.to_owned(),
         verdict: None,
         result: number,
@@ -47,7 +47,7 @@ pub fn page(pages: &[IndexEntry]) -> String {
     metadata.insert_into(&page)
 }
 
-fn row(page: &IndexEntry) -> Vec<Cell> {
+fn row(page: &ReportIndexEntry) -> Vec<Cell> {
     let address = utf8_percent_encode(&page.file, NON_ALPHANUMERIC);
     let link = markup!("<a href=\"{}\">{}</a>", address.to_string(), page.title);
     let Some(metadata) = &page.metadata else {

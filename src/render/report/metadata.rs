@@ -19,7 +19,8 @@ const META_NAME: &str = "rebound-page";
 
 /// The columns of a page's row in the index, apart from its title.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PageMetadata {
+#[serde(rename = "PageMetadata")]
+pub struct ReportIndexColumns {
     /// `run`, `sweep`, `compare`, `check` or `index`.
     pub kind: String,
     /// The verdict, which selects the colour. A comparison has none.
@@ -31,13 +32,13 @@ pub struct PageMetadata {
     pub behaviours: Vec<String>,
 }
 
-impl PageMetadata {
-    pub fn of(document: &ReportDocument) -> PageMetadata {
+impl ReportIndexColumns {
+    pub fn of(document: &ReportDocument) -> ReportIndexColumns {
         let kind = document.kind().name().to_owned();
         match document {
             ReportDocument::Run(run) => {
                 let report = &run.report;
-                PageMetadata {
+                ReportIndexColumns {
                     kind,
                     verdict: Some(report.verdict),
                     result: format!("{}{}", report.verdict.name(), found_by(report)),
@@ -51,7 +52,7 @@ impl PageMetadata {
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
                 let flagged = |run: &&RunReport| run.verdict == Verdict::Flagged;
                 let worst = reports().find(flagged).or(reports().next());
-                PageMetadata {
+                ReportIndexColumns {
                     kind,
                     verdict: worst.map(|run| run.verdict),
                     result: verdicts.join(", "),
@@ -59,7 +60,7 @@ impl PageMetadata {
                     behaviours: reports().map(|run| run.behaviour.clone()).collect(),
                 }
             }
-            ReportDocument::Sweep(report) => PageMetadata {
+            ReportDocument::Sweep(report) => ReportIndexColumns {
                 kind,
                 verdict: Some(sweep::verdict(report)),
                 result: sweep_result(report),
@@ -84,7 +85,7 @@ impl PageMetadata {
     }
 
     /// Extracts the metadata from the start of a page.
-    pub fn read(page: &str) -> Option<PageMetadata> {
+    pub fn read(page: &str) -> Option<ReportIndexColumns> {
         let start = format!("<meta name=\"{META_NAME}\" content=\"");
         serde_json::from_str(&unescape_between(page, &start, "\"")?).ok()
     }
@@ -107,11 +108,11 @@ fn unescape_between(page: &str, begin: &str, end: &str) -> Option<String> {
     Some(text.replace("&amp;", "&"))
 }
 
-fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
+fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
     let columns = || report.scenarios.iter().flat_map(|one| &one.behaviours);
     if let Some(variants) = &report.variants {
         let behaviours: BTreeSet<&String> = columns().map(|column| &column.behaviour).collect();
-        return PageMetadata {
+        return ReportIndexColumns {
             kind,
             verdict: None,
             result: match best(variants) {
@@ -131,7 +132,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
     };
     let names: Vec<String> = names.collect();
     let clean: Vec<&str> = names.iter().filter(is_clean).map(String::as_str).collect();
-    PageMetadata {
+    ReportIndexColumns {
         kind,
         verdict: None,
         result: if clean.is_empty() {
@@ -144,9 +145,9 @@ fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
     }
 }
 
-fn of_check(kind: String, report: &ScenarioTestReport) -> PageMetadata {
+fn of_check(kind: String, report: &ScenarioTestReport) -> ReportIndexColumns {
     let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
-    PageMetadata {
+    ReportIndexColumns {
         kind,
         verdict: Some(check::verdict(report).0),
         result: check_totals(&report.totals),
@@ -170,7 +171,7 @@ mod tests {
 
     #[test]
     fn metadata_survives_a_round_trip() {
-        let about = PageMetadata {
+        let about = ReportIndexColumns {
             kind: "run".to_owned(),
             verdict: Some(Verdict::Flagged),
             result: "\"><script>&quot;\u{200b}".to_owned(),
@@ -182,7 +183,7 @@ mod tests {
             "a & b &lt; \"c\""
         );
         let page = about.insert_into(&page.into_text());
-        assert_eq!(PageMetadata::read(&page), Some(about));
+        assert_eq!(ReportIndexColumns::read(&page), Some(about));
         assert_eq!(title(&page).as_deref(), Some("a & b &lt; \"c\""));
         assert!(!page.contains("<script>"), "{page}");
         assert_eq!(title("<title>Somebody else's</title>"), None);

@@ -19,8 +19,8 @@ use rebound_view::TimeWindow;
 use crate::exit::Failure;
 use crate::render::html;
 use crate::render::text::format::model_notice;
-pub use document::{ReportDocument, ReportDocumentKind};
-use metadata::PageMetadata;
+pub use document::{ReportDocument, ReportPageKind};
+use metadata::ReportIndexColumns;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
@@ -48,5 +48,5 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
         Some(notice) => html::with_notice(&page, &format!("This result {notice}.")),
         None => page,
     };
-    PageMetadata::of(document).insert_into(&page)
+    ReportIndexColumns::of(document).insert_into(&page)
 }

@@ -105,7 +105,7 @@ pub fn labelled(label: &str, column: usize, value: &str) -> String {
 }
 
 /// Returns the rows of a run's or a sweep's figures. Rows of zeros need `all`.
-pub fn figure_rows(all: bool, figures: &SummaryFigures<'_>) -> String {
+pub fn figure_rows(all: bool, figures: &RunOrSweepMetrics<'_>) -> String {
     let mut rows = figures.rows().to_vec();
     let full = figures.resyncs.values().map(ResyncCounts::full).sum();
     rows.push(("resyncs", full, resyncs(figures.resyncs)));
@@ -122,7 +122,7 @@ pub fn figure_rows(all: bool, figures: &SummaryFigures<'_>) -> String {
 }
 
 /// The figures that a run and a sweep have in common.
-pub struct SummaryFigures<'a> {
+pub struct RunOrSweepMetrics<'a> {
     pub(super) clients: &'a ClientCounts,
     pub(super) commands: &'a CommandCounts,
     pub(super) writes: &'a WriteCounts,
@@ -132,9 +132,9 @@ pub struct SummaryFigures<'a> {
     resyncs: &'a BTreeMap<String, ResyncCounts>,
 }
 
-impl<'a> SummaryFigures<'a> {
-    pub fn of_run(report: &'a RunReport) -> SummaryFigures<'a> {
-        SummaryFigures {
+impl<'a> RunOrSweepMetrics<'a> {
+    pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
+        RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,
@@ -145,8 +145,8 @@ impl<'a> SummaryFigures<'a> {
         }
     }
 
-    pub fn of_sweep(report: &'a SweepReport) -> SummaryFigures<'a> {
-        SummaryFigures {
+    pub fn of_sweep(report: &'a SweepReport) -> RunOrSweepMetrics<'a> {
+        RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,

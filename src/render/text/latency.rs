@@ -1,7 +1,7 @@
 //! Text formatting of the latencies and outages of each client group.
 
 use itertools::Itertools;
-use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
+use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
 use crate::render::text::table::AlignedTable;
@@ -63,7 +63,7 @@ fn rows_by_group(
         .collect()
 }
 
-fn row(group: &ClientGroupReport, kind: &str, service: &LatencyOutageReport) -> [String; 8] {
+fn row(group: &ClientGroupReport, kind: &str, service: &LatencyAndOutageReport) -> [String; 8] {
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),
@@ -96,7 +96,7 @@ fn errors(groups: &[ClientGroupReport]) -> String {
 }
 
 /// Formats the number of a group's clients that had an outage, in parentheses.
-fn clients_with_outage(group: &ClientGroupReport, service: &LatencyOutageReport) -> String {
+fn clients_with_outage(group: &ClientGroupReport, service: &LatencyAndOutageReport) -> String {
     let affected = grouped(service.clients_with_outage);
     format!("({affected} of {})", count(group.clients, "client"))
 }

@@ -7,7 +7,7 @@ use super::breakpoints::{BreakpointList, TraceBreakpoint};
 use super::cursor::{CursorPosition, SeekDirection, TraceCursor};
 use super::findings::LocatedFinding;
 use super::keys::{KEYS, KeyAction, PromptEdit, ZoomAction};
-use super::overview::{LEGEND, TimeSpan};
+use super::overview::{LEGEND, OverviewTimeRange};
 use super::prompt::{Prompt, PromptEditOutcome, PromptKind};
 use super::recording::{PositionedStoryLine, Recording};
 use crate::render::text::format::{count, grouped};
@@ -140,7 +140,7 @@ impl<'a> TuiApp<'a> {
     }
 
     /// Returns the time span that the overview shows.
-    pub fn span(&self) -> TimeSpan {
+    pub fn span(&self) -> OverviewTimeRange {
         self.recording.span().around(self.now(), self.zoom_level)
     }
 

@@ -26,8 +26,8 @@ use signal_hook::consts::SIGINT;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use app::{LoopControl, TuiApp};
+pub use recording::RecordedTraceWindow;
 use recording::Recording;
-pub use recording::RecordingWindow;
 pub use terminal::check as check_terminal;
 use terminal::{RawTerminalScreen, TerminalInput};
 use text::Palette;
@@ -36,7 +36,7 @@ use text::Palette;
 pub fn open(
     case: &RunSpec,
     chosen: Option<ClientId>,
-    window: RecordingWindow,
+    window: RecordedTraceWindow,
     marks: Vec<StoryLine>,
     out: &Output,
 ) -> Result<Exit, Failure> {

@@ -128,17 +128,17 @@ fn phase(now: &RunState, node: NodeId) -> OverviewFailoverPhase {
 
 /// The interval of virtual time that the overview shows.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct TimeSpan {
+pub struct OverviewTimeRange {
     /// The inclusive start.
     pub from: Time,
     /// The inclusive end.
     pub until: Time,
 }
 
-impl TimeSpan {
+impl OverviewTimeRange {
     /// Returns this span halved `zoom_level` times, with `here` in its middle half. The result
     /// moves in steps of half its length, so that the line stays still during stepping.
-    pub fn around(self, here: Time, zoom_level: u32) -> TimeSpan {
+    pub fn around(self, here: Time, zoom_level: u32) -> OverviewTimeRange {
         let whole = self.length();
         let span = whole.checked_shr(zoom_level).unwrap_or(0).max(MIN_SPAN_NS);
         if span >= whole {
@@ -148,7 +148,7 @@ impl TimeSpan {
         let before = here.nanos().saturating_sub(self.from.nanos());
         let skipped = before.saturating_sub(span / 4) / half * half;
         let from = self.from.nanos() + skipped.min(whole - span);
-        TimeSpan {
+        OverviewTimeRange {
             from: Time(from),
             until: Time(from + span),
         }
@@ -191,7 +191,7 @@ impl TimeSpan {
 /// Renders the overview of `span`, with marks for `findings` and for the cursor at `here`.
 pub fn line(
     overview: &OverviewBarData,
-    span: TimeSpan,
+    span: OverviewTimeRange,
     findings: impl Iterator<Item = Time>,
     here: Time,
     width: usize,
@@ -271,7 +271,7 @@ pub fn legend() -> StyledText {
 /// Returns the character of a column that has no mark.
 fn background(
     overview: &OverviewBarData,
-    span: TimeSpan,
+    span: OverviewTimeRange,
     column: usize,
     width: usize,
 ) -> (&'static str, SemanticTextStyle) {
@@ -309,7 +309,7 @@ enum OverviewMarkShift {
 
 /// The columns of the line.
 struct OverviewCells {
-    span: TimeSpan,
+    span: OverviewTimeRange,
     cells: Vec<(&'static str, SemanticTextStyle)>,
     with_marks: Vec<bool>,
 }

@@ -16,7 +16,7 @@ use rebound_view::{
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::findings::LocatedFinding;
-use super::overview::{OverviewBarData, TimeSpan};
+use super::overview::{OverviewBarData, OverviewTimeRange};
 use crate::exit::Failure;
 use rebound_batch::verify::RunSpec;
 
@@ -31,7 +31,7 @@ const MAX_FINDINGS: u64 = 1_000;
 
 /// The part of a run that is recorded.
 #[derive(Copy, Clone, Debug)]
-pub struct RecordingWindow {
+pub struct RecordedTraceWindow {
     /// The inclusive start.
     pub from: Time,
     /// The exclusive end.
@@ -66,7 +66,7 @@ impl<'a> Recording<'a> {
     ///
     /// # Errors
     /// Fails if the model panics.
-    pub fn new(case: &'a RunSpec, window: RecordingWindow) -> Result<Recording<'a>, Failure> {
+    pub fn new(case: &'a RunSpec, window: RecordedTraceWindow) -> Result<Recording<'a>, Failure> {
         Recording::with_limit(case, window, MAX_RECORDS)
     }
 
@@ -76,7 +76,7 @@ impl<'a> Recording<'a> {
     /// Fails if the model panics.
     pub fn with_limit(
         case: &'a RunSpec,
-        window: RecordingWindow,
+        window: RecordedTraceWindow,
         limit: usize,
     ) -> Result<Recording<'a>, Failure> {
         let clients = case.plan.clients() as usize;
@@ -189,9 +189,9 @@ impl<'a> Recording<'a> {
     }
 
     /// Returns the span from the start of the window to the last record.
-    pub fn span(&self) -> TimeSpan {
+    pub fn span(&self) -> OverviewTimeRange {
         let last = self.records().last().map_or(self.start(), |last| last.at);
-        TimeSpan {
+        OverviewTimeRange {
             from: self.start(),
             until: last,
         }
@@ -415,7 +415,7 @@ impl<'a> Recording<'a> {
 
 /// The sink that stores the records of a window.
 struct TraceRecordStore {
-    window: RecordingWindow,
+    window: RecordedTraceWindow,
     interval: usize,
     limit: usize,
     now: RunState,

@@ -10,5 +10,5 @@ mod scenario;
 mod writer;
 
 pub(crate) use file::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
-pub use scenario::ScenarioRef;
+pub use scenario::CheckpointScenarioRef;
 pub(crate) use writer::Checkpointer;

@@ -11,7 +11,7 @@ use crate::files;
 /// The scenario that a checkpoint refers to.
 #[derive(Copy, Clone, Debug)]
 #[non_exhaustive]
-pub struct ScenarioRef<'a> {
+pub struct CheckpointScenarioRef<'a> {
     /// The scenario's name.
     pub name: &'a str,
     /// The path as the command line gave it. It is empty in format version 1.
@@ -22,7 +22,7 @@ pub struct ScenarioRef<'a> {
     pub hash: &'a str,
 }
 
-impl ScenarioRef<'_> {
+impl CheckpointScenarioRef<'_> {
     /// Returns whether `plan` is this scenario, byte for byte.
     pub fn matches(&self, plan: &Plan) -> bool {
         format!("{:032x}", plan.hash) == self.hash

@@ -32,12 +32,12 @@ pub use report::{
 pub use run::{
     CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_behaviours, compare,
 };
-pub use series::{CommandTimeSeries, TimeSeriesAccumulator};
+pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
-pub use table::{BehaviourComparison, ComparisonTallies};
+pub use table::{ComparisonAccumulator, ComparisonTallies};
 pub use variants::{
-    DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedChange,
+    DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,
     SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,
     VariantMetricVerdict, VariantSummary, compare_variants,
 };

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::findings::CheckFindingCounts;
-use super::series::CommandTimeSeries;
+use super::series::RedirectPostponeTimeSeries;
 use super::variants::VariantComparison;
 use rebound_sim::results::{
     ClientGroupReport, StepSweepSummary, SweepSeedCoverage, TruncatedSeedList, VerdictCounts,
@@ -122,7 +122,7 @@ pub struct BehaviourResults {
     /// The time series, summed over all runs. All behaviours of a scenario have the same bin width.
     /// Missing in reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub course: Option<CommandTimeSeries>,
+    pub course: Option<RedirectPostponeTimeSeries>,
 }
 
 /// Summary statistics of a distribution.

@@ -53,7 +53,7 @@ impl TimeSeriesAccumulator {
     }
 
     /// Returns the series with bins no narrower than `exponent` says; see [`TimeSeriesAccumulator::exponent`].
-    pub(super) fn report(&self, exponent: u32) -> CommandTimeSeries {
+    pub(super) fn report(&self, exponent: u32) -> RedirectPostponeTimeSeries {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
         let bins = covered.sums().len();
@@ -64,7 +64,7 @@ impl TimeSeriesAccumulator {
             sums.resize(bins, 0);
             sums
         };
-        CommandTimeSeries {
+        RedirectPostponeTimeSeries {
             bin_ns: covered.width_ns(),
             redirects: sums(&self.redirects),
             served: sums(&self.served),
@@ -85,7 +85,7 @@ impl TimeSeriesAccumulator {
 /// of postponed commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Course", deny_unknown_fields)]
-pub struct CommandTimeSeries {
+pub struct RedirectPostponeTimeSeries {
     /// The width of a bin, in nanoseconds. It is a power of two.
     pub bin_ns: u64,
     /// The time that runs were in progress in each bin, in nanoseconds.

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use super::CompareOptions;
 use super::report::{CompareReport, ConfidenceMethod};
 use super::table::ComparisonTallies;
-use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ScenarioRef};
+use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
 use crate::error::Error;
 use crate::seeds::Seeds;
 
@@ -25,14 +25,14 @@ pub(crate) struct CompareCheckpointState {
     /// The whole range, if these seeds are one shard of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part_of: Option<Seeds>,
-    pub scenarios: Vec<ScenarioCheckpointState>,
+    pub scenarios: Vec<CompareScenarioCheckpoint>,
 }
 
 /// The results of one scenario. They cover a prefix of the seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "SavedScenario")]
-pub(crate) struct ScenarioCheckpointState {
+pub(crate) struct CompareScenarioCheckpoint {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
@@ -43,10 +43,10 @@ pub(crate) struct ScenarioCheckpointState {
     pub figures: ComparisonTallies,
 }
 
-impl ScenarioCheckpointState {
+impl CompareScenarioCheckpoint {
     /// Returns the scenario that was compared.
-    pub fn reference(&self) -> ScenarioRef<'_> {
-        ScenarioRef {
+    pub fn reference(&self) -> CheckpointScenarioRef<'_> {
+        CheckpointScenarioRef {
             name: &self.scenario,
             path: &self.scenario_path,
             overrides: &self.overrides,
@@ -144,7 +144,7 @@ impl CheckpointedJobState for CompareCheckpointState {
 impl CompareCheckpointState {
     /// Returns the state before the first seed.
     pub fn new(options: &CompareOptions) -> CompareCheckpointState {
-        let scenarios = options.plans.iter().map(|plan| ScenarioCheckpointState {
+        let scenarios = options.plans.iter().map(|plan| CompareScenarioCheckpoint {
             scenario: plan.name.clone(),
             scenario_path: plan.path.clone(),
             overrides: plan.override_texts(),

@@ -9,7 +9,7 @@ use super::findings::FindingsTally;
 use super::metrics::{Metric, RunMetrics};
 use super::report::{BehaviourResults, DistributionSummary, MeanDifference, ScenarioComparison};
 use super::series::TimeSeriesAccumulator;
-use crate::checkpoint::ScenarioRef;
+use crate::checkpoint::CheckpointScenarioRef;
 use rebound_sim::results::{
     ClientGroupTally, ReadOrWrite, RunReport, StepSweepSummary, TruncatedSeedList, Verdict,
     VerdictCounts,
@@ -92,7 +92,7 @@ impl BehaviourTally {
 /// The maximum number of flagged seeds in a report.
 const MAX_LISTED_SEEDS: usize = 10;
 
-/// The serializable part of a [`BehaviourComparison`].
+/// The serializable part of a [`ComparisonAccumulator`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "SavedComparison")]
@@ -103,15 +103,15 @@ pub struct ComparisonTallies {
 }
 
 /// The runs of one scenario under several behaviours.
-pub struct BehaviourComparison {
+pub struct ComparisonAccumulator {
     behaviours: Vec<&'static Behaviour>,
     saved: ComparisonTallies,
 }
 
-impl BehaviourComparison {
+impl ComparisonAccumulator {
     /// Creates an empty comparison. The first behaviour is the baseline.
-    pub fn new(behaviours: &[&'static Behaviour]) -> BehaviourComparison {
-        BehaviourComparison {
+    pub fn new(behaviours: &[&'static Behaviour]) -> ComparisonAccumulator {
+        ComparisonAccumulator {
             behaviours: behaviours.to_vec(),
             saved: ComparisonTallies::new(behaviours.len()),
         }
@@ -124,19 +124,19 @@ impl BehaviourComparison {
     pub fn resumed(
         behaviours: &[&'static Behaviour],
         saved: ComparisonTallies,
-    ) -> Result<BehaviourComparison, String> {
+    ) -> Result<ComparisonAccumulator, String> {
         let names: Vec<&str> = Metric::ALL.into_iter().map(Metric::name).collect();
         if saved.figures != names {
             return Err("it has a different set of metrics".to_owned());
         }
         saved.check(behaviours.len())?;
-        Ok(BehaviourComparison {
+        Ok(ComparisonAccumulator {
             behaviours: behaviours.to_vec(),
             saved,
         })
     }
 
-    /// Returns the state to pass to [`BehaviourComparison::resumed`].
+    /// Returns the state to pass to [`ComparisonAccumulator::resumed`].
     pub fn saved(&self) -> ComparisonTallies {
         self.saved.clone()
     }
@@ -157,7 +157,7 @@ impl BehaviourComparison {
 
     /// Returns the report.
     pub fn report(&self, plan: &Plan) -> ScenarioComparison {
-        let scenario = ScenarioRef {
+        let scenario = CheckpointScenarioRef {
             name: &plan.name,
             path: &plan.path,
             overrides: &plan.override_texts(),
@@ -180,7 +180,7 @@ impl ComparisonTallies {
         }
     }
 
-    /// See [`BehaviourComparison::add`].
+    /// See [`ComparisonAccumulator::add`].
     pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
@@ -255,7 +255,7 @@ impl ComparisonTallies {
     pub(super) fn report(
         &self,
         behaviours: &[&'static Behaviour],
-        scenario: ScenarioRef<'_>,
+        scenario: CheckpointScenarioRef<'_>,
         plan: Option<&Plan>,
     ) -> ScenarioComparison {
         // Time series are comparable only if their bins are equally wide.

@@ -9,7 +9,7 @@ use rebound_sim::valkey::{Behaviour, InjectedDefect};
 use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::report::{Mutant, MutantOutcome, ScenarioMutants};
+use super::report::{MutantOutcome, MutantResult, ScenarioMutationResults};
 use crate::check::{ExpectationTally, relax_for};
 use crate::error::Error;
 use crate::panics::{catch_panic, try_run};
@@ -27,7 +27,7 @@ pub(super) struct UnmutatedRuns<'a> {
     /// A hash of the runs' trace hashes, in the order of seeds.
     traces: u128,
     /// The report, without any mutants yet.
-    pub(super) report: ScenarioMutants,
+    pub(super) report: ScenarioMutationResults,
 }
 
 impl<'a> UnmutatedRuns<'a> {
@@ -55,7 +55,7 @@ impl<'a> UnmutatedRuns<'a> {
             most_events = most_events.max(run.events);
             silent.retain(|check| run.found().all(|name| name != check.name()));
         }
-        let report = ScenarioMutants {
+        let report = ScenarioMutationResults {
             scenario: plan.name.clone(),
             behaviour: behaviour.name.to_owned(),
             expected: written.map(|_| tally.expected()),
@@ -81,14 +81,17 @@ impl<'a> UnmutatedRuns<'a> {
     ///
     /// # Errors
     /// If the unmodified model panics.
-    pub(super) fn try_defect(&self, defect: InjectedDefect) -> Result<Mutant, Error> {
+    pub(super) fn try_defect(&self, defect: InjectedDefect) -> Result<MutantResult, Error> {
         let Some(broken) = self.behaviour.broken_by(defect) else {
-            return Ok(Mutant::without_evidence(defect, MutantOutcome::NotBroken));
+            return Ok(MutantResult::without_evidence(
+                defect,
+                MutantOutcome::NotBroken,
+            ));
         };
-        let noticed = |seed: Option<u64>, by: String| Mutant {
+        let noticed = |seed: Option<u64>, by: String| MutantResult {
             by: Some(by),
             seed: seed.map(|seed| seed.to_string()),
-            ..Mutant::without_evidence(defect, MutantOutcome::Noticed)
+            ..MutantResult::without_evidence(defect, MutantOutcome::Noticed)
         };
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
@@ -111,8 +114,8 @@ impl<'a> UnmutatedRuns<'a> {
         }
         Ok(match (tally.passed(), traces.digest128() != self.traces) {
             (false, _) => noticed(tally.culprit(), tally.found()),
-            (true, true) => Mutant::without_evidence(defect, MutantOutcome::Unseen),
-            (true, false) => Mutant::without_evidence(defect, MutantOutcome::NotReached),
+            (true, true) => MutantResult::without_evidence(defect, MutantOutcome::Unseen),
+            (true, false) => MutantResult::without_evidence(defect, MutantOutcome::NotReached),
         })
     }
 }

@@ -19,7 +19,7 @@ use crate::seeds::Seeds;
 
 use detection::UnmutatedRuns;
 
-pub use report::{Mutant, MutantOutcome, MutateReport, ScenarioMutants};
+pub use report::{MutantOutcome, MutantResult, MutateReport, ScenarioMutationResults};
 
 #[doc(hidden)]
 pub use crate::compat::mutate::*;
@@ -87,7 +87,7 @@ pub fn mutate(
     let tried = run_all(pool, pairs.iter(), tick, |&(index, defect)| {
         Ok((index, unmodified[index].try_defect(defect)?))
     })?;
-    let mut scenarios: Vec<ScenarioMutants> = unmodified
+    let mut scenarios: Vec<ScenarioMutationResults> = unmodified
         .into_iter()
         .map(|unmodified| unmodified.report)
         .collect();

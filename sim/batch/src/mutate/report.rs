@@ -16,13 +16,13 @@ pub struct MutateReport {
     /// The seeds of each scenario, `A..B`.
     pub seeds: String,
     /// The scenarios, in the requested order.
-    pub scenarios: Vec<ScenarioMutants>,
+    pub scenarios: Vec<ScenarioMutationResults>,
 }
 
 /// The results of one scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Mutated", deny_unknown_fields)]
-pub struct ScenarioMutants {
+pub struct ScenarioMutationResults {
     /// The scenario's name.
     pub scenario: String,
     /// The behaviour that was mutated.
@@ -36,13 +36,13 @@ pub struct ScenarioMutants {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unexpected: Option<String>,
     /// The result for each defect, in the catalogue's order.
-    pub broken: Vec<Mutant>,
+    pub broken: Vec<MutantResult>,
 }
 
 /// The result of running a scenario with one injected defect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Tried", deny_unknown_fields)]
-pub struct Mutant {
+pub struct MutantResult {
     /// The defect's name.
     pub defect: String,
     /// The verdict on the defect.
@@ -87,10 +87,10 @@ impl MutateReport {
     pub const SCHEMA: &str = "rebound.mutate/1";
 }
 
-impl ScenarioMutants {
+impl ScenarioMutationResults {
     /// Returns the mutants with this outcome.
-    pub fn with(&self, outcome: MutantOutcome) -> impl Iterator<Item = &Mutant> {
-        let with = move |tried: &&Mutant| tried.outcome == outcome;
+    pub fn with(&self, outcome: MutantOutcome) -> impl Iterator<Item = &MutantResult> {
+        let with = move |tried: &&MutantResult| tried.outcome == outcome;
         self.broken.iter().filter(with)
     }
 
@@ -100,10 +100,10 @@ impl ScenarioMutants {
     }
 }
 
-impl Mutant {
+impl MutantResult {
     /// Returns a result without evidence.
-    pub(super) fn without_evidence(defect: InjectedDefect, outcome: MutantOutcome) -> Mutant {
-        Mutant {
+    pub(super) fn without_evidence(defect: InjectedDefect, outcome: MutantOutcome) -> MutantResult {
+        MutantResult {
             defect: defect.name().to_owned(),
             outcome,
             by: None,

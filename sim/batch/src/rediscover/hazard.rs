@@ -102,7 +102,7 @@ fn command_kind(command: &Command) -> &'static str {
 }
 
 /// A run of a search, with a cache of its reruns on subsets of the timeline.
-pub(super) struct RerunCache<'t> {
+pub(super) struct FaultSubsetRerunCache<'t> {
     tried: &'t ExecutedFaultTrial,
     behaviour: &'static Behaviour,
     /// The number of timeline items that belong to the base scenario.
@@ -110,13 +110,13 @@ pub(super) struct RerunCache<'t> {
     reports: BTreeMap<Vec<usize>, RunReport>,
 }
 
-impl<'t> RerunCache<'t> {
+impl<'t> FaultSubsetRerunCache<'t> {
     pub(super) fn new(
         tried: &'t ExecutedFaultTrial,
         searched: &Plan,
         behaviour: &'static Behaviour,
     ) -> Self {
-        RerunCache {
+        FaultSubsetRerunCache {
             tried,
             behaviour,
             base_steps: searched.timeline.len(),

@@ -16,7 +16,7 @@ use crate::pool::{Pool, ResultOrder};
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 use distinguish::distinguishes;
-use hazard::RerunCache;
+use hazard::FaultSubsetRerunCache;
 
 #[doc(hidden)]
 pub use crate::compat::rediscover::*;
@@ -94,7 +94,7 @@ impl FaultSearchBenchmark {
             for (seed, trial) in round {
                 let executed = fuzzer.run(&trial)?;
                 fuzzer.learn(&executed);
-                let mut reruns = RerunCache::new(&executed, &self.plan, self.behaviour);
+                let mut reruns = FaultSubsetRerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
                         BenchmarkTargetBug::Hazard(hazard) => reruns.shows(hazard)?,

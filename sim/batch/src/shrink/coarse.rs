@@ -19,7 +19,7 @@ use super::candidate::{ShrinkCandidate, list};
 use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
-struct AffectedClient {
+struct ClientNamedInFinding {
     name: String,
     group: usize,
     place: usize,
@@ -29,16 +29,16 @@ struct AffectedClient {
     issued: Option<Time>,
 }
 
-impl AffectedClient {
+impl ClientNamedInFinding {
     /// Returns `None` if the finding concerns nodes or keys.
-    fn of(finding: &Finding, plan: &Plan) -> Option<AffectedClient> {
+    fn of(finding: &Finding, plan: &Plan) -> Option<ClientNamedInFinding> {
         let data = finding.data.as_ref()?;
         let client = data.client?;
         let (group, place) = plan.group_of(client.0);
         let name = plan.client_name(client);
         let command = data.command;
         let command = command.map(|(number, kind)| (number, kind.name().to_ascii_lowercase()));
-        Some(AffectedClient {
+        Some(ClientNamedInFinding {
             group,
             place: place as usize,
             command,
@@ -58,10 +58,10 @@ impl<F: FnMut(&Record)> Sink for FnSink<F> {
 }
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
-fn affected_client(search: &Shrinker<'_>) -> Option<(AffectedClient, Arc<Plan>)> {
+fn affected_client(search: &Shrinker<'_>) -> Option<(ClientNamedInFinding, Arc<Plan>)> {
     let finding = search.wanted.same.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
-    Some((AffectedClient::of(finding, &plan)?, plan))
+    Some((ClientNamedInFinding::of(finding, &plan)?, plan))
 }
 
 /// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
@@ -274,7 +274,7 @@ pub(super) fn one_kind(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     edits
 }
 
-impl AffectedClient {
+impl ClientNamedInFinding {
     /// Returns the client's group, reduced to this client.
     fn group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
@@ -289,7 +289,7 @@ impl AffectedClient {
         group
     }
 
-    /// Returns variants of [`AffectedClient::group`], the simplest first: a client that issues only
+    /// Returns variants of [`ClientNamedInFinding::group`], the simplest first: a client that issues only
     /// the command at its original time, or that arrives then. Each comes with its number of
     /// commands, or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {

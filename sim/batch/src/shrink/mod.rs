@@ -24,7 +24,7 @@ use serde_json::Value;
 pub(crate) use edits::ChoicesToReset;
 pub(crate) use output::describe_step;
 pub use output::text;
-pub use size::RunSize;
+pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
@@ -56,7 +56,7 @@ pub struct ShrinkProgress {
     /// The number of candidates run.
     pub trials: u64,
     /// The size of the smallest run so far.
-    pub size: RunSize,
+    pub size: ShrinkSizeMetrics,
 }
 
 /// The result of minimising a run: `rebound shrink --format json`.
@@ -74,9 +74,9 @@ pub struct ShrinkReport {
     /// The signature of the preserved finding.
     pub same: FindingSignature,
     /// The size of the original run.
-    pub before: RunSize,
+    pub before: ShrinkSizeMetrics,
     /// The size of the minimised run.
-    pub after: RunSize,
+    pub after: ShrinkSizeMetrics,
     /// The number of candidates run.
     pub trials: u64,
     /// True if no further reduction was possible, false if the search was stopped early.

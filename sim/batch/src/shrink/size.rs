@@ -9,7 +9,7 @@ use super::candidate::{ShrinkCandidate, list};
 /// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Size", deny_unknown_fields)]
-pub struct RunSize {
+pub struct ShrinkSizeMetrics {
     /// The number of clients.
     pub clients: u64,
     /// The number of servers.
@@ -25,10 +25,10 @@ pub struct RunSize {
 }
 
 /// Returns the size of a candidate, given its report.
-pub(super) fn of(run: &ShrinkCandidate, report: &RunReport) -> RunSize {
+pub(super) fn of(run: &ShrinkCandidate, report: &RunReport) -> ShrinkSizeMetrics {
     let scenario = &run.scenario;
     let faults = list(&scenario["faults"], "may");
-    RunSize {
+    ShrinkSizeMetrics {
         clients: report.clients.total,
         nodes: list(scenario, "nodes").len() as u64,
         steps: (list(scenario, "timeline").len() + faults.len()) as u64,

@@ -132,7 +132,7 @@ impl FindingFaultSets {
 }
 
 /// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
-pub(super) struct MinimisedFindings(Vec<(FindingSignature, Option<FaultSearchTrial>)>);
+pub(super) struct FindingsWithMinimalTrial(Vec<(FindingSignature, Option<FaultSearchTrial>)>);
 
 impl FaultSearchFindings {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
@@ -146,7 +146,7 @@ impl FaultSearchFindings {
         seed: u64,
         executed: &ExecutedFaultTrial,
         stop: &StopFlag,
-    ) -> Result<MinimisedFindings, Error> {
+    ) -> Result<FindingsWithMinimalTrial, Error> {
         let found = signatures(&executed.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
@@ -175,11 +175,11 @@ impl FaultSearchFindings {
             let least = rest.map(|rest| rest.minimise(|fewer| reproduces(fewer, &same)));
             (same, least)
         });
-        Ok(MinimisedFindings(examined.collect()))
+        Ok(FindingsWithMinimalTrial(examined.collect()))
     }
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
-    pub(super) fn add(&mut self, seed: u64, examined: MinimisedFindings) {
+    pub(super) fn add(&mut self, seed: u64, examined: FindingsWithMinimalTrial) {
         for (same, least) in examined.0 {
             let known = self.0.entry(same).or_insert_with(|| FindingFaultSets {
                 first_seed: seed,

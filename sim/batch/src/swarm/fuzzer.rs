@@ -14,7 +14,7 @@ use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 
 use super::corpus::Corpus;
-use super::coverage::{Coverage, CoverageSink, RunCoverage};
+use super::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
@@ -58,7 +58,7 @@ pub(crate) struct Fuzzer {
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
-    pub(super) coverage: Coverage,
+    pub(super) coverage: CoveragePointSet,
     corpus: Corpus,
     found: BTreeSet<FindingSignature>,
 }
@@ -81,7 +81,7 @@ impl Fuzzer {
             },
             seeds,
             done: 0,
-            coverage: Coverage::default(),
+            coverage: CoveragePointSet::default(),
             corpus: Corpus::default(),
             found: BTreeSet::new(),
         }

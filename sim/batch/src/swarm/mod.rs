@@ -29,8 +29,8 @@ use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
 use crate::sweep::SweepProgress;
-use coverage::CoverageConstraints;
-use findings::{FaultSearchFindings, MinimisedFindings};
+use coverage::CoverageReachabilityFacts;
+use findings::{FaultSearchFindings, FindingsWithMinimalTrial};
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
 
 #[doc(hidden)]
@@ -156,7 +156,7 @@ struct FaultSearchCollector<'o, O> {
     /// The number of seeds since the last one that found something new.
     without_new: u64,
     /// The results of the current round, in the order of seeds.
-    round: Vec<(MinimisedFindings, ExecutedFaultTrial)>,
+    round: Vec<(FindingsWithMinimalTrial, ExecutedFaultTrial)>,
     progress: SweepProgress,
     began: Instant,
     max_time: Option<Duration>,
@@ -197,7 +197,7 @@ impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
             not_compared: plan.not_compared(options.behaviour),
             seeds: options.seeds.0.clone(),
         };
-        let domain = CoverageConstraints::new(plan, options.behaviour);
+        let domain = CoverageReachabilityFacts::new(plan, options.behaviour);
         FaultSearchReport {
             schema: FaultSearchReport::SCHEMA.to_owned(),
             budget: options.budget,
@@ -211,10 +211,15 @@ impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
     }
 }
 
-impl<O: ProgressListener<SweepProgress>> JobResultCollector<(MinimisedFindings, ExecutedFaultTrial)>
+impl<O: ProgressListener<SweepProgress>>
+    JobResultCollector<(FindingsWithMinimalTrial, ExecutedFaultTrial)>
     for FaultSearchCollector<'_, O>
 {
-    fn done(&mut self, _: usize, (examined, executed): (MinimisedFindings, ExecutedFaultTrial)) {
+    fn done(
+        &mut self,
+        _: usize,
+        (examined, executed): (FindingsWithMinimalTrial, ExecutedFaultTrial),
+    ) {
         self.progress.seeds += 1;
         self.progress.events += executed.report.events;
         self.progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);

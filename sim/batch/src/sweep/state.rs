@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::SweepOptions;
-use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ScenarioRef};
+use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
 use crate::error::Error;
 use crate::ranges::SeedRangeSet;
 use crate::seeds::Seeds;
@@ -157,8 +157,8 @@ impl SweepCheckpointState {
     }
 
     /// Returns the scenario that was swept.
-    pub fn scenario(&self) -> ScenarioRef<'_> {
-        ScenarioRef {
+    pub fn scenario(&self) -> CheckpointScenarioRef<'_> {
+        CheckpointScenarioRef {
             name: &self.scenario,
             path: &self.scenario_path,
             overrides: &self.overrides,

@@ -1,7 +1,7 @@
 //! The life cycle of a command: issuing, sending, resending and completing it.
 
 use super::Client;
-use super::generate::{CommandRequestShape, GeneratedCommand, generate, inner_command};
+use super::generate::{CommandOrTransaction, GeneratedCommand, generate, inner_command};
 use super::in_flight::{InFlightCommand, LastReplyKind};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
@@ -107,7 +107,7 @@ impl Client {
         let place = self.store(member);
         let entry = self.batches.at(batch);
         entry.members.push(place);
-        entry.transaction = matches!(member.body, CommandRequestShape::Transaction { .. });
+        entry.transaction = matches!(member.body, CommandOrTransaction::Transaction { .. });
     }
 
     #[inline]
@@ -177,7 +177,7 @@ impl Client {
                     .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
             };
             match member.body {
-                CommandRequestShape::Single(command) => {
+                CommandOrTransaction::Single(command) => {
                     if let Command::BlPop { timeout_ms, .. } = command {
                         limit = match timeout_ms {
                             0 => Duration(u64::MAX),
@@ -186,7 +186,7 @@ impl Client {
                     }
                     say(command);
                 }
-                CommandRequestShape::Transaction { keys, at, first } => {
+                CommandOrTransaction::Transaction { keys, at, first } => {
                     say(Command::Multi);
                     for index in 0..spec.workload.transaction_size {
                         say(inner_command(&spec.workload, keys, at, first, index));

@@ -1,6 +1,6 @@
 //! Connection management: dialling, the handshake, selection, abandonment and loss.
 
-use super::{Client, InternalRequest};
+use super::{Client, LibraryRequestKind};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{InternalQueryConnMode, RedirectConnectionMode, RefreshTrigger};
@@ -98,7 +98,7 @@ impl Client {
         let mut missing = 0;
         for command in handshake.into_iter().flatten() {
             missing += 1;
-            self.send(ctx, slot, InternalRequest::Handshake.tag(), command);
+            self.send(ctx, slot, LibraryRequestKind::Handshake.tag(), command);
         }
         self.conns.at(slot).state = ConnState::Handshake(missing);
         if missing == 0 {
@@ -180,7 +180,12 @@ impl Client {
     /// Sends `DISCARD` if a redirected or timed-out `EXEC` may have left the server in `MULTI`.
     pub(super) fn discard_open_multi(&mut self, ctx: &mut Context<'_>, slot: u32) {
         if std::mem::take(&mut self.conns.at(slot).dirty) {
-            self.send(ctx, slot, InternalRequest::Discard.tag(), Command::Discard);
+            self.send(
+                ctx,
+                slot,
+                LibraryRequestKind::Discard.tag(),
+                Command::Discard,
+            );
         }
     }
 

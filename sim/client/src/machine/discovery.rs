@@ -3,7 +3,7 @@
 //! A probe runs periodically (a refresh) or after an error (a search). At most one query is
 //! outstanding.
 
-use super::{Client, InternalRequest};
+use super::{Client, LibraryRequestKind};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
 use crate::policy::{Backoff, DisconnectAction};
@@ -158,7 +158,7 @@ impl Client {
         }
         self.discard_open_multi(ctx, slot);
         let query = Client::probe_query(spec, self.probe.addr);
-        self.send(ctx, slot, InternalRequest::Role.tag(), query);
+        self.send(ctx, slot, LibraryRequestKind::Role.tag(), query);
         self.probe.slot = Some(slot);
         self.probe.deadline = ctx.now + spec.policy.reply_timeout();
     }

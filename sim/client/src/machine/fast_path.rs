@@ -6,7 +6,7 @@
 //! any other input first updates the tables and then takes the general path. Both paths have the
 //! same effects, which `tests/random.rs` checks for every preset.
 
-use super::generate::{CommandRequestShape, GeneratedCommand, generate};
+use super::generate::{CommandOrTransaction, GeneratedCommand, generate};
 use super::in_flight::{InFlightCommand, LastReplyKind};
 use super::replies::{classify_reply, read_result};
 use super::routing::RoutingInfo;
@@ -195,7 +195,7 @@ impl Client {
         ctx: &Context<'_>,
         generated: &GeneratedCommand,
     ) -> Option<FastPathEffects> {
-        let (CommandRequestShape::Single(command), ConnectionPurpose::Shared) =
+        let (CommandOrTransaction::Single(command), ConnectionPurpose::Shared) =
             (generated.body, ConnectionPurpose::of(generated.kind))
         else {
             return None;

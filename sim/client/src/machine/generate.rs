@@ -27,7 +27,7 @@ fn first_key_with_tag(spec: &ClientSpec, base: u32, key: u32, count: u32, free: 
 
 /// The requests that make up a command.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) enum CommandRequestShape {
+pub(super) enum CommandOrTransaction {
     Single(Command),
     /// `MULTI`, commands on the key space that starts at `keys`, then `EXEC`.
     Transaction {
@@ -41,7 +41,7 @@ pub(super) enum CommandRequestShape {
 #[derive(Copy, Clone, Debug, Hash)]
 pub(super) struct GeneratedCommand {
     pub kind: CommandKind,
-    pub body: CommandRequestShape,
+    pub body: CommandOrTransaction,
     /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
@@ -55,7 +55,7 @@ impl GeneratedCommand {
     pub(super) const fn keyless(kind: CommandKind, command: Command) -> GeneratedCommand {
         GeneratedCommand {
             kind,
-            body: CommandRequestShape::Single(command),
+            body: CommandOrTransaction::Single(command),
             key: 0,
             slot: None,
             writes: WriteRange::NONE,
@@ -157,7 +157,7 @@ pub(super) fn generate(
             count = workload.transaction_writes();
             let size = u32::from(workload.transaction_size);
             let from = first_key_with_tag(spec, strings, key, size, string);
-            let body = CommandRequestShape::Transaction {
+            let body = CommandOrTransaction::Transaction {
                 keys: strings,
                 at: from.wrapping_sub(strings),
                 first,
@@ -181,19 +181,19 @@ pub(super) fn generate(
     }
 }
 
-impl From<Command> for CommandRequestShape {
-    fn from(command: Command) -> CommandRequestShape {
-        CommandRequestShape::Single(command)
+impl From<Command> for CommandOrTransaction {
+    fn from(command: Command) -> CommandOrTransaction {
+        CommandOrTransaction::Single(command)
     }
 }
 
-impl CommandRequestShape {
+impl CommandOrTransaction {
     /// Returns the command's kind as the trace reports it.
     #[inline(always)]
     fn kind(self) -> CommandKind {
         match self {
-            CommandRequestShape::Single(command) => command.kind(),
-            CommandRequestShape::Transaction { .. } => CommandKind::Exec,
+            CommandOrTransaction::Single(command) => command.kind(),
+            CommandOrTransaction::Transaction { .. } => CommandKind::Exec,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The state of a command between its issue and its completion, and the trace events for both.
 
-use super::generate::{CommandRequestShape, GeneratedCommand};
+use super::generate::{CommandOrTransaction, GeneratedCommand};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use crate::spec::ClientSpec;
 use rebound_engine::{Duration, Time};
@@ -20,7 +20,7 @@ pub(super) enum LastReplyKind {
 pub(super) struct InFlightCommand {
     pub number: u32,
     pub kind: CommandKind,
-    pub body: CommandRequestShape,
+    pub body: CommandOrTransaction,
     /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
@@ -81,8 +81,8 @@ impl InFlightCommand {
             kind: self.kind,
             writes: self.writes,
             keys: match self.body {
-                CommandRequestShape::Single(_) => WrittenKeys::one(self.key),
-                CommandRequestShape::Transaction { keys: base, at, .. } => WrittenKeys {
+                CommandOrTransaction::Single(_) => WrittenKeys::one(self.key),
+                CommandOrTransaction::Transaction { keys: base, at, .. } => WrittenKeys {
                     base,
                     at,
                     of: spec.workload.keys,
@@ -105,8 +105,8 @@ impl InFlightCommand {
             writes: self.writes,
             from: self.from,
             key: match self.body {
-                CommandRequestShape::Single(Command::Subscribe(channel)) => channel,
-                CommandRequestShape::Single(_) | CommandRequestShape::Transaction { .. } => {
+                CommandOrTransaction::Single(Command::Subscribe(channel)) => channel,
+                CommandOrTransaction::Single(_) | CommandOrTransaction::Transaction { .. } => {
                     self.key
                 }
             },

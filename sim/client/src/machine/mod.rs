@@ -29,7 +29,7 @@ use self::commands::NO_WORKER;
 use self::discovery::PrimaryLookupState;
 use self::fast_path::ClientFastPathState;
 use self::in_flight::InFlightCommand;
-use self::replies::PendingPrimarySwitch;
+use self::replies::PendingRedirectSwitch;
 use self::retries::NodeReconnectState;
 use self::sentinels::SentinelDiscovery;
 use self::subscriptions::Subscription;
@@ -42,7 +42,7 @@ use crate::tables::batches::{
 };
 use crate::tables::command_index::CommandToBatchIndex;
 use crate::tables::pool::{ConnPool, ConnState, ConnectionPurpose};
-use crate::tables::redirectors::RedirectSourceOverflow;
+use crate::tables::redirectors::RedirectingNodesSpillSet;
 use crate::tables::timers::{PendingWakeUps, WorkerTimers};
 use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
@@ -59,7 +59,7 @@ struct WorkloadWorker {
 
 /// A request that the library sends on its own behalf. The discriminant is its tag.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum InternalRequest {
+enum LibraryRequestKind {
     /// `CLIENT CAPA` and `READONLY` on a new connection.
     Handshake = 0,
     /// `ROLE`.
@@ -72,7 +72,7 @@ enum InternalRequest {
     Events = 4,
 }
 
-impl InternalRequest {
+impl LibraryRequestKind {
     const fn tag(self) -> RequestTag {
         RequestTag::own(self as u32)
     }
@@ -104,7 +104,7 @@ pub struct Client {
     conns: ConnPool,
     outages: Vec<NodeReconnectState>,
     breakers: Vec<CircuitBreakerState>,
-    moving: Option<PendingPrimarySwitch>,
+    moving: Option<PendingRedirectSwitch>,
     probe: PrimaryLookupState,
     sentinels: SentinelDiscovery,
     workers: Vec<WorkloadWorker>,
@@ -113,7 +113,7 @@ pub struct Client {
     arrival: Time,
     /// The times of the arrivals that wait because `max_open` commands are open.
     backlog: VecDeque<Time>,
-    redirectors: RedirectSourceOverflow,
+    redirectors: RedirectingNodesSpillSet,
 }
 
 /// A snapshot of an unfinished command.
@@ -230,7 +230,7 @@ impl Client {
             worker_timers: WorkerTimers::default(),
             arrival: Time::NEVER,
             backlog: VecDeque::new(),
-            redirectors: RedirectSourceOverflow::default(),
+            redirectors: RedirectingNodesSpillSet::default(),
             wake_ups: PendingWakeUps::default(),
         }
     }
@@ -391,15 +391,15 @@ impl Client {
                 .push(Effect::Note(ClientEvent::Heard { message }));
         } else if let Reply::Unsubscribed(channel) = reply {
             self.on_unsubscribed(spec, ctx, slot, channel);
-        } else if tag == InternalRequest::Handshake.tag() {
+        } else if tag == LibraryRequestKind::Handshake.tag() {
             self.on_handshake_reply(spec, ctx, slot);
-        } else if tag == InternalRequest::Role.tag() {
+        } else if tag == LibraryRequestKind::Role.tag() {
             self.on_probe_reply(spec, ctx, slot, reply);
-        } else if tag == InternalRequest::Topology.tag() {
+        } else if tag == LibraryRequestKind::Topology.tag() {
             self.on_topology_reply(spec, ctx, slot, reply);
         } else if let Reply::Sentinel(event) = reply {
             self.on_sentinel_event(spec, ctx.now, Some(event));
-        } else if tag == InternalRequest::Events.tag() {
+        } else if tag == LibraryRequestKind::Events.tag() {
             self.on_sentinel_event(spec, ctx.now, None);
         }
     }

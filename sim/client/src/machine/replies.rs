@@ -2,7 +2,7 @@
 
 use super::Client;
 use super::epochs::node_of;
-use super::generate::CommandRequestShape;
+use super::generate::CommandOrTransaction;
 use super::in_flight::LastReplyKind;
 use super::retries::next_retry;
 use super::subscriptions::{Subscription, lose_unnoticed};
@@ -22,7 +22,7 @@ use rebound_server::valkey::{
 
 /// The connection on which a reply arrived.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct ReplySource {
+pub(super) struct ReplyConnectionRef {
     pub slot: u32,
     /// Distinguishes the connection from later ones in the same slot.
     pub generation: u32,
@@ -35,7 +35,7 @@ pub(super) struct ReplySource {
 
 /// A move of the whole client to a redirect's target. Concurrent redirects share its dial.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct PendingPrimarySwitch {
+pub(super) struct PendingRedirectSwitch {
     pub slot: u32,
     pub to: Addr,
     /// The batch that started the move.
@@ -159,7 +159,7 @@ impl Client {
         entry.received += 1;
         let complete = entry.received == entry.expected;
         let conn = self.conns.at(slot);
-        let source = ReplySource {
+        let source = ReplyConnectionRef {
             slot,
             generation: conn.generation,
             addr: conn.addr,
@@ -200,7 +200,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         member: u32,
-        source: ReplySource,
+        source: ReplyConnectionRef,
         alone: bool,
     ) {
         let is_ignored = self.ignores_refusal(spec, member);
@@ -237,7 +237,7 @@ impl Client {
         };
         let body = self.in_flight[member as usize].body;
         self.end(ctx, member, outcome);
-        if let CommandRequestShape::Single(Command::Subscribe(channel)) = body
+        if let CommandOrTransaction::Single(Command::Subscribe(channel)) = body
             && outcome == CommandOutcome::Served
         {
             self.subscriptions.push(Subscription {
@@ -260,7 +260,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) {
         let entry = &self.batches.table[usize::from(batch)];
         let redirect =
@@ -301,7 +301,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnectionRef,
         complete: bool,
         reply: Reply,
     ) {
@@ -340,7 +340,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         kind: ErrorKind,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) {
         let late = self.is_past_deadline(spec, ctx.now, batch);
         let is_retried = self.is_retried(spec, batch);
@@ -393,7 +393,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         redirect: Redirect,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) {
         let to = redirect.to;
         let policy = &spec.policy;
@@ -470,7 +470,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) -> Option<u32> {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
@@ -560,7 +560,7 @@ impl Client {
                 self.clear_results(batch);
                 if self.moving.is_none() {
                     let slot = self.dial(spec, ctx, ConnectionPurpose::Move, to);
-                    self.moving = Some(PendingPrimarySwitch {
+                    self.moving = Some(PendingRedirectSwitch {
                         slot,
                         to,
                         leader: batch,

@@ -2,7 +2,7 @@
 
 use super::Client;
 use super::in_flight::InFlightCommand;
-use super::replies::{ReplySource, is_readonly};
+use super::replies::{ReplyConnectionRef, is_readonly};
 use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{
     InitialTargetNode, ReadFrom, RedirectScope, RefreshTrigger, SelfRedirectAction,
@@ -228,7 +228,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         redirect: Redirect,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) {
         let Some(policy) = &spec.policy.cluster else {
             return;
@@ -283,7 +283,7 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        source: ReplySource,
+        source: ReplyConnectionRef,
     ) {
         let slot = source.slot;
         let conn = self.conns.at(slot);

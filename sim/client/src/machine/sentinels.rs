@@ -1,7 +1,7 @@
 //! The client's use of Sentinel: queries for the primary and the subscription to `+switch-master`.
 
 use super::discovery::PrimaryLookupReason;
-use super::{Client, InternalRequest};
+use super::{Client, LibraryRequestKind};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
 use crate::policy::{
@@ -77,7 +77,7 @@ impl Client {
     /// Subscribes to events on a ready connection.
     pub(super) fn subscribe_to_events(&mut self, ctx: &mut Context<'_>, slot: u32) {
         let subscribe = Command::Subscribe(EVENTS);
-        self.send(ctx, slot, InternalRequest::Events.tag(), subscribe);
+        self.send(ctx, slot, LibraryRequestKind::Events.tag(), subscribe);
     }
 
     /// Schedules a subscription at the next Sentinel, unless the client is draining.

@@ -2,11 +2,11 @@
 
 use super::Client;
 use super::commands::NO_WORKER;
-use super::generate::{CommandRequestShape, GeneratedCommand};
+use super::generate::{CommandOrTransaction, GeneratedCommand};
 use super::in_flight::LastReplyKind;
 use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
-use crate::policy::SubscriptionHandling;
+use crate::policy::SubscribeReplyPolicy;
 use crate::spec::ClientSpec;
 use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Duration;
@@ -21,9 +21,9 @@ pub(super) struct Subscription {
     pub generation: u32,
 }
 
-fn handling(spec: &ClientSpec) -> SubscriptionHandling {
+fn handling(spec: &ClientSpec) -> SubscribeReplyPolicy {
     let cluster = spec.policy.cluster.as_ref();
-    cluster.map_or(SubscriptionHandling::Checked, |it| it.subscriptions)
+    cluster.map_or(SubscribeReplyPolicy::Checked, |it| it.subscriptions)
 }
 
 /// Traces that no node serves a subscription, although the library believes that one does.
@@ -42,17 +42,17 @@ impl Client {
         let member = &self.in_flight[member as usize];
         matches!(
             member.body,
-            CommandRequestShape::Single(Command::Subscribe(_))
+            CommandOrTransaction::Single(Command::Subscribe(_))
         ) && matches!(
             member.answer,
             LastReplyKind::Failed(_) | LastReplyKind::Redirected(_)
-        ) && handling(spec) != SubscriptionHandling::Checked
+        ) && handling(spec) != SubscribeReplyPolicy::Checked
     }
 
     /// Returns true if a batch is a subscription that the library renews at a random node.
     pub(super) fn renews_anywhere(&self, spec: &ClientSpec, batch: u16) -> bool {
         let entry = &self.batches.table[usize::from(batch)];
-        handling(spec) == SubscriptionHandling::UncheckedAnyNode
+        handling(spec) == SubscribeReplyPolicy::UncheckedAnyNode
             && entry.class == ConnectionPurpose::Subscriber
             && self.in_flight[entry.members[entry.first] as usize].kind == CommandKind::SSubscribe
     }
@@ -87,7 +87,7 @@ impl Client {
         slot: u32,
         channel: u32,
     ) {
-        if handling(spec) != SubscriptionHandling::Checked {
+        if handling(spec) != SubscribeReplyPolicy::Checked {
             return lose_unnoticed(ctx, channel);
         }
         let before = self.subscriptions.len();

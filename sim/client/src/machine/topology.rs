@@ -1,7 +1,7 @@
 //! Slot map refreshes with `CLUSTER SLOTS`. A refresh waits for one query at a time.
 
 use super::routing::{draw_retry_target, has_no_map};
-use super::{Client, InternalRequest};
+use super::{Client, LibraryRequestKind};
 use crate::interface::Context;
 use crate::policy::{
     InternalQueryConnMode, RefreshPolicy, RefreshTrigger, RetryTarget, SlotMapRefreshTarget,
@@ -298,7 +298,7 @@ impl Client {
     /// Sends `CLUSTER SLOTS` on a ready connection.
     pub(super) fn send_cluster_slots(&mut self, ctx: &mut Context<'_>, slot: u32) {
         self.discard_open_multi(ctx, slot);
-        let tag = InternalRequest::Topology.tag();
+        let tag = LibraryRequestKind::Topology.tag();
         self.send(ctx, slot, tag, Command::ClusterSlots);
     }
 

@@ -62,14 +62,15 @@ pub struct ClusterClientPolicy {
     pub refresh_cost: Duration,
     /// The handling of `SUBSCRIBE` and `SSUBSCRIBE`.
     #[serde(default)]
-    pub subscriptions: SubscriptionHandling,
+    pub subscriptions: SubscribeReplyPolicy,
 }
 
 /// A cluster client's handling of subscriptions.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
-pub enum SubscriptionHandling {
+#[serde(rename = "SubscriptionHandling")]
+pub enum SubscribeReplyPolicy {
     /// Handles the reply like that of any command, and notices when a node ends a subscription.
     #[default]
     Checked,

@@ -13,7 +13,7 @@ pub use self::backoff::Backoff;
 pub(crate) use self::cluster::default_triggers;
 pub use self::cluster::{
     ClusterClientPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTrigger, RetryTarget,
-    SelfRedirectAction, SlotMapRefreshTarget, SubscriptionHandling,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy,
 };
 pub use self::keepalive::KeepalivePolicy;
 pub use self::retry::{

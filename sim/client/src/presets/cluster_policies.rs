@@ -9,7 +9,7 @@ use crate::policy::{
     Backoff, ClusterClientPolicy, ConnectBackoffScope, ErrorAction, InitialTargetNode,
     InternalQueryConnMode, KeepalivePolicy, PipelineResendScope, Policy, ReadFrom, RedirectAction,
     RedirectConnectionMode, RedirectScope, RefreshPolicy, RefreshTrigger, RetryTarget,
-    SelfRedirectAction, SlotMapRefreshTarget, SubscriptionHandling, TimeoutAction,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -42,7 +42,7 @@ pub(super) fn neutral() -> Policy {
             ask_others: 0,
             ask_at_start: 0,
             refresh_cost: Duration::ZERO,
-            subscriptions: SubscriptionHandling::Checked,
+            subscriptions: SubscribeReplyPolicy::Checked,
         }),
         ..warm()
     }

@@ -6,7 +6,7 @@ use super::neutral::{no_capa, retry};
 use super::sentinels::QUERY_BEFORE_CONNECT;
 use crate::policy::{
     Backoff, ConnectAttemptPolicy, ConnectCircuitBreaker, ErrorAction, KeepalivePolicy, Policy,
-    RefreshPolicy, RefreshTrigger, SelfRedirectAction, SentinelClientPolicy, SubscriptionHandling,
+    RefreshPolicy, RefreshTrigger, SelfRedirectAction, SentinelClientPolicy, SubscribeReplyPolicy,
 };
 use rebound_engine::Duration;
 
@@ -91,7 +91,7 @@ pub(super) const CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         cluster(
             current(),
             Duration::secs(60),
-            SubscriptionHandling::Unchecked,
+            SubscribeReplyPolicy::Unchecked,
         )
     },
     ..STANDALONE
@@ -166,7 +166,7 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
         "pubsub.go:71-102; osscluster.go:1881: resubscribe subscriber_redial cluster.subscriptions",
     ],
     build: || {
-        let subscriptions = SubscriptionHandling::UncheckedAnyNode;
+        let subscriptions = SubscribeReplyPolicy::UncheckedAnyNode;
         let mut policy = cluster(release_9_17(), Duration::secs(10), subscriptions);
         if let Some(cluster) = &mut policy.cluster {
             // This release sends `COMMAND` only if it reads from replicas.
@@ -250,7 +250,7 @@ fn with_sentinel(alone: Policy) -> Policy {
 /// Redirects and errors share the library's three retries; the model counts them separately. The
 /// library refreshes a slot map that is used when older than `max_age`; the model refreshes at that
 /// interval.
-fn cluster(alone: Policy, max_age: Duration, subscriptions: SubscriptionHandling) -> Policy {
+fn cluster(alone: Policy, max_age: Duration, subscriptions: SubscribeReplyPolicy) -> Policy {
     let again = retry(3, alone.resend_delay);
     let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
     Policy {

@@ -7,7 +7,7 @@ use super::ClientLibraryPreset;
 use crate::policy::{
     Backoff, ConnectBackoffScope, InitialTargetNode, InternalQueryConnMode, Policy, RedirectAction,
     RedirectConnectionMode, RefreshPolicy, RetryTarget, RetryableCommands, SentinelQueryOrder,
-    SubscriptionHandling, SurfacedRedirectHandling,
+    SubscribeReplyPolicy, SurfacedRedirectHandling,
 };
 
 /// A parameter of a preset.
@@ -114,7 +114,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "cluster.ask_at_start" => cluster.is_some_and(|cluster| cluster.ask_at_start == 0),
         "cluster.refresh_cost" => cluster.is_some_and(|it| it.refresh_cost == Duration::ZERO),
         "cluster.subscriptions" => {
-            cluster.is_some_and(|cluster| cluster.subscriptions == SubscriptionHandling::Checked)
+            cluster.is_some_and(|cluster| cluster.subscriptions == SubscribeReplyPolicy::Checked)
         }
         "application" => policy.application == SurfacedRedirectHandling::GiveUp,
         "dial_breaker" => policy.dial_breaker.is_none(),

@@ -8,9 +8,9 @@ use rebound_server::valkey::NodeId;
 ///
 /// Each method also takes the command's bit set, which holds the lower IDs.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct RedirectSourceOverflow(BTreeSet<(u32, NodeId)>);
+pub(crate) struct RedirectingNodesSpillSet(BTreeSet<(u32, NodeId)>);
 
-impl RedirectSourceOverflow {
+impl RedirectingNodesSpillSet {
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn nodes_and_commands_are_told_apart() {
-        let (mut overflow, mut bits) = (RedirectSourceOverflow::default(), 0);
+        let (mut overflow, mut bits) = (RedirectingNodesSpillSet::default(), 0);
         overflow.insert(7, &mut bits, NodeId(1));
         overflow.insert(7, &mut bits, NodeId(66));
         let found = [1, 2, 65, 66].map(|node| overflow.contains(7, bits, NodeId(node)));

@@ -25,8 +25,8 @@ use rebound_net::{CloseReason, ConnectFailure};
 use rebound_server::sentinel::SentinelReply;
 use rebound_server::valkey::{
     Addr, AddressBook, ClusterSlotsEntry, ClusterSlotsReplies, ClusterSlotsReplyId, Command,
-    CommandKind, ErrorKind, HashSlot, InfoFieldsId, NodeId, Redirect, RedirectKind,
-    ReplicationStatus, Reply, Role, WriteId,
+    CommandKind, ErrorKind, HashSlot, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply,
+    Role, StableInfoFieldsId, WriteId,
 };
 
 pub(super) const OLD: Addr = Addr(0);
@@ -110,7 +110,7 @@ pub(super) fn role(role: Role, primary: Option<Addr>) -> Reply {
         primary,
         offset: 0.into(),
         link_down_seconds: 0,
-        particulars: InfoFieldsId::default(),
+        particulars: StableInfoFieldsId::default(),
     }
 }
 

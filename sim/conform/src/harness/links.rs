@@ -17,7 +17,7 @@ enum InFlightLinkMessage {
 }
 
 /// A connection between servers.
-pub(super) struct ServerLink {
+pub(super) struct HarnessServerLink {
     pub(super) from: NodeId,
     number: PrimaryLinkId,
     pub(super) to: NodeId,
@@ -31,7 +31,7 @@ pub(super) struct ServerLink {
     skipping_delay: bool,
 }
 
-impl ServerLink {
+impl HarnessServerLink {
     fn queue(&mut self, forward: bool) -> &mut VecDeque<(Time, InFlightLinkMessage)> {
         if forward {
             &mut self.forward
@@ -163,7 +163,7 @@ impl Harness {
             .server
             .accept(HostId(u32::from(node.0)), &entry.config);
         let slot = slot.expect("room for a connection");
-        self.links.push(ServerLink {
+        self.links.push(HarnessServerLink {
             from: node,
             number,
             to,
@@ -178,12 +178,15 @@ impl Harness {
     }
 
     fn accepted(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
-        let is = |link: &ServerLink| link.to == node && link.slot == slot && link.accepter_open;
+        let is =
+            |link: &HarnessServerLink| link.to == node && link.slot == slot && link.accepter_open;
         self.links.iter().position(is)
     }
 
     fn opened(&self, node: NodeId, number: PrimaryLinkId) -> Option<usize> {
-        let is = |link: &ServerLink| link.from == node && link.number == number && link.opener_open;
+        let is = |link: &HarnessServerLink| {
+            link.from == node && link.number == number && link.opener_open
+        };
         self.links.iter().position(is)
     }
 

@@ -16,7 +16,7 @@ use rebound_sim::valkey::{
     RandomSource, Reply, Request, RequestTag, Server, ServerEvent, ServerStartMode,
 };
 
-use links::ServerLink;
+use links::HarnessServerLink;
 
 pub use links::{TimedServerLinkEvent, WireEvent};
 
@@ -55,7 +55,7 @@ pub struct Harness {
     /// The current virtual time.
     pub now: Time,
     nodes: Vec<HarnessNode>,
-    links: Vec<ServerLink>,
+    links: Vec<HarnessServerLink>,
     connections: Vec<HarnessConnection>,
     /// Clients' open connections, by node and slot.
     by_slot: BTreeMap<(u16, u32), ClientHandle>,

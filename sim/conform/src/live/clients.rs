@@ -239,7 +239,7 @@ impl LiveClients {
             to: listener.0,
         });
         self.context.record(self.context.now(), event);
-        let key = ConnectionKey { id, slot, number };
+        let key = LiveClientConnectionId { id, slot, number };
         let task = connect(self.clone(), key, listener, from_client);
         let task = tokio::task::spawn_local(task).abort_handle();
         let connection = LiveConnection {
@@ -287,14 +287,17 @@ impl LiveClients {
     }
 
     /// Returns whether the connection still occupies its slot.
-    fn is_current(&self, ConnectionKey { id, slot, number }: ConnectionKey) -> bool {
+    fn is_current(
+        &self,
+        LiveClientConnectionId { id, slot, number }: LiveClientConnectionId,
+    ) -> bool {
         let shared = self.shared.borrow();
         let connection = shared.ports[id.0 as usize].slots.get(&slot.0);
         connection.is_some_and(|connection| connection.number == number)
     }
 
     /// Reports to the client that a connection has closed or failed.
-    fn report_closed(self: &Rc<LiveClients>, key: ConnectionKey, input: Input) {
+    fn report_closed(self: &Rc<LiveClients>, key: LiveClientConnectionId, input: Input) {
         if self.is_current(key) {
             self.forget(key.id, key.slot);
             self.input(key.id, input, None);
@@ -302,7 +305,11 @@ impl LiveClients {
     }
 
     /// Passes each complete reply to the client.
-    fn decode_replies(self: &Rc<LiveClients>, key: ConnectionKey, decoder: &mut RespDecoder) {
+    fn decode_replies(
+        self: &Rc<LiveClients>,
+        key: LiveClientConnectionId,
+        decoder: &mut RespDecoder,
+    ) {
         loop {
             match decoder.next_frame() {
                 Ok(Some(reply)) => self.reply(key, &reply),
@@ -316,11 +323,11 @@ impl LiveClients {
     }
 
     /// Decodes a reply and passes it to the client.
-    fn reply(self: &Rc<LiveClients>, key: ConnectionKey, reply: &Resp) {
+    fn reply(self: &Rc<LiveClients>, key: LiveClientConnectionId, reply: &Resp) {
         if !self.is_current(key) {
             return;
         }
-        let ConnectionKey { id, slot, .. } = key;
+        let LiveClientConnectionId { id, slot, .. } = key;
         let pushed = matches!(reply, Resp::Array(items) if items.len() >= 3
             && matches!(items[0].text().as_deref(), Some("message" | "pmessage")));
         let (asked, to) = {
@@ -377,7 +384,7 @@ impl LiveClients {
 
 /// Identifies a connection. The number tells apart successive connections in one slot.
 #[derive(Copy, Clone)]
-struct ConnectionKey {
+struct LiveClientConnectionId {
     id: ClientId,
     slot: ConnSlot,
     number: u32,
@@ -394,12 +401,12 @@ fn conn_id(number: u32) -> ConnId {
 /// Runs a client's connection along its emulated path to the process at `port` on host `to`.
 async fn connect(
     clients: Rc<LiveClients>,
-    key: ConnectionKey,
+    key: LiveClientConnectionId,
     (to, port): (HostId, u16),
     mut outgoing: UnboundedReceiver<Vec<u8>>,
 ) {
     let context = &clients.context;
-    let ConnectionKey { id, slot, number } = key;
+    let LiveClientConnectionId { id, slot, number } = key;
     let from = context.plan.client_host(id);
     let route = context.route((from, to));
     let [forward, backward] = route.lanes();

@@ -12,7 +12,7 @@ use super::error::LiveError;
 use crate::agreement::{ComparedAspect, difference, observation};
 use crate::observe::findings::{LiveFindings, check_live_support};
 use crate::recording::ms;
-use crate::virtual_time::RunMetrics;
+use crate::virtual_time::ComparedRunMetrics;
 
 #[doc(hidden)]
 pub use crate::compat::verdict::*;
@@ -32,7 +32,7 @@ pub enum FindingConfirmation {
 /// One check's findings in a model run, with the verdict of real servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename = "FindingJudged")]
-pub struct LiveVerifiedFindings {
+pub struct FindingsWithLiveVerdict {
     /// The check.
     pub check: CheckId,
     /// The verdict of the real servers.
@@ -44,7 +44,7 @@ pub struct LiveVerifiedFindings {
 }
 
 /// Returns a verdict for each check that has findings in the model's run.
-pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<LiveVerifiedFindings> {
+pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<FindingsWithLiveVerdict> {
     judge_each(model, |check| verdict(check, live))
 }
 
@@ -52,8 +52,8 @@ pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<LiveVerifie
 pub fn judge_findings_by_runs(
     model: &RunReport,
     plan: &Plan,
-    real: &[RunMetrics],
-) -> Vec<LiveVerifiedFindings> {
+    real: &[ComparedRunMetrics],
+) -> Vec<FindingsWithLiveVerdict> {
     judge_each(model, |check| {
         if !can_judge(plan, check) {
             let why = "cannot be observed from outside a server";
@@ -74,7 +74,7 @@ pub fn judge_findings_by_runs(
 fn judge_each(
     model: &RunReport,
     verdict: impl Fn(CheckId) -> (FindingConfirmation, String),
-) -> Vec<LiveVerifiedFindings> {
+) -> Vec<FindingsWithLiveVerdict> {
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
     for check in CheckId::ALL {
@@ -84,7 +84,7 @@ fn judge_each(
         let first = model.findings.iter().find(|finding| finding.check == check);
         let first = first.map_or("", |finding| finding.why.as_str());
         let (verdict, seen) = verdict(check);
-        found.push(LiveVerifiedFindings {
+        found.push(FindingsWithLiveVerdict {
             check,
             verdict,
             model: format!("{total}, the first: {first}"),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::statistics::Millis;
-use crate::agreement::{ComparedAspect, ModelDifference, difference};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference};
 use crate::recording::error::RecordingError;
 
 /// The initial number of model runs.
@@ -42,27 +42,27 @@ pub(super) fn compare_with_more_runs<H>(
 }
 
 /// The facts of the model's runs. Each has one value, such as a time, for each run that has it.
-pub(super) struct ModelObservationTable<F, V = ()> {
+pub(super) struct ModelValuesByFact<F, V = ()> {
     runs: usize,
     facts: BTreeMap<F, Vec<V>>,
 }
 
-impl<F: Ord> ModelObservationTable<F> {
+impl<F: Ord> ModelValuesByFact<F> {
     /// Collects facts that have no value.
     pub(super) fn of(
         runs: impl IntoIterator<Item: IntoIterator<Item = F>>,
-    ) -> ModelObservationTable<F> {
+    ) -> ModelValuesByFact<F> {
         let runs = runs.into_iter();
-        ModelObservationTable::with_values(runs.map(|run| run.into_iter().map(|fact| (fact, ()))))
+        ModelValuesByFact::with_values(runs.map(|run| run.into_iter().map(|fact| (fact, ()))))
     }
 }
 
-impl<F: Ord, V> ModelObservationTable<F, V> {
+impl<F: Ord, V> ModelValuesByFact<F, V> {
     /// Collects the facts of each run. If a run repeats a fact, its first value counts.
     pub(super) fn with_values(
         runs: impl IntoIterator<Item: IntoIterator<Item = (F, V)>>,
-    ) -> ModelObservationTable<F, V> {
-        let mut model = ModelObservationTable {
+    ) -> ModelValuesByFact<F, V> {
+        let mut model = ModelValuesByFact {
             runs: 0,
             facts: BTreeMap::<F, Vec<V>>::new(),
         };
@@ -106,7 +106,7 @@ impl<F: Ord, V> ModelObservationTable<F, V> {
     }
 }
 
-impl ModelObservationTable<String> {
+impl ModelValuesByFact<String> {
     /// Lists the first three facts and counts the rest.
     pub(super) fn alternatives(&self) -> String {
         let mut listed: Vec<String> = self.allowed().take(3).cloned().collect();
@@ -120,19 +120,23 @@ impl ModelObservationTable<String> {
     }
 
     /// Returns a difference if no run has `real`, a fact of which each run has one.
-    pub(super) fn value_difference(&self, at: Millis, real: String) -> Option<ModelDifference> {
+    pub(super) fn value_difference(
+        &self,
+        at: Millis,
+        real: String,
+    ) -> Option<ModelVsRecordingMismatch> {
         (!self.allows(&real)).then(|| difference(at, real, self.alternatives()))
     }
 }
 
-impl ModelObservationTable<String, Millis> {
+impl ModelValuesByFact<String, Millis> {
     /// Reports recorded events that no model run has, and missing events that every model run has.
     /// `is_due` returns whether the recording lasts long enough to show an event at the given time.
     pub(super) fn event_differences(
         &self,
         recorded: &[(String, Millis)],
         is_due: impl Fn(Millis) -> bool,
-    ) -> Vec<ModelDifference> {
+    ) -> Vec<ModelVsRecordingMismatch> {
         let unknown = recorded.iter().filter(|(key, _)| !self.allows(key));
         let mut differences =
             Vec::from_iter(unknown.map(|(key, at)| difference(*at, key, "never")));
@@ -162,13 +166,13 @@ impl TimeToMilestone {
         &self,
         (least, most): (Millis, Millis),
         late: Millis,
-    ) -> Option<ModelDifference> {
+    ) -> Option<ModelVsRecordingMismatch> {
         let slack = self.slack + late;
         let is_outside = self.took < least - slack || self.took > most + slack;
         is_outside.then(|| self.differs_from(&format!("after {least:.0} to {most:.0} ms")))
     }
 
-    pub(super) fn differs_from(&self, model: &str) -> ModelDifference {
+    pub(super) fn differs_from(&self, model: &str) -> ModelVsRecordingMismatch {
         let real = format!("{} after {:.0} ms", self.what, self.took);
         difference(self.at, real, model)
     }
@@ -181,7 +185,7 @@ mod tests {
     /// Returns whether a recording lacks an event that each model run has this many times.
     fn is_missing(times_in_runs: &[usize]) -> bool {
         let run = |times: &usize| vec![("+sdown".to_owned(), 1.0); *times];
-        let model = ModelObservationTable::with_values(times_in_runs.iter().map(run));
+        let model = ModelValuesByFact::with_values(times_in_runs.iter().map(run));
         !model.event_differences(&[], |_| true).is_empty()
     }
 

@@ -14,7 +14,7 @@ use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, insta
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ClientPreamble {
+pub enum ClientSetupCommands {
     /// No setup commands.
     Plain,
     /// `CLIENT CAPA redirect`.
@@ -23,12 +23,12 @@ pub enum ClientPreamble {
     CapaReadOnly,
 }
 
-impl ClientPreamble {
-    fn of(text: &str, index: usize) -> Result<ClientPreamble, RecordingError> {
+impl ClientSetupCommands {
+    fn of(text: &str, index: usize) -> Result<ClientSetupCommands, RecordingError> {
         match text {
-            "plain" => Ok(ClientPreamble::Plain),
-            "capa" => Ok(ClientPreamble::Capa),
-            "capa+ro" => Ok(ClientPreamble::CapaReadOnly),
+            "plain" => Ok(ClientSetupCommands::Plain),
+            "capa" => Ok(ClientSetupCommands::Capa),
+            "capa+ro" => Ok(ClientSetupCommands::CapaReadOnly),
             _ => Err(RecordingError::at(
                 index,
                 format!("the kind of client {}", quoted(text)),
@@ -39,9 +39,9 @@ impl ClientPreamble {
 
     pub(crate) fn preamble(self) -> &'static [Command] {
         match self {
-            ClientPreamble::Plain => &[],
-            ClientPreamble::Capa => &[Command::ClientCapa],
-            ClientPreamble::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
+            ClientSetupCommands::Plain => &[],
+            ClientSetupCommands::Capa => &[Command::ClientCapa],
+            ClientSetupCommands::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
         }
     }
 }
@@ -62,7 +62,7 @@ pub struct RecordedCommand {
     pub line: usize,
     /// The client's name.
     pub who: String,
-    pub kind: ClientPreamble,
+    pub kind: ClientSetupCommands,
     pub text: String,
     /// The parsed command, or the reason that the model does not support it.
     pub command: Result<Command, String>,
@@ -273,7 +273,7 @@ fn read_command(
     Ok(RecordedCommand {
         line: index,
         who: line.who.clone(),
-        kind: ClientPreamble::of(kind, index)?,
+        kind: ClientSetupCommands::of(kind, index)?,
         text: cmd.clone(),
         command: reader.command(cmd),
         issued: instant(*t0),
@@ -307,7 +307,7 @@ fn read_probe(
     };
     let at = instant(*t0);
     probe.opened_at = at;
-    let kind = ClientPreamble::of(kind, index)?;
+    let kind = ClientSetupCommands::of(kind, index)?;
     for command in kind.preamble() {
         probe.requests.push(RawClientRequest {
             at,

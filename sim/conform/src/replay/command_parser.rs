@@ -1,6 +1,6 @@
 //! Parses the text of recorded Valkey commands into the model's command type.
 
-use rebound_sim::valkey::codec::{self, RecordingInterner};
+use rebound_sim::valkey::codec::{self, RecordedKeyAndWriteIds};
 use rebound_sim::valkey::{AddressBook, Command};
 
 /// Collapses each run of white space to one space.
@@ -13,7 +13,7 @@ fn on_one_line(text: &str) -> String {
 pub struct RecordedCommandParser {
     /// The addresses of the servers, and of any other host that a command names.
     pub addresses: AddressBook,
-    symbols: RecordingInterner,
+    symbols: RecordedKeyAndWriteIds,
 }
 
 impl RecordedCommandParser {
@@ -21,7 +21,7 @@ impl RecordedCommandParser {
     pub fn new(addresses: AddressBook) -> RecordedCommandParser {
         RecordedCommandParser {
             addresses,
-            symbols: RecordingInterner::default(),
+            symbols: RecordedKeyAndWriteIds::default(),
         }
     }
 

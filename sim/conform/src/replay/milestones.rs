@@ -122,12 +122,12 @@ fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMilestoneKind
 
 /// Collects milestones from the model's trace events.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct MilestoneTracker {
+pub(crate) struct FailoverMilestoneTracker {
     states: Vec<(Option<Role>, FailoverState)>,
     pub passed: Vec<FailoverMilestone>,
 }
 
-impl MilestoneTracker {
+impl FailoverMilestoneTracker {
     pub fn note(&mut self, at: Time, node: NodeId, note: &ServerEvent) {
         match *note {
             ServerEvent::Failover { state, how, .. } => {

@@ -4,14 +4,14 @@ use rebound_engine::{Duration, Time};
 
 /// A piecewise linear map of times, with slope one before the first knot and after the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RecordedToModelTime {
+pub struct RecordedToModelTimeMap {
     /// (recorded, modelled) pairs. Neither component decreases.
     knots: Vec<(Time, Time)>,
 }
 
-impl RecordedToModelTime {
+impl RecordedToModelTimeMap {
     /// Builds the map through these pairs, raising any modelled time that would run backwards.
-    pub(crate) fn through(mut knots: Vec<(Time, Time)>) -> RecordedToModelTime {
+    pub(crate) fn through(mut knots: Vec<(Time, Time)>) -> RecordedToModelTimeMap {
         knots.sort_unstable();
         let mut latest = Time::ZERO;
         for (_, modelled) in &mut knots {
@@ -22,7 +22,7 @@ impl RecordedToModelTime {
         knots.reverse();
         knots.dedup_by_key(|(recorded, _)| *recorded);
         knots.reverse();
-        RecordedToModelTime { knots }
+        RecordedToModelTimeMap { knots }
     }
 
     /// Converts a recorded time to the model's.
@@ -54,7 +54,7 @@ impl RecordedToModelTime {
     }
 
     /// Returns the largest difference from `other` at this map's knots.
-    pub(crate) fn max_distance(&self, other: &RecordedToModelTime) -> Duration {
+    pub(crate) fn max_distance(&self, other: &RecordedToModelTimeMap) -> Duration {
         let apart = self.knots.iter().map(|(recorded, modelled)| {
             let other = other.modelled(*recorded);
             other.since(*modelled).max(modelled.since(other))
@@ -70,14 +70,14 @@ mod tests {
     #[test]
     fn the_map_is_linear_between_knots_and_has_slope_one_beyond() {
         let time_map =
-            RecordedToModelTime::through(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
+            RecordedToModelTimeMap::through(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
         let modelled = |at| time_map.modelled(Time(at)).0;
         assert_eq!(modelled(90), 190);
         assert_eq!(modelled(100), 200);
         assert_eq!(modelled(150), 225);
         assert_eq!(modelled(200), 250);
         assert_eq!(modelled(230), 280);
-        assert_eq!(RecordedToModelTime::default().modelled(Time(7)), Time(7));
+        assert_eq!(RecordedToModelTimeMap::default().modelled(Time(7)), Time(7));
         assert_eq!(time_map.recorded_segment(Time(150)), 1);
         assert_eq!(time_map.modelled_segment(Time(250)), 2);
     }
@@ -90,7 +90,7 @@ mod tests {
             (Time(20), Time(60)),
             (Time(30), Time(55)),
         ];
-        let time_map = RecordedToModelTime::through(knots);
+        let time_map = RecordedToModelTimeMap::through(knots);
         let all: Vec<Time> = (0..50).map(|at| time_map.modelled(Time(at))).collect();
         assert!(all.is_sorted(), "{all:?}");
         assert_eq!(time_map.modelled(Time(20)), Time(60));

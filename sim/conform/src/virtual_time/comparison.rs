@@ -6,7 +6,7 @@ use std::fmt::Write;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::metric::{MetricUnit, RunMetricKey, RunMetrics};
+use super::metric::{ComparedMetricUnit, ComparedRunMetrics, RunMetricKey};
 use crate::agreement::{ComparedAspect, difference, observation, sanitize};
 use crate::observe::statistics::kuiper::MeasurementWithBounds;
 use crate::observe::statistics::{exceedance, holm, min_median_max};
@@ -69,8 +69,8 @@ impl DistributionComparison {
     /// Compares the samples. Rows differ by Holm's method at `stage_level`, which is this stage's
     /// part of `level`.
     pub(super) fn of(
-        real: &[RunMetrics],
-        model: &[RunMetrics],
+        real: &[ComparedRunMetrics],
+        model: &[ComparedRunMetrics],
         level: f64,
         stage_level: f64,
     ) -> DistributionComparison {
@@ -97,7 +97,7 @@ impl DistributionComparison {
             let result = exceedance::test(&bounds.collect::<Vec<_>>(), &model);
             tested.extend(result.map(|result| result.p_value));
             comparison.is_suspicious |= result.is_some_and(|r| r.uncorrected <= SUSPICIOUS);
-            comparison.lacks_common_event |= key.unit != MetricUnit::Nanoseconds
+            comparison.lacks_common_event |= key.unit != ComparedMetricUnit::Nanoseconds
                 && occurring(&real).is_empty()
                 && occurring(&model).len() * COMMON >= model.len();
             comparison.rows.push(MetricComparisonRow {
@@ -170,9 +170,9 @@ impl DistributionComparison {
 }
 
 /// Returns the sample of a metric.
-fn values(key: &RunMetricKey, runs: &[RunMetrics]) -> Vec<u64> {
-    let absent = (key.unit != MetricUnit::Nanoseconds).then_some(0);
-    let value = |run: &RunMetrics| run.values.get(key).copied().or(absent);
+fn values(key: &RunMetricKey, runs: &[ComparedRunMetrics]) -> Vec<u64> {
+    let absent = (key.unit != ComparedMetricUnit::Nanoseconds).then_some(0);
+    let value = |run: &ComparedRunMetrics| run.values.get(key).copied().or(absent);
     runs.iter().filter_map(value).collect()
 }
 
@@ -182,13 +182,13 @@ fn occurring(counts: &[u64]) -> Vec<f64> {
 }
 
 /// Describes a sample by its median and range. Counts are those of the runs that have any.
-fn describe(unit: MetricUnit, sample: &[u64]) -> String {
+fn describe(unit: ComparedMetricUnit, sample: &[u64]) -> String {
     let (values, suffix) = match unit {
-        MetricUnit::Nanoseconds => {
+        ComparedMetricUnit::Nanoseconds => {
             let millis = sample.iter().map(|nanos| (*nanos as f64 / 1e6).round());
             (millis.collect(), " ms".to_owned())
         }
-        MetricUnit::Events | MetricUnit::Commands => {
+        ComparedMetricUnit::Events | ComparedMetricUnit::Commands => {
             let counts = occurring(sample);
             let suffix = format!(" in {}/{} runs", counts.len(), sample.len());
             (counts, suffix)

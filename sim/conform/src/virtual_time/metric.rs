@@ -31,7 +31,7 @@ pub(super) enum MetricSubsystem {
 
 /// The unit of a metric, which decides its tolerance and the meaning of an absent value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum MetricUnit {
+pub(super) enum ComparedMetricUnit {
     /// Events at servers. A run without the metric has zero.
     Events,
     /// Commands of clients. A run without the metric has zero.
@@ -40,15 +40,17 @@ pub(super) enum MetricUnit {
     Nanoseconds,
 }
 
-impl MetricUnit {
+impl ComparedMetricUnit {
     /// Returns the inclusive range of the model's values that count as equal to a real `value`.
     /// Whether something happens at all has no tolerance.
     pub(super) fn tolerated(self, value: u64) -> (u64, u64) {
         let (by, floor) = match self {
-            MetricUnit::Events | MetricUnit::Commands if value == 0 => (0, 0),
-            MetricUnit::Events => (value / COUNT_TOLERANCE_PARTS, 1),
-            MetricUnit::Commands => (value / COUNT_TOLERANCE_PARTS + COMMANDS_IN_FLIGHT, 1),
-            MetricUnit::Nanoseconds => (TIME_TOLERANCE.0.max(value / TIME_TOLERANCE_PARTS), 0),
+            ComparedMetricUnit::Events | ComparedMetricUnit::Commands if value == 0 => (0, 0),
+            ComparedMetricUnit::Events => (value / COUNT_TOLERANCE_PARTS, 1),
+            ComparedMetricUnit::Commands => (value / COUNT_TOLERANCE_PARTS + COMMANDS_IN_FLIGHT, 1),
+            ComparedMetricUnit::Nanoseconds => {
+                (TIME_TOLERANCE.0.max(value / TIME_TOLERANCE_PARTS), 0)
+            }
         };
         let least = value.saturating_sub(by).max(floor);
         (least, value.saturating_add(by))
@@ -63,18 +65,18 @@ pub(super) struct RunMetricKey {
     pub subject: String,
     /// The quantity, without any name from the scenario.
     pub kind: String,
-    pub unit: MetricUnit,
+    pub unit: ComparedMetricUnit,
 }
 
 /// The measurements of one run, of the model or of real servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RunMetrics {
+pub struct ComparedRunMetrics {
     pub(super) values: BTreeMap<RunMetricKey, u64>,
     /// For each check with findings, their number and the explanation of the first.
     pub(super) findings: BTreeMap<CheckId, (u64, String)>,
 }
 
-impl RunMetrics {
+impl ComparedRunMetrics {
     /// Returns the number of a check's findings and the explanation of the first, if it has any.
     pub fn findings(&self, check: CheckId) -> Option<(u64, &str)> {
         let (total, first) = self.findings.get(&check)?;
@@ -82,8 +84,12 @@ impl RunMetrics {
     }
 
     /// Returns the metrics of `subject`, for recording.
-    pub(super) fn of(&mut self, topic: MetricSubsystem, subject: &str) -> NodeOrClientMetrics<'_> {
-        NodeOrClientMetrics {
+    pub(super) fn of(
+        &mut self,
+        topic: MetricSubsystem,
+        subject: &str,
+    ) -> NodeOrClientMetricWriter<'_> {
+        NodeOrClientMetricWriter {
             values: &mut self.values,
             topic,
             subject: subject.to_owned(),
@@ -92,14 +98,14 @@ impl RunMetrics {
 }
 
 /// The metrics of one subject in one run.
-pub(super) struct NodeOrClientMetrics<'a> {
+pub(super) struct NodeOrClientMetricWriter<'a> {
     values: &'a mut BTreeMap<RunMetricKey, u64>,
     topic: MetricSubsystem,
     subject: String,
 }
 
-impl NodeOrClientMetrics<'_> {
-    fn value(&mut self, kind: &str, unit: MetricUnit, initial: u64) -> &mut u64 {
+impl NodeOrClientMetricWriter<'_> {
+    fn value(&mut self, kind: &str, unit: ComparedMetricUnit, initial: u64) -> &mut u64 {
         let key = RunMetricKey {
             topic: self.topic,
             subject: self.subject.clone(),
@@ -110,23 +116,23 @@ impl NodeOrClientMetrics<'_> {
     }
 
     /// Adds to a count or to a total duration.
-    pub(super) fn add(&mut self, kind: &str, unit: MetricUnit, amount: u64) {
+    pub(super) fn add(&mut self, kind: &str, unit: ComparedMetricUnit, amount: u64) {
         *self.value(kind, unit, 0) += amount;
     }
 
     /// Records that something holds in this run, however often.
     pub(super) fn flag(&mut self, kind: &str) {
-        self.value(kind, MetricUnit::Events, 1);
+        self.value(kind, ComparedMetricUnit::Events, 1);
     }
 
     /// Records a duration, unless the run has one of this kind.
     pub(super) fn first(&mut self, kind: &str, duration: Duration) {
-        self.value(kind, MetricUnit::Nanoseconds, duration.0);
+        self.value(kind, ComparedMetricUnit::Nanoseconds, duration.0);
     }
 
     /// Counts an event, and records the time of the first of its kind.
     pub(super) fn event(&mut self, kind: &str, at: Duration) {
-        self.add(kind, MetricUnit::Events, 1);
+        self.add(kind, ComparedMetricUnit::Events, 1);
         self.first(&format!("{kind}, first at"), at);
     }
 }

@@ -17,7 +17,7 @@ use rebound_sim::valkey::{
     ManualFailoverOutcome, Message, NodeId, Reply, Resync, Role, ServerEvent,
 };
 
-use super::metric::{MetricSubsystem, MetricUnit, RunMetrics};
+use super::metric::{ComparedMetricUnit, ComparedRunMetrics, MetricSubsystem};
 use crate::observe::observed::{NOT_RUNNING, incomparable_type};
 
 /// A node's replication state.
@@ -48,10 +48,10 @@ impl ObservedNodeState {
 type CommandClass = (usize, bool, &'static str, Option<NodeId>);
 
 /// A sink that measures one run.
-pub(super) struct MetricObserver<'a> {
+pub(super) struct RunMetricsTraceSink<'a> {
     plan: &'a Plan,
     begins: Time,
-    metrics: RunMetrics,
+    metrics: ComparedRunMetrics,
     nodes: Vec<ObservedNodeState>,
     /// Each node's states, with their start times.
     states: Vec<Vec<(Time, &'static str)>>,
@@ -63,12 +63,12 @@ pub(super) struct MetricObserver<'a> {
     down: BTreeSet<NodeId>,
 }
 
-impl<'a> MetricObserver<'a> {
-    pub(super) fn new(plan: &'a Plan, begins: Time) -> MetricObserver<'a> {
-        MetricObserver {
+impl<'a> RunMetricsTraceSink<'a> {
+    pub(super) fn new(plan: &'a Plan, begins: Time) -> RunMetricsTraceSink<'a> {
+        RunMetricsTraceSink {
             plan,
             begins,
-            metrics: RunMetrics::default(),
+            metrics: ComparedRunMetrics::default(),
             nodes: vec![ObservedNodeState::default(); plan.nodes.len()],
             states: vec![Vec::new(); plan.nodes.len()],
             commands: BTreeMap::new(),
@@ -278,7 +278,7 @@ impl<'a> MetricObserver<'a> {
                 let next = states.get(visit + 1);
                 let lasts = next.map_or(end, |(at, _)| *at).since(*since);
                 let total = format!("time as {state}");
-                node.add(&total, MetricUnit::Nanoseconds, lasts.0);
+                node.add(&total, ComparedMetricUnit::Nanoseconds, lasts.0);
                 if let Some((at, next)) = next {
                     node.event(&format!("{state} > {next}"), at.since(self.begins));
                 }
@@ -294,7 +294,7 @@ impl<'a> MetricObserver<'a> {
             }
             let kind = format!("{} {outcome}", if writes { "writes" } else { "reads" });
             let mut clients = self.metrics.of(MetricSubsystem::Clients, &subject);
-            clients.add(&kind, MetricUnit::Commands, count);
+            clients.add(&kind, ComparedMetricUnit::Commands, count);
         }
         for group in &report.groups {
             let mut clients = self.metrics.of(MetricSubsystem::Clients, &group.group);
@@ -308,9 +308,17 @@ impl<'a> MetricObserver<'a> {
         if !report.groups.is_empty() {
             let mut all = self.metrics.of(MetricSubsystem::Clients, "all clients");
             let longest = report.hops.max_chain;
-            all.add("longest redirect chain", MetricUnit::Events, longest);
+            all.add(
+                "longest redirect chain",
+                ComparedMetricUnit::Events,
+                longest,
+            );
             let unfinished = report.commands.unfinished;
-            all.add("unfinished commands", MetricUnit::Commands, unfinished);
+            all.add(
+                "unfinished commands",
+                ComparedMetricUnit::Commands,
+                unfinished,
+            );
         }
     }
 
@@ -324,12 +332,12 @@ impl<'a> MetricObserver<'a> {
             let why = first.map(|found| found.why.clone()).unwrap_or_default();
             self.metrics.findings.insert(check, (total, why));
             let mut checks = self.metrics.of(MetricSubsystem::Check, "findings");
-            checks.add(check.name(), MetricUnit::Commands, total);
+            checks.add(check.name(), ComparedMetricUnit::Commands, total);
         }
     }
 
     /// Returns the metrics of the run that `report` describes.
-    pub(super) fn finish(mut self, report: &RunReport) -> RunMetrics {
+    pub(super) fn finish(mut self, report: &RunReport) -> ComparedRunMetrics {
         self.finish_states();
         self.finish_clients(report);
         self.finish_checks(report);
@@ -379,7 +387,7 @@ fn describe_outcome(outcome: CommandOutcome) -> &'static str {
     }
 }
 
-impl Sink for MetricObserver<'_> {
+impl Sink for RunMetricsTraceSink<'_> {
     fn record(&mut self, record: &Record) {
         let at = record.at;
         match record.event {

@@ -7,8 +7,8 @@ use rebound_sim::scenario::{LIVE_FALLBACK, Plan};
 use rebound_sim::sentinel::SentinelRelease;
 use rebound_sim::world::ScenarioRunner;
 
-use super::metric::RunMetrics;
-use super::observer::MetricObserver;
+use super::metric::ComparedRunMetrics;
+use super::observer::RunMetricsTraceSink;
 use crate::observe::live_plan::{postpone, warm_up_end};
 
 /// Time for the model's cluster nodes and Sentinels to connect, which they do in their first crons.
@@ -64,8 +64,8 @@ impl ModelVsRealPlan {
     }
 
     /// Runs `seed` and measures it. `runner` must have been built for [`Self::plan`].
-    pub fn measure(&self, runner: &mut ScenarioRunner, seed: u64) -> RunMetrics {
-        let mut observer = MetricObserver::new(&self.plan, self.begins);
+    pub fn measure(&self, runner: &mut ScenarioRunner, seed: u64) -> ComparedRunMetrics {
+        let mut observer = RunMetricsTraceSink::new(&self.plan, self.begins);
         let report = runner.run(seed, &mut observer);
         observer.finish(&report)
     }

@@ -7,7 +7,7 @@
 use std::iter::successors;
 
 use super::comparison::DistributionComparison;
-use super::metric::RunMetrics;
+use super::metric::ComparedRunMetrics;
 
 /// The bound on the probability that a correct model differs in a comparison.
 const LEVEL: f64 = 0.005;
@@ -21,7 +21,7 @@ const MIN_MODEL_RUNS: usize = 50;
 const MAX_MODEL_RUNS: usize = 400;
 
 /// The runs of one side, in the order of their seeds.
-pub trait SeededRunProvider {
+pub trait RunMetricsSource {
     /// The reason why a run has no result.
     type Error;
 
@@ -29,7 +29,7 @@ pub trait SeededRunProvider {
     ///
     /// # Errors
     /// If a run fails.
-    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Self::Error>;
+    fn first(&mut self, count: usize) -> Result<&[ComparedRunMetrics], Self::Error>;
 }
 
 /// A group-sequential test of the model against real servers.
@@ -77,7 +77,7 @@ impl GroupSequentialTest {
     ///
     /// # Errors
     /// If a run fails.
-    pub fn run<S: SeededRunProvider>(
+    pub fn run<S: RunMetricsSource>(
         self,
         real: &mut S,
         model: &mut S,

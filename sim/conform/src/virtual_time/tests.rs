@@ -7,16 +7,19 @@ use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::metric::{MetricSubsystem, MetricUnit};
+use super::metric::{ComparedMetricUnit, MetricSubsystem};
 use super::*;
 
 /// Runs that a function makes from their positions.
-struct GeneratedRuns<'a>(Box<dyn FnMut(u64) -> RunMetrics + 'a>, Vec<RunMetrics>);
+struct GeneratedRuns<'a>(
+    Box<dyn FnMut(u64) -> ComparedRunMetrics + 'a>,
+    Vec<ComparedRunMetrics>,
+);
 
-impl SeededRunProvider for GeneratedRuns<'_> {
+impl RunMetricsSource for GeneratedRuns<'_> {
     type Error = Infallible;
 
-    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Infallible> {
+    fn first(&mut self, count: usize) -> Result<&[ComparedRunMetrics], Infallible> {
         let more = (self.1.len() as u64..count as u64).map(&mut self.0);
         self.1.extend(more);
         Ok(&self.1[..count])
@@ -25,16 +28,16 @@ impl SeededRunProvider for GeneratedRuns<'_> {
 
 fn compare<'a>(
     test: GroupSequentialTest,
-    real: impl FnMut(u64) -> RunMetrics + 'a,
-    model: impl FnMut(u64) -> RunMetrics + 'a,
+    real: impl FnMut(u64) -> ComparedRunMetrics + 'a,
+    model: impl FnMut(u64) -> ComparedRunMetrics + 'a,
 ) -> DistributionComparison {
     let mut real = GeneratedRuns(Box::new(real), Vec::new());
     let Ok(compared) = test.run(&mut real, &mut GeneratedRuns(Box::new(model), Vec::new()));
     compared
 }
 
-fn with(unit: MetricUnit, value: u64) -> RunMetrics {
-    let mut run = RunMetrics::default();
+fn with(unit: ComparedMetricUnit, value: u64) -> ComparedRunMetrics {
+    let mut run = ComparedRunMetrics::default();
     run.of(MetricSubsystem::State, "a")
         .add("metric", unit, value);
     run
@@ -80,9 +83,15 @@ fn a_model_agrees_with_itself_and_the_warm_up_is_not_measured() {
 
 #[test]
 fn real_runs_are_spent_only_on_suspicious_samples() {
-    let every =
-        |period: u64| move |n: u64| with(MetricUnit::Events, (n.is_multiple_of(period)).into());
-    let never = |_| RunMetrics::default();
+    let every = |period: u64| {
+        move |n: u64| {
+            with(
+                ComparedMetricUnit::Events,
+                (n.is_multiple_of(period)).into(),
+            )
+        }
+    };
+    let never = |_| ComparedRunMetrics::default();
     let (full, screening) = (
         GroupSequentialTest::at_least(1),
         GroupSequentialTest::screening(),
@@ -107,12 +116,14 @@ fn times_and_counts_have_a_tolerance_and_occurrence_has_none() {
         compare(test, |_| with(unit, real), |_| with(unit, model)).differs()
     };
     let ms = |ms| Duration::millis(ms).0;
-    assert!(!differs(MetricUnit::Nanoseconds, ms(590), ms(500)));
-    assert!(differs(MetricUnit::Nanoseconds, ms(610), ms(500)));
-    assert!(!differs(MetricUnit::Commands, 100, 120));
-    assert!(differs(MetricUnit::Commands, 100, 130));
-    assert!(differs(MetricUnit::Commands, 1, 0) && differs(MetricUnit::Commands, 0, 1));
-    assert!(differs(MetricUnit::Events, 1, 2));
+    assert!(!differs(ComparedMetricUnit::Nanoseconds, ms(590), ms(500)));
+    assert!(differs(ComparedMetricUnit::Nanoseconds, ms(610), ms(500)));
+    assert!(!differs(ComparedMetricUnit::Commands, 100, 120));
+    assert!(differs(ComparedMetricUnit::Commands, 100, 130));
+    assert!(
+        differs(ComparedMetricUnit::Commands, 1, 0) && differs(ComparedMetricUnit::Commands, 0, 1)
+    );
+    assert!(differs(ComparedMetricUnit::Events, 1, 2));
 }
 
 #[test]
@@ -121,11 +132,11 @@ fn many_random_metrics_do_not_cause_a_difference() {
         let mut chooser = RandomChooser::default();
         let stream = chooser.stream("metrics");
         chooser.reset(seed);
-        let mut run = RunMetrics::default();
+        let mut run = ComparedRunMetrics::default();
         for metric in 0..20 {
             let mut node = run.of(MetricSubsystem::State, "a");
             let value = chooser.below(stream, "value", 4).pow(3);
-            node.add(&metric.to_string(), MetricUnit::Events, value);
+            node.add(&metric.to_string(), ComparedMetricUnit::Events, value);
         }
         run
     };

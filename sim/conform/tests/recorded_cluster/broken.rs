@@ -2,7 +2,7 @@
 //! as Valkey logs. The sound ones must agree, and each broken rule must be detected.
 
 use rebound_conform::cluster::{
-    ClusterHistory, ClusterMilestone, ClusterMilestoneKind, compare_distributions,
+    ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, compare_distributions,
     compare_histories, histories,
 };
 use rebound_conform::recording::RecordingFileLine;
@@ -123,8 +123,8 @@ fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<Record
 }
 
 /// Returns the log or poll lines that report a milestone.
-fn told(script: &ClusterScript, milestone: &ClusterMilestone) -> Vec<String> {
-    let ClusterMilestone { at, node, what } = milestone;
+fn told(script: &ClusterScript, milestone: &ClusterNodeEvent) -> Vec<String> {
+    let ClusterNodeEvent { at, node, what } = milestone;
     let (t, who) = (1_000.0 + at, node.to_uppercase());
     let log = |line: String| format!(r#"{{"t":{t:.0},"who":"{who}","ev":"log","line":"{line}"}}"#);
     let seen = |peer: &str, flags: &str, slots: &str| {
@@ -273,7 +273,7 @@ fn broken_rules_of_elections_are_detected() {
 }
 
 /// Compares a run of 8.1 after applying `change` to each milestone.
-fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> ModelAgreement {
+fn changed(change: impl Fn(&ClusterNodeEvent) -> Vec<ClusterNodeEvent>) -> ModelAgreement {
     let mut servers = runs(&CRASH, behaviour("8.1"), 1).remove(0);
     servers.milestones = servers.milestones.iter().flat_map(change).collect();
     compared(&CRASH, &servers, "8.1")
@@ -297,7 +297,7 @@ fn a_second_vote_in_an_election_is_detected() {
         let mut votes = vec![milestone.clone()];
         if let ClusterMilestoneKind::Votes(to, epoch) = &milestone.what {
             let other = if to == "b" { "g" } else { "b" };
-            votes.push(ClusterMilestone {
+            votes.push(ClusterNodeEvent {
                 what: ClusterMilestoneKind::Votes(other.to_owned(), *epoch),
                 ..milestone.clone()
             });

@@ -8,8 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rebound_conform::cluster::{
-    self, AssumedSampleCoverage, ManualFailoverHistory, SEEDS, bus_paths, compare_manual_failovers,
-    fact_sets, facts, model_runs,
+    self, ManualFailoverHistory, RecordedRunsCompleteness, SEEDS, bus_paths,
+    compare_manual_failovers, fact_sets, facts, model_runs,
 };
 use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording, parse};
@@ -80,7 +80,7 @@ fn differences(observed: &[ComparedAspect]) -> String {
 
 /// The recordings of all versions together show every possible behaviour, so the model must have
 /// all of it and no other.
-fn assert_same(bus: &str, known: AssumedSampleCoverage) {
+fn assert_same(bus: &str, known: RecordedRunsCompleteness) {
     let recorded = runs(bus);
     let paths = bus_paths(&recorded[0]);
     assert!(recorded.iter().all(|run| bus_paths(run) == paths), "{bus}");
@@ -94,12 +94,12 @@ fn assert_same(bus: &str, known: AssumedSampleCoverage) {
 
 #[test]
 fn a_failover_over_a_slow_bus_is_as_recorded() {
-    assert_same("busdelay", AssumedSampleCoverage::All);
+    assert_same("busdelay", RecordedRunsCompleteness::All);
 }
 
 #[test]
 fn a_plain_failover_is_as_recorded() {
-    assert_same("plain", AssumedSampleCoverage::UpperBounds);
+    assert_same("plain", RecordedRunsCompleteness::UpperBounds);
 }
 
 /// Compares each recording on its own, as a user would.

@@ -20,7 +20,7 @@ pub trait SimulatedSystem {
     fn handle(&mut self, event: Self::Event, scheduler: &mut Scheduler<Self::Event>);
 
     /// Enters a phase of the run.
-    fn enter(&mut self, phase: RunEndPhase, scheduler: &mut Scheduler<Self::Event>);
+    fn enter(&mut self, phase: PostFaultPhase, scheduler: &mut Scheduler<Self::Event>);
 
     /// Returns whether all work has finished.
     ///
@@ -84,7 +84,7 @@ pub trait SimulatedSystem {
 
 /// A phase that follows the initial fault phase of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RunEndPhase {
+pub enum PostFaultPhase {
     /// Faults end and everything heals.
     Healing,
     /// No new work starts; work in progress must end.
@@ -94,9 +94,9 @@ pub enum RunEndPhase {
 /// The start times of the phases, and the budgets of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RunLimits {
-    /// The start of [`RunEndPhase::Healing`].
+    /// The start of [`PostFaultPhase::Healing`].
     pub heal_at: Time,
-    /// The start of [`RunEndPhase::Draining`]. It must not be before `heal_at`.
+    /// The start of [`PostFaultPhase::Draining`]. It must not be before `heal_at`.
     pub load_until: Time,
     /// The liveness bound, at which a run that has not settled is stopped.
     pub deadline: Time,
@@ -231,8 +231,8 @@ impl<E: Copy> Scheduler<E> {
     ) -> StopReason {
         assert!(limits.heal_at <= limits.load_until && limits.load_until <= limits.deadline);
         for (phase, begins) in [
-            (RunEndPhase::Healing, limits.heal_at),
-            (RunEndPhase::Draining, limits.load_until),
+            (PostFaultPhase::Healing, limits.heal_at),
+            (PostFaultPhase::Draining, limits.load_until),
         ] {
             if let Some(stop) = self.run_until(world, begins, limits, false) {
                 return stop;
@@ -375,10 +375,10 @@ mod tests {
             }
         }
 
-        fn enter(&mut self, phase: RunEndPhase, scheduler: &mut Scheduler<()>) {
+        fn enter(&mut self, phase: PostFaultPhase, scheduler: &mut Scheduler<()>) {
             let name = match phase {
-                RunEndPhase::Healing => "heal",
-                RunEndPhase::Draining => "drain",
+                PostFaultPhase::Healing => "heal",
+                PostFaultPhase::Draining => "drain",
             };
             self.log.push((scheduler.now(), name));
         }
@@ -510,7 +510,7 @@ mod tests {
             self.seen.push((scheduler.now().0, event));
         }
 
-        fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<char>) {}
+        fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<char>) {}
 
         fn settled(&self) -> bool {
             self.inputs.is_empty()

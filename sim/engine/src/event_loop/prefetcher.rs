@@ -93,7 +93,7 @@ mod tests {
 
     use super::Stage::{self, Fifth, First, Fourth, Second, Third};
     use crate::{
-        RandomChooser, RunEndPhase, RunLimits, Scheduler, SimulatedSystem, TieBreak, Time,
+        PostFaultPhase, RandomChooser, RunLimits, Scheduler, SimulatedSystem, TieBreak, Time,
     };
 
     /// Notes the stages that each event had passed when it came.
@@ -110,7 +110,7 @@ mod tests {
             self.passed.push(self.stages.get_mut()[event].clone());
         }
 
-        fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<usize>) {}
+        fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<usize>) {}
 
         fn settled(&self) -> bool {
             false

@@ -19,7 +19,7 @@ use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
     OpenFileTable, ProcessExit,
 };
-use crate::{DebuggerBreakpoint, ServerBinarySelection};
+use crate::{DebuggerAttachPoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
 pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
@@ -226,7 +226,7 @@ pub(crate) struct VerifiedBinarySet {
     alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
-    breakpoint: Arc<Mutex<Option<DebuggerBreakpoint>>>,
+    breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
 }
 
 impl VerifiedBinarySet {
@@ -284,7 +284,7 @@ impl VerifiedBinarySet {
     }
 
     /// Returns the breakpoint, unless an earlier run has taken it.
-    pub(super) fn take_breakpoint(&self) -> Option<DebuggerBreakpoint> {
+    pub(super) fn take_breakpoint(&self) -> Option<DebuggerAttachPoint> {
         self.breakpoint
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -292,7 +292,7 @@ impl VerifiedBinarySet {
     }
 }
 
-impl rebound_sim::valkey::ServerBinaries for VerifiedBinarySet {
+impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
     fn builds(&self) -> Vec<ServerBuild> {
         let overrides = self.overrides.iter().map(|(name, binary)| {
             let mut build = binary.build.clone();

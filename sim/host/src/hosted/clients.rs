@@ -7,7 +7,7 @@ use rebound_net::HostId;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::external_clients::RealReplySource;
+use rebound_sim::scenario::external_clients::ReplyingRealServer;
 use rebound_sim::scenario::request::{request, value};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
@@ -34,7 +34,7 @@ struct PendingRequest {
 
 /// The server's end of a client's connection.
 #[derive(Debug)]
-pub(super) struct RespConnection {
+pub(super) struct ServerSideClientConnection {
     client: HostId,
     /// The number by which real clients know the connection.
     slot: ConnSlot,
@@ -51,9 +51,13 @@ pub(super) struct RespConnection {
     pub(super) blocked: bool,
 }
 
-impl RespConnection {
-    pub(super) fn new(client: HostId, slot: ConnSlot, authenticates: bool) -> RespConnection {
-        RespConnection {
+impl ServerSideClientConnection {
+    pub(super) fn new(
+        client: HostId,
+        slot: ConnSlot,
+        authenticates: bool,
+    ) -> ServerSideClientConnection {
+        ServerSideClientConnection {
             client,
             slot,
             decoder: RespDecoder::default(),
@@ -361,7 +365,7 @@ impl RealServerDeployment {
     fn relay(
         &self,
         socket: FileId,
-        connection: &RespConnection,
+        connection: &ServerSideClientConnection,
         bytes: &[u8],
         replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
@@ -386,7 +390,7 @@ impl RealServerDeployment {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         };
-        let server = RealReplySource::new(node, &read_error);
+        let server = ReplyingRealServer::new(node, &read_error);
         let relayed = (context.external.as_mut())
             .map(|external| external.server_wrote(connection.slot, bytes, &server));
         for (request, reply) in relayed.into_iter().flatten() {
@@ -406,7 +410,7 @@ impl RealServerDeployment {
     fn answered(
         &mut self,
         socket: FileId,
-        connection: &mut RespConnection,
+        connection: &mut ServerSideClientConnection,
         pending: PendingRequest,
         frame: &Resp,
         replies: &mut DecodedReplyBatch,

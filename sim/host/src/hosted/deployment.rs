@@ -21,18 +21,18 @@ use rustix::io::Errno;
 
 use super::affinity::CpuPin;
 use super::binary::{EPOCH, VerifiedBinarySet};
-use super::clients::RespConnection;
+use super::clients::ServerSideClientConnection;
 use super::directory::RunTempDir;
-use super::final_state::IssuedWrites;
+use super::final_state::ClientSetCommandTracker;
 use super::ledger::ReplicatedWriteTracker;
 use super::links::PeerConnectionEnd;
-use super::monitor::{NodeStateTracker, TraceIdMap};
+use super::monitor::{NodeStateTracker, ReplIdAndShardMap};
 use super::operator::{
-    InFlightOperatorCommand, OperatorCommandSource, WaitVerification, pauses_all_clients,
+    InFlightOperatorCommand, OperatorCommandSource, PendingWaitReplyCheck, pauses_all_clients,
 };
 use super::server::{RealServerInstance, owner};
 use super::{addresses, config, warm_up};
-use crate::DebuggerBreakpoint;
+use crate::DebuggerAttachPoint;
 use crate::kernel::{FileId, OpenFileTable};
 use crate::resp::encode;
 
@@ -53,11 +53,11 @@ pub(super) struct RealServerDeployment {
     /// The nodes, then the Sentinels.
     pub(super) servers: Vec<RealServerInstance>,
     pub(super) links: BTreeMap<FileId, PeerConnectionEnd>,
-    pub(super) clients: BTreeMap<FileId, Box<RespConnection>>,
-    pub(super) ids: TraceIdMap,
+    pub(super) clients: BTreeMap<FileId, Box<ServerSideClientConnection>>,
+    pub(super) ids: ReplIdAndShardMap,
     pub(super) ledger: ReplicatedWriteTracker,
-    pub(super) writes: IssuedWrites,
-    pub(super) waits: Vec<WaitVerification>,
+    pub(super) writes: ClientSetCommandTracker,
+    pub(super) waits: Vec<PendingWaitReplyCheck>,
     /// The number of the last message that a client has published.
     pub(super) messages: u32,
     pub(super) stream: StreamId,
@@ -67,7 +67,7 @@ pub(super) struct RealServerDeployment {
     pub(super) origin: Duration,
     /// True if the warm-up is over.
     pub(super) in_run: bool,
-    breakpoint: Option<DebuggerBreakpoint>,
+    breakpoint: Option<DebuggerAttachPoint>,
     debugged: bool,
     resources: Option<RunOsResources>,
 }
@@ -93,9 +93,9 @@ impl RealServerDeployment {
             binaries,
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
-            ids: TraceIdMap::default(),
+            ids: ReplIdAndShardMap::default(),
             ledger: ReplicatedWriteTracker::default(),
-            writes: IssuedWrites::default(),
+            writes: ClientSetCommandTracker::default(),
             waits: Vec::new(),
             messages: 0,
             stream: chooser.stream("servers"),
@@ -338,9 +338,9 @@ impl RealServerProcesses for RealServerDeployment {
         self.links.clear();
         self.clients.clear();
         self.waits.clear();
-        self.ids = TraceIdMap::new(&self.plan);
+        self.ids = ReplIdAndShardMap::new(&self.plan);
         self.ledger = ReplicatedWriteTracker::new(self.plan.nodes.len());
-        (self.writes, self.messages) = (IssuedWrites::default(), 0);
+        (self.writes, self.messages) = (ClientSetCommandTracker::default(), 0);
         (self.origin, self.in_run) = (Duration::ZERO, false);
         self.breakpoint = self.binaries.take_breakpoint();
         // Real clients may compute deadlines from their own clock.
@@ -363,7 +363,7 @@ impl RealServerProcesses for RealServerDeployment {
         (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
         self.detach_links();
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
-        self.ids = TraceIdMap::new(&self.plan);
+        self.ids = ReplIdAndShardMap::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
             if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)
@@ -479,7 +479,7 @@ impl RealServerProcesses for RealServerDeployment {
         let socket = open(self)?;
         // Real clients authenticate themselves.
         let authenticates = self.servers[index].config.requirepass && self.plan.visit.is_none();
-        let mut connection = RespConnection::new(peer, ConnSlot(cookie), authenticates);
+        let mut connection = ServerSideClientConnection::new(peer, ConnSlot(cookie), authenticates);
         if authenticates {
             let bytes = encode(&["AUTH", config::password(&self.plan)]);
             connection.unread = bytes.len();

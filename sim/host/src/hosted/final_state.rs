@@ -15,7 +15,7 @@ use super::keyspace::{Query, query};
 use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
-struct SetDeliveryRecord {
+struct SetCommandDeliveries {
     /// The number of times that the write has reached a server.
     deliveries: u32,
     /// The time of its first observed execution.
@@ -24,13 +24,13 @@ struct SetDeliveryRecord {
 
 /// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
 #[derive(Debug, Default)]
-pub(super) struct IssuedWrites {
-    sets: BTreeMap<WriteId, SetDeliveryRecord>,
+pub(super) struct ClientSetCommandTracker {
+    sets: BTreeMap<WriteId, SetCommandDeliveries>,
     /// For each key, whether nothing but `SET` has been sent for it.
     keys: BTreeMap<u32, bool>,
 }
 
-impl IssuedWrites {
+impl ClientSetCommandTracker {
     pub(super) fn delivered(&mut self, op: ReplOp) {
         if let ReplOp::Set(key, write) = op {
             self.sets.entry(write).or_default().deliveries += 1;
@@ -137,12 +137,12 @@ mod tests {
 
     #[test]
     fn an_older_value_proves_that_a_write_is_gone() {
-        let mut writes = IssuedWrites::default();
+        let mut writes = ClientSetCommandTracker::default();
         for (write, at) in [(1, 10), (2, 20), (3, 20)] {
             writes.delivered(ReplOp::Set(7, WriteId(write)));
             writes.executed(Time(at), ReplOp::Set(7, WriteId(write)));
         }
-        let gone = |writes: &IssuedWrites, value: Resp| -> Vec<u32> {
+        let gone = |writes: &ClientSetCommandTracker, value: Resp| -> Vec<u32> {
             (1..=3)
                 .filter(|write| writes.refutes(&value, WriteId(*write)))
                 .collect()

@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
 use super::deployment::RealServerDeployment;
-use super::monitor::TraceIdMap;
+use super::monitor::ReplIdAndShardMap;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -51,7 +51,7 @@ pub(super) struct PeerConnectionEnd {
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
-fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut TraceIdMap) -> Option<Message> {
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) -> Option<Message> {
     // Pipelined replies, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
@@ -311,7 +311,7 @@ mod tests {
     #[test]
     fn the_failover_handshake_fires_its_triggers() {
         let (mut ids, mut link) = (
-            TraceIdMap::default(),
+            ReplIdAndShardMap::default(),
             PeerConnectionEnd {
                 in_handshake: true,
                 ..PeerConnectionEnd::default()

@@ -49,7 +49,7 @@ impl LogLine<'_> {
 
 /// An event that appears in a node's log and not in `INFO`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum LogEvent {
+pub(super) enum ParsedServerLogEvent {
     Cluster(ClusterEvent),
     /// `FAILOVER` has been accepted, with this target if it named one.
     FailoverRequested(Option<Addr>),
@@ -76,9 +76,9 @@ fn first_match<T: Copy>(text: &str, table: &[(&str, T)]) -> Option<T> {
 }
 
 /// Interprets a line of node `me`.
-pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<LogEvent> {
-    use LogEvent::{FailoverReason, LaggingReplica};
-    const PLAIN: [(&str, LogEvent); 10] = [
+pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<ParsedServerLogEvent> {
+    use ParsedServerLogEvent::{FailoverReason, LaggingReplica};
+    const PLAIN: [(&str, ParsedServerLogEvent); 10] = [
         (
             "aborted: Failover manually aborted",
             FailoverReason(FailoverEnd::Aborted),
@@ -94,23 +94,23 @@ pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<LogEvent
         ),
         (
             "Partial resynchronization request from",
-            LogEvent::Resync(Resync::Partial),
+            ParsedServerLogEvent::Resync(Resync::Partial),
         ),
         (
             "Full resync requested by replica",
-            LogEvent::Resync(Resync::NoHistory),
+            ParsedServerLogEvent::Resync(Resync::NoHistory),
         ),
         (
             "not accepted: Replication ID mismatch",
-            LogEvent::Resync(Resync::OtherHistory),
+            ParsedServerLogEvent::Resync(Resync::OtherHistory),
         ),
         (
             "not accepted: Requested offset for second ID",
-            LogEvent::Resync(Resync::AheadOfHistory),
+            ParsedServerLogEvent::Resync(Resync::AheadOfHistory),
         ),
         (
             "for lack of backlog",
-            LogEvent::Resync(Resync::NotInBacklog),
+            ParsedServerLogEvent::Resync(Resync::NotInBacklog),
         ),
         ("Lagging replica ", LaggingReplica),
     ];
@@ -121,12 +121,16 @@ pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<LogEvent
             .find_map(|word| addresses::lookup(plan, word))
     };
     if text.starts_with("FAILOVER requested to ") {
-        return Some(LogEvent::FailoverRequested(address()));
+        return Some(ParsedServerLogEvent::FailoverRequested(address()));
     }
     if text.ends_with(" asks for synchronization") {
-        return plan.addresses.node(address()?).map(LogEvent::SyncRequested);
+        return plan
+            .addresses
+            .node(address()?)
+            .map(ParsedServerLogEvent::SyncRequested);
     }
-    first_match(text, &PLAIN).or_else(|| cluster_event(plan, me, text).map(LogEvent::Cluster))
+    first_match(text, &PLAIN)
+        .or_else(|| cluster_event(plan, me, text).map(ParsedServerLogEvent::Cluster))
 }
 
 fn cluster_event(plan: &Plan, me: NodeId, text: &str) -> Option<ClusterEvent> {
@@ -328,7 +332,7 @@ mod tests {
     fn votes_are_read_in_the_wording_of_both_products() {
         let (plan, id) = (plan(r#""cluster": {}"#), cluster_id(NodeId(1)));
         let fact = |text: String| node_event(&plan, NodeId(0), &text);
-        let vote = Some(LogEvent::Cluster(ClusterEvent::Voted {
+        let vote = Some(ParsedServerLogEvent::Cluster(ClusterEvent::Voted {
             to: NodeId(1),
             epoch: 7,
         }));
@@ -346,7 +350,7 @@ mod tests {
             why: VoteRefusal::AlreadyVoted,
         };
         let denied = format!("Failover auth denied to {id}: already voted for epoch 7");
-        assert_eq!(fact(denied), Some(LogEvent::Cluster(refusal)));
+        assert_eq!(fact(denied), Some(ParsedServerLogEvent::Cluster(refusal)));
     }
 
     #[test]
@@ -366,7 +370,7 @@ mod tests {
         };
         assert_eq!(
             fact("finished. State: success, Message:"),
-            Some(LogEvent::Cluster(event))
+            Some(ParsedServerLogEvent::Cluster(event))
         );
         assert_eq!(fact("connection established."), None);
     }

@@ -8,20 +8,20 @@ use rebound_sim::valkey::{
     ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Role, ServerEvent,
 };
 
-use super::log::LogEvent;
+use super::log::ParsedServerLogEvent;
 use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
-pub(super) struct TraceIdMap {
+pub(super) struct ReplIdAndShardMap {
     replids: BTreeMap<String, ReplId>,
     /// For each node, the primary with which its shard was formed.
     shards: Vec<NodeId>,
 }
 
-impl TraceIdMap {
-    pub(super) fn new(plan: &Plan) -> TraceIdMap {
-        TraceIdMap {
+impl ReplIdAndShardMap {
+    pub(super) fn new(plan: &Plan) -> ReplIdAndShardMap {
+        ReplIdAndShardMap {
             replids: BTreeMap::new(),
             shards: plan
                 .addresses
@@ -70,9 +70,9 @@ impl NodeStateTracker {
     }
 
     /// Takes in a fact from the log, and returns its event if it is one by itself.
-    pub(super) fn read(&mut self, plan: &Plan, fact: LogEvent) -> Option<ServerEvent> {
+    pub(super) fn read(&mut self, plan: &Plan, fact: ParsedServerLogEvent) -> Option<ServerEvent> {
         match fact {
-            LogEvent::Cluster(event) => {
+            ParsedServerLogEvent::Cluster(event) => {
                 if let ClusterEvent::ManualFailoverStarted { .. }
                 | ClusterEvent::ManualFailoverEnded { .. } = event
                 {
@@ -81,16 +81,16 @@ impl NodeStateTracker {
                 }
                 return Some(ServerEvent::Cluster(event));
             }
-            LogEvent::Resync(how) => {
+            ParsedServerLogEvent::Resync(how) => {
                 let peer = plan.node_host(self.syncing_replica.take()?);
                 return Some(ServerEvent::Resync { peer, how });
             }
-            LogEvent::FailoverRequested(target) => {
+            ParsedServerLogEvent::FailoverRequested(target) => {
                 (self.failover_target, self.failover_reason) = (target, None);
             }
-            LogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
-            LogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
-            LogEvent::LaggingReplica => self.lagging_replicas += 1,
+            ParsedServerLogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
+            ParsedServerLogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            ParsedServerLogEvent::LaggingReplica => self.lagging_replicas += 1,
         }
         None
     }
@@ -101,7 +101,7 @@ impl NodeStateTracker {
         plan: &Plan,
         me: NodeId,
         now: NodeStatus,
-        ids: &mut TraceIdMap,
+        ids: &mut ReplIdAndShardMap,
     ) -> Vec<ServerEvent> {
         let mut notes = Vec::new();
         let was_loading = std::mem::replace(&mut self.loading, now.loading);

@@ -5,7 +5,7 @@
 //! serves the observer first, so even a stopped process answers with its data of that moment.
 
 use rebound_engine::Time;
-use rebound_sim::inspection::{SendStepReply, WaitReply};
+use rebound_sim::inspection::{RawCommandReply, WaitReply};
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::{is_unprintable, quoted, truncate};
 use rebound_sim::sentinel::InstanceId;
@@ -166,13 +166,13 @@ impl WaitCommandContext {
 
 /// A `WAIT` whose write the nodes have been asked for.
 #[derive(Debug)]
-pub(super) struct WaitVerification {
+pub(super) struct PendingWaitReplyCheck {
     pub(super) primary: NodeId,
     pub(super) reply: WaitReply,
     value: String,
 }
 
-impl WaitVerification {
+impl PendingWaitReplyCheck {
     /// Takes in a node's reply to `GET`. An error proves nothing about a replica.
     pub(super) fn answer(&mut self, node: NodeId, reply: &Resp) {
         let has_value = matches!(reply, Resp::Bulk(bytes) if bytes == self.value.as_bytes());
@@ -228,7 +228,7 @@ impl RealServerDeployment {
         } else {
             None
         };
-        let reply = SendStepReply::new(context.now, number, error);
+        let reply = RawCommandReply::new(context.now, number, error);
         context.effects.push(Effect::Replied(reply));
     }
 
@@ -265,7 +265,7 @@ impl RealServerDeployment {
             context.effects.push(Effect::Wake(server.party));
         }
         let value = set.value;
-        self.waits.push(WaitVerification {
+        self.waits.push(PendingWaitReplyCheck {
             primary,
             reply,
             value,

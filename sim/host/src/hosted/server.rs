@@ -50,7 +50,7 @@ pub(super) enum StatusQueryKind {
     WaitProbe(usize),
     /// A command whose reply is of no interest.
     Ignored,
-    /// Any other command, whose reply goes to [`RunningServerState::replies`].
+    /// Any other command, whose reply goes to [`RunningServerHandles::replies`].
     Other,
     /// `INFO clients`, for the number of blocked clients.
     BlockedClients,
@@ -65,7 +65,7 @@ pub(super) struct ServerRandomStreams {
 }
 
 /// A running server, and the state that ends with it.
-pub(super) struct RunningServerState {
+pub(super) struct RunningServerHandles {
     pub(super) machine: EmulatedKernel,
     pub(super) observer: AdminConnection<StatusQueryKind>,
     pub(super) operator: AdminConnection<InFlightOperatorCommand>,
@@ -101,7 +101,7 @@ pub(super) struct RealServerInstance {
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
     pub(super) streams: ServerRandomStreams,
-    pub(super) process: Option<RunningServerState>,
+    pub(super) process: Option<RunningServerHandles>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
@@ -250,7 +250,7 @@ impl RealServerInstance {
             let restore = ["CONFIG", "SET", LOAD_STEP_SETTING, &LOAD_STEP.to_string()];
             observer.send(&restore, StatusQueryKind::Ignored);
         }
-        self.process = Some(RunningServerState {
+        self.process = Some(RunningServerHandles {
             machine,
             observer,
             operator,

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Addr, AddressBook, HASH_SLOTS, NodeId, ReplicationStatus, SlotClaim};
+use rebound_sim::valkey::{
+    Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, NodeId, ReplicationStatus,
+};
 
 use super::addresses;
 use crate::info;
@@ -140,9 +142,9 @@ impl NodeStatus {
     }
 
     /// Returns the slots and the epoch that node `me` claims, if it is in a cluster.
-    pub(super) fn claim(&self, me: NodeId) -> Option<SlotClaim> {
+    pub(super) fn claim(&self, me: NodeId) -> Option<AdvertisedSlotsAndEpoch> {
         let myself = self.cluster.as_ref()?.members.get(&me)?;
-        Some(SlotClaim {
+        Some(AdvertisedSlotsAndEpoch {
             slots: myself.slot_count() as u16,
             epoch: myself.epoch as u32,
         })

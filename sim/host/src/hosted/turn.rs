@@ -19,9 +19,9 @@ use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
-use super::server::{RunningServerState, StatusQueryKind};
+use super::server::{RunningServerHandles, StatusQueryKind};
 use super::status::{self, NodeStatus};
-use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerIoEvent};
+use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerDiskOrLogEvent};
 use crate::reply::Resp;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
@@ -38,7 +38,7 @@ struct DeferredServerOutput {
     exit: Option<ProcessExit>,
 }
 
-fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerIoEvent<'_>) -> bool {
+fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerDiskOrLogEvent<'_>) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]
@@ -47,18 +47,20 @@ fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerIoEvent<'_>
         file.contains(wanted) && !is_temporary
     };
     match (condition, activity) {
-        (RealServerTrigger::Logs(wanted), ServerIoEvent::Logged(raw)) => {
+        (RealServerTrigger::Logs(wanted), ServerDiskOrLogEvent::Logged(raw)) => {
             let text = LogLine::parse(raw).text;
             text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
         }
-        (RealServerTrigger::Writes(wanted), ServerIoEvent::Writing(file))
-        | (RealServerTrigger::Wrote(wanted), ServerIoEvent::Wrote(file)) => names(file, wanted),
+        (RealServerTrigger::Writes(wanted), ServerDiskOrLogEvent::Writing(file))
+        | (RealServerTrigger::Wrote(wanted), ServerDiskOrLogEvent::Wrote(file)) => {
+            names(file, wanted)
+        }
         _ => false,
     }
 }
 
 impl RealServerDeployment {
-    fn running(&mut self, index: usize) -> &mut RunningServerState {
+    fn running(&mut self, index: usize) -> &mut RunningServerHandles {
         self.servers[index]
             .process
             .as_mut()
@@ -174,7 +176,7 @@ impl RealServerDeployment {
             Some(_) => server.config.snapshot_load,
         };
         let chooser = &mut *context.chooser;
-        let mut delays = |activity: ServerIoEvent<'_>| {
+        let mut delays = |activity: ServerDiskOrLogEvent<'_>| {
             if !in_run {
                 return Duration::ZERO;
             }
@@ -186,14 +188,14 @@ impl RealServerDeployment {
                 }
             }
             match (activity, party, &plan.sentinel) {
-                (ServerIoEvent::Read { name, bytes, size }, ..)
+                (ServerDiskOrLogEvent::Read { name, bytes, size }, ..)
                     if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
                         && load >= SLOW_LOAD =>
                 {
                     Duration(load.as_nanos() / size.max(1) * bytes)
                 }
                 (
-                    ServerIoEvent::Writing(super::config::CONFIG_FILE),
+                    ServerDiskOrLogEvent::Writing(super::config::CONFIG_FILE),
                     InstanceId::Sentinel(_),
                     Some(sentinels),
                 ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),

@@ -12,7 +12,8 @@ use super::files::EmulatedFileKind;
 use super::process::SandboxedServerProcess;
 use super::scheduler::{NEVER, SuspendedThread, ThreadWait, failure};
 use super::{
-    Delays, EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit, ServerIoEvent, UPTIME,
+    Delays, EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit, ServerDiskOrLogEvent,
+    UPTIME,
 };
 
 /// The size at which a log ends the run, in MiB.
@@ -153,7 +154,7 @@ impl EmulatedKernel {
             request::FILE_READ => {
                 let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
                 let (name, bytes) = (name.as_str(), second);
-                Ok(self.after(delays(ServerIoEvent::Read { name, bytes, size }), 0))
+                Ok(self.after(delays(ServerDiskOrLogEvent::Read { name, bytes, size }), 0))
             }
             request::FILE_WRITE | request::FILE_RENAME => {
                 let name = if call.number == request::FILE_RENAME {
@@ -165,9 +166,9 @@ impl EmulatedKernel {
                     self.process(pid).open_file(first).unwrap_or_default().0
                 };
                 let activity = if second == 0 {
-                    ServerIoEvent::Writing
+                    ServerDiskOrLogEvent::Writing
                 } else {
-                    ServerIoEvent::Wrote
+                    ServerDiskOrLogEvent::Wrote
                 };
                 let mut delay = delays(activity(&name));
                 if call.number == request::FILE_RENAME {
@@ -222,7 +223,7 @@ impl EmulatedKernel {
             if part.ends_with(b"\n") {
                 let line = String::from_utf8_lossy(self.partial_line.trim_ascii_end()).into_owned();
                 self.partial_line.clear();
-                delay += delays(ServerIoEvent::Logged(&line));
+                delay += delays(ServerDiskOrLogEvent::Logged(&line));
                 self.files.output.push(KernelOutput::Log(line));
             }
         }

@@ -82,7 +82,7 @@ pub(crate) enum EmulatedKernelError {
 
 /// Something that a server does outside the network.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum ServerIoEvent<'a> {
+pub(crate) enum ServerDiskOrLogEvent<'a> {
     /// It has written this line to its log.
     Logged(&'a str),
     /// It has read `bytes` of the `size` bytes of a file.
@@ -98,7 +98,7 @@ pub(crate) enum ServerIoEvent<'a> {
 }
 
 /// Returns how long an activity suspends its thread. Any delay ends the thread's turn.
-pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerIoEvent<'_>) -> Duration;
+pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerDiskOrLogEvent<'_>) -> Duration;
 
 /// The parameters of a new [`EmulatedKernel`].
 pub(crate) struct EmulatedKernelOptions<'a> {
@@ -109,7 +109,7 @@ pub(crate) struct EmulatedKernelOptions<'a> {
     /// Decides the process IDs and the output of the random devices.
     pub(crate) seed: u64,
     pub(crate) files: OpenFileTable,
-    /// True if reads and writes of files count as [`ServerIoEvent`]. Renames always do.
+    /// True if reads and writes of files count as [`ServerDiskOrLogEvent`]. Renames always do.
     pub(crate) watch_files: bool,
 }
 

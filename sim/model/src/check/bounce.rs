@@ -1,4 +1,4 @@
-//! `bounce`: a command was redirected more often than `max_hops` times in a row.
+//! The `bounce` check: a command was redirected more often than `max_hops` times in a row.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `connection-storm`: one client or node opens too many connections in an interval.
+//! The `connection-storm` check: one client or node opens too many connections in an interval.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! `diverged-replica`: a replica at its primary's replication offset has different data.
+//! The `diverged-replica` check: a replica at its primary's replication offset has different data.
 
 use std::sync::Arc;
 

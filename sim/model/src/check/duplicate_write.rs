@@ -1,4 +1,4 @@
-//! `duplicate-write`: a command was executed twice on the same dataset.
+//! The `duplicate-write` check: a command was executed twice on the same dataset.
 //!
 //! A client that got no reply cannot know whether its command was executed. If it was, a retry
 //! takes effect again. A retry is no duplicate if the first execution has been discarded, for

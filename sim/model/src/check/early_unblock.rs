@@ -1,4 +1,4 @@
-//! `early-unblock`: a blocked command got `-UNBLOCKED` before there was a new primary.
+//! The `early-unblock` check: a blocked command got `-UNBLOCKED` before there was a new primary.
 
 use std::sync::Arc;
 

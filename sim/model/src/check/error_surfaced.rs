@@ -1,4 +1,4 @@
-//! `error-surfaced`: an error caused by the failover reached an application.
+//! The `error-surfaced` check: an error caused by the failover reached an application.
 
 use std::sync::Arc;
 

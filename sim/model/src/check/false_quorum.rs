@@ -1,4 +1,5 @@
-//! `false-quorum`: a Sentinel replaces a running primary that no quorum considered down at one time.
+//! The `false-quorum` check: a Sentinel replaces a running primary that no quorum considered down
+//! at one time.
 //!
 //! The check uses only events that real Sentinels log.
 

@@ -1,5 +1,5 @@
-//! `inconsistent-slots`: the nodes of a settled cluster disagree on the owner of a slot, or do not
-//! report it to clients.
+//! The `inconsistent-slots` check: the nodes of a settled cluster disagree on the owner of a slot,
+//! or do not report it to clients.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

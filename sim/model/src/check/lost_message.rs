@@ -1,5 +1,5 @@
-//! `lost-message`: a subscriber missed a message that was published while it believed it was
-//! subscribed.
+//! The `lost-message` check: a subscriber missed a message that was published while it believed it
+//! was subscribed.
 //!
 //! An application believes so from the confirmation of its `SUBSCRIBE` until its library reports
 //! that the connection is lost. A library that resubscribes by itself reports nothing.

@@ -1,4 +1,4 @@
-//! `lost-write`: a write was acknowledged and is gone at the end of the run.
+//! The `lost-write` check: a write was acknowledged and is gone at the end of the run.
 //!
 //! A write is gone if no primary has it then or, if there is no primary, no node at all. In a
 //! cluster this applies to each shard. A write that only one of two primaries has is not lost yet:
@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::write_provenance::WriteProvenance;
+use super::write_provenance::LostWriteAnalysis;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
@@ -141,7 +141,7 @@ impl Check for LostWriteCheck {
             let mut all_lost = writes.filter(is_lost);
             if let Some(write) = all_lost.next() {
                 let lost = 1 + all_lost.count();
-                let provenance = WriteProvenance {
+                let provenance = LostWriteAnalysis {
                     plan: &self.plan,
                     state,
                     ending,
@@ -173,7 +173,7 @@ impl LostWriteCheck {
         cause: Cause,
         acknowledged: &AcknowledgedCommand,
         lost: usize,
-        provenance: &WriteProvenance<'_>,
+        provenance: &LostWriteAnalysis<'_>,
     ) -> RawFinding {
         let AcknowledgedCommand {
             at,

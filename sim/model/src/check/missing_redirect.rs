@@ -1,5 +1,5 @@
-//! `missing-redirect`: a replica in a cluster refuses a command with `READONLY`, although its key
-//! says where to redirect it.
+//! The `missing-redirect` check: a replica in a cluster refuses a command with `READONLY`, although
+//! its key says where to redirect it.
 //!
 //! `processCommand` redirects before it tests `replica-read-only` (8.0.1, server.c:3928 and 4056),
 //! so only a command without keys, or a write from inside a script, can get that error.
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
     use crate::check::Checks;
     use crate::check::testing::{findings_at, shards};
-    use crate::inspection::SendStepReply;
+    use crate::inspection::RawCommandReply;
 
     fn checks(run: &str) -> Checks {
         let timeline =
@@ -125,7 +125,7 @@ mod tests {
             ("HSET k f v", "MOVED 7629 b:6379", 0),
         ] {
             let mut checks = checks(run);
-            let reply = SendStepReply::new(Time(1), 0, Some(error.to_owned()));
+            let reply = RawCommandReply::new(Time(1), 0, Some(error.to_owned()));
             checks.inspection(NodeId(3)).replies.push(reply);
             assert_eq!(
                 findings_at(checks, Time(2)).len(),

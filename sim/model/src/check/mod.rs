@@ -76,7 +76,7 @@ use self::stale_read::StaleReadCheck;
 use self::stale_redirect::StaleRedirectCheck;
 use self::stuck_client::StuckClientCheck;
 use self::thundering_herd::ThunderingHerdCheck;
-use self::two_in_one_epoch::TwoInOneEpochCheck;
+use self::two_in_one_epoch::DuplicateConfigEpochCheck;
 use self::two_primaries::TwoPrimariesCheck;
 use self::undone_migration::UndoneMigrationCheck;
 use self::unvoted_election::UnvotedElectionCheck;
@@ -494,7 +494,7 @@ checks! {
     stuck_client: StuckClient, StuckClientCheck;
     lost_message: LostMessage, LostMessageCheck;
     undone_migration: UndoneMigration, UndoneMigrationCheck;
-    two_in_one_epoch: TwoInOneEpoch, TwoInOneEpochCheck;
+    two_in_one_epoch: TwoInOneEpoch, DuplicateConfigEpochCheck;
     unvoted_election: UnvotedElection, UnvotedElectionCheck;
     error_surfaced: ErrorSurfaced, ErrorSurfacedCheck;
     connection_storm: ConnectionStorm, ConnectionStormCheck;

@@ -1,4 +1,5 @@
-//! `no-primary`: no node, or in a cluster no node of one shard, accepts writes for too long.
+//! The `no-primary` check: no node, or in a cluster no node of one shard, accepts writes for too
+//! long.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! `orphaned-replica`: a replica does not replicate at the end of the run, although its shard has a
-//! primary.
+//! The `orphaned-replica` check: a replica does not replicate at the end of the run, although its
+//! shard has a primary.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `overstated-wait`: `WAIT` counted more replicas than had the connection's last `SET`.
+//! The `overstated-wait` check: `WAIT` counted more replicas than had the connection's last `SET`.
 
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@ pub type Shard = usize;
 
 /// A node's move to another shard.
 #[derive(Copy, Clone, Debug)]
-struct ShardMove {
+struct NodeShardChange {
     at: Time,
     node: NodeId,
     shard: Shard,
@@ -20,7 +20,7 @@ struct ShardMove {
 pub(super) struct ShardMembership {
     first: Vec<Shard>,
     now: Vec<Shard>,
-    joined: Vec<ShardMove>,
+    joined: Vec<NodeShardChange>,
 }
 
 impl ShardMembership {
@@ -42,7 +42,7 @@ impl ShardMembership {
             return None;
         };
         let shard = usize::from(formed_by.0);
-        self.joined.push(ShardMove { at, node, shard });
+        self.joined.push(NodeShardChange { at, node, shard });
         let left = std::mem::replace(&mut self.now[usize::from(node.0)], shard);
         Some((node, left))
     }
@@ -66,6 +66,6 @@ impl ShardMembership {
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<ShardMove>(self.joined.len())
+        memory::of_list::<NodeShardChange>(self.joined.len())
     }
 }

@@ -1,4 +1,4 @@
-//! `stale-read`: a read returned a value that had been overwritten before it was issued.
+//! The `stale-read` check: a read returned a value that had been overwritten before it was issued.
 
 use std::sync::Arc;
 

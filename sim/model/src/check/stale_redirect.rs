@@ -1,4 +1,4 @@
-//! `stale-redirect`: a client followed a redirect to a node that was not a primary.
+//! The `stale-redirect` check: a client followed a redirect to a node that was not a primary.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `stuck-client`: a command is unfinished long after the last fault healed.
+//! The `stuck-client` check: a command is unfinished long after the last fault healed.
 
 use std::sync::Arc;
 

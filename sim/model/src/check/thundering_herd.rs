@@ -1,4 +1,4 @@
-//! `thundering-herd`: too many requests reach one node in an interval.
+//! The `thundering-herd` check: too many requests reach one node in an interval.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! `two-in-one-epoch`: two nodes have the same config epoch, so it cannot settle their slot claims.
+//! The `two-in-one-epoch` check: two nodes have the same config epoch, so it cannot settle their
+//! slot claims.
 
 use std::sync::Arc;
 
@@ -27,16 +28,16 @@ struct EpochClaim {
     how: ConfigEpochSource,
 }
 
-pub(super) struct TwoInOneEpochCheck {
+pub(super) struct DuplicateConfigEpochCheck {
     plan: Arc<Plan>,
     claims: Vec<EpochClaim>,
 }
 
-impl Check for TwoInOneEpochCheck {
+impl Check for DuplicateConfigEpochCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> TwoInOneEpochCheck {
-        TwoInOneEpochCheck {
+    fn new(plan: &Arc<Plan>) -> DuplicateConfigEpochCheck {
+        DuplicateConfigEpochCheck {
             plan: plan.clone(),
             claims: Vec::new(),
         }
@@ -82,7 +83,7 @@ impl Check for TwoInOneEpochCheck {
     }
 }
 
-impl TwoInOneEpochCheck {
+impl DuplicateConfigEpochCheck {
     fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
         let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
         let votes = |claim: &EpochClaim| match state.role_log.votes(claim.node, claim.epoch) {

@@ -1,4 +1,5 @@
-//! `two-primaries`: two nodes, in a cluster two of one shard, accept writes at the same time.
+//! The `two-primaries` check: two nodes, in a cluster two of one shard, accept writes at the same
+//! time.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `undone-migration`: a node that missed a slot migration takes the slots back.
+//! The `undone-migration` check: a node that missed a slot migration takes the slots back.
 
 use std::sync::Arc;
 

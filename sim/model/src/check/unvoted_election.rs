@@ -1,4 +1,4 @@
-//! `unvoted-election`: a cluster node wins an election without the votes of a majority.
+//! The `unvoted-election` check: a cluster node wins an election without the votes of a majority.
 
 use std::sync::Arc;
 

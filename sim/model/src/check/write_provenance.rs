@@ -8,7 +8,7 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{DroppedWrites, NodeId, WriteId, WriteLossCause};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
-pub(super) struct WriteProvenance<'a> {
+pub(super) struct LostWriteAnalysis<'a> {
     pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
     pub(super) ending: &'a RunEnd<'a>,
@@ -32,7 +32,7 @@ enum WriteFateOnNode<'a> {
     Promoted { by_force: Option<NodeId> },
 }
 
-impl WriteProvenance<'_> {
+impl LostWriteAnalysis<'_> {
     /// Derives the cause from the earliest fact.
     pub(super) fn cause(&self) -> Cause {
         match self.facts().min_by_key(|(at, _, _)| *at) {

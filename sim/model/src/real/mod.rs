@@ -16,12 +16,12 @@ use std::net::Ipv4Addr;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
-use rebound_server::valkey::{Behaviour, ServerBinaries, binaries_missing};
+use rebound_server::valkey::{Behaviour, OpaqueServerBinaries, binaries_missing};
 
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
-use crate::inspection::{InspectedNodeState, SendStepReply};
+use crate::inspection::{InspectedNodeState, RawCommandReply};
 use crate::trace::Event;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
@@ -42,7 +42,7 @@ pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
 }
 
 /// Server binaries that can be started.
-pub trait ServerLauncher: ServerBinaries {
+pub trait ServerLauncher: OpaqueServerBinaries {
     /// Prepares the runs of `plan` and registers their random streams. Starts no process.
     fn prepare(
         &self,
@@ -55,7 +55,7 @@ pub trait ServerLauncher: ServerBinaries {
 #[derive(Debug)]
 struct LaunchableBinaries(Box<dyn ServerLauncher>);
 
-impl ServerBinaries for LaunchableBinaries {
+impl OpaqueServerBinaries for LaunchableBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         self.0.builds()
     }
@@ -239,7 +239,7 @@ pub enum Effect {
     /// Turn TCP keepalive on or off.
     Keepalive(SocketId, Option<TcpKeepalive>),
     /// The process has answered an [`Input::RawCommand`].
-    Replied(SendStepReply),
+    Replied(RawCommandReply),
     /// Set or clear `TCP_NODELAY`. A new connection has it at both ends.
     NoDelay(SocketId, bool),
 }

@@ -53,7 +53,7 @@ use self::timeline::PendingTimelineStep;
 use crate::trace::{Event as TraceEvent, OutgoingMessage, SinkWithTraceLevel};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
-use rebound_engine::{RandomChooser, RunEndPhase, StreamId, Time};
+use rebound_engine::{PostFaultPhase, RandomChooser, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, HostId, NetEvent, Network, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, SentinelHelloInterner, SentinelId};
@@ -247,10 +247,10 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
         }
     }
 
-    fn enter(&mut self, phase: RunEndPhase, sched: &mut Scheduler) {
+    fn enter(&mut self, phase: PostFaultPhase, sched: &mut Scheduler) {
         match phase {
-            RunEndPhase::Healing => self.heal(sched),
-            RunEndPhase::Draining => {
+            PostFaultPhase::Healing => self.heal(sched),
+            PostFaultPhase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
                     self.client_input(ClientId(client), client::Input::Drain, sched);
                 }

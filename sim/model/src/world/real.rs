@@ -24,7 +24,7 @@ use rebound_server::valkey::{Command, NodeId};
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
-struct ProcessTimers {
+struct RealProcessSchedule {
     /// The end of its current turn.
     busy_until: Time,
     /// The earliest pending wake-up.
@@ -33,8 +33,8 @@ struct ProcessTimers {
     generation: u32,
 }
 
-impl ProcessTimers {
-    const IDLE: ProcessTimers = ProcessTimers {
+impl RealProcessSchedule {
+    const IDLE: RealProcessSchedule = RealProcessSchedule {
         busy_until: Time::ZERO,
         armed: Time::NEVER,
         generation: 0,
@@ -46,7 +46,7 @@ pub(super) struct RealServerDriver {
     /// Never locked. The mutex only keeps `ScenarioRunner` `Sync`.
     servers: Mutex<Box<dyn RealServerProcesses>>,
     /// By the host of the process.
-    timers: Vec<ProcessTimers>,
+    timers: Vec<RealProcessSchedule>,
     /// The open connections, by socket.
     ends: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
     /// The nodes after the last run.
@@ -61,7 +61,7 @@ impl RealServerDriver {
     ) -> Self {
         RealServerDriver {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
-            timers: vec![ProcessTimers::IDLE; plan.servers() as usize],
+            timers: vec![RealProcessSchedule::IDLE; plan.servers() as usize],
             ends: BTreeMap::new(),
             finals: Vec::new(),
         }
@@ -69,7 +69,7 @@ impl RealServerDriver {
 
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
-        self.timers.fill(ProcessTimers::IDLE);
+        self.timers.fill(RealProcessSchedule::IDLE);
         self.ends.clear();
         self.finals.clear();
     }
@@ -95,7 +95,7 @@ impl ActiveRun<'_> {
         self.state.plan.names().party_host(process)
     }
 
-    fn timers(&mut self, process: InstanceId) -> &mut ProcessTimers {
+    fn timers(&mut self, process: InstanceId) -> &mut RealProcessSchedule {
         let host = self.host_of(process);
         &mut self.real().timers[host.0 as usize]
     }
@@ -183,9 +183,9 @@ impl ActiveRun<'_> {
     /// Kills a process. The caller resets its connections.
     pub(super) fn kill_real(&mut self, process: InstanceId) {
         let timers = self.timers(process);
-        *timers = ProcessTimers {
+        *timers = RealProcessSchedule {
             generation: timers.generation + 1,
-            ..ProcessTimers::IDLE
+            ..RealProcessSchedule::IDLE
         };
         let real = self.real();
         real.ends.retain(|_, (owner, ..)| *owner != process);

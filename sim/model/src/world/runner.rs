@@ -10,7 +10,7 @@ use crate::real::RealServersReport;
 use crate::trace::{Sink, SinkWithTraceLevel};
 use rebound_client::ClientId;
 use rebound_engine::{
-    RandomStreamValues, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
+    LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
 };
 use rebound_net::{ConnectionSide, HostId};
 use rebound_scenario::results::{
@@ -79,7 +79,7 @@ impl ScenarioRunner {
     pub fn import(
         &mut self,
         seed: u64,
-        streams: BTreeMap<String, RandomStreamValues>,
+        streams: BTreeMap<String, LegacyScheduleStream>,
     ) -> (Schedule, BTreeMap<String, usize>) {
         let imported: Vec<String> = streams.keys().cloned().collect();
         self.sched.reset(seed);

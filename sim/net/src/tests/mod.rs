@@ -9,7 +9,7 @@ mod recovery;
 
 use super::*;
 use rebound_engine::{
-    ChoiceValue, Distribution, Duration, Probability, ReplayFallback, RunEndPhase, RunLimits,
+    ChoiceValue, Distribution, Duration, PostFaultPhase, Probability, ReplayFallback, RunLimits,
     Schedule, Scheduler, SimulatedSystem, TieBreak, Time,
 };
 
@@ -93,7 +93,7 @@ impl SimulatedSystem for Wire {
         }
     }
 
-    fn enter(&mut self, _: RunEndPhase, _: &mut Scheduler<Event>) {}
+    fn enter(&mut self, _: PostFaultPhase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false

@@ -5,7 +5,7 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::call;
 use crate::abi::{
-    EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_READ, SharedFdCacheEntry, SharedMemoryLayout,
+    EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_READ, SharedFdFastPathState, SharedMemoryLayout,
     UNSUPPORTED_EPOLL_FLAGS,
 };
 use crate::syscall::{self as sys, Arguments};
@@ -13,7 +13,7 @@ use crate::syscall::{self as sys, Arguments};
 const ENTRY_HEADER_BYTES: usize = 8;
 
 /// Returns the cached state of `fd` if the journal has room for an entry with `payload` bytes.
-fn cached(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<&SharedFdCacheEntry> {
+fn cached(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<&SharedFdFastPathState> {
     let fits = shared.journal.free() >= ENTRY_HEADER_BYTES.saturating_add(payload);
     let descriptor = shared.descriptors.get(fd as u32 as usize);
     descriptor.filter(|_| fits && shared.cached.load(Relaxed))

@@ -18,10 +18,11 @@ mod tally;
 #[doc(hidden)]
 pub use crate::compat::results::*;
 pub use crate::scenario::check_config::{
-    AllChecksConfig, BounceConfig, CheckToggle, ConnectionStormConfig, EarlyUnblockConfig,
-    ErrorSurfacedConfig, InconsistentSlotsConfig, LinearizabilityConfig, LostMessageConfig,
-    NoPrimaryConfig, OrphanedReplicaConfig, StaleReadConfig, StaleRedirectConfig,
-    StuckClientConfig, ThunderingHerdConfig, TwoPrimariesConfig,
+    AllChecksConfig, BounceCheckConfig, CheckToggle, ConnectionStormCheckConfig,
+    EarlyUnblockCheckConfig, ErrorSurfacedCheckConfig, LinearizabilityCheckConfig,
+    LostMessageCheckConfig, NoPrimaryCheckConfig, OrphanedReplicaCheckConfig,
+    SlotConsistencyCheckConfig, StaleReadCheckConfig, StaleRedirectCheckConfig,
+    StuckClientCheckConfig, ThunderingHerdCheckConfig, TwoPrimariesCheckConfig,
 };
 pub use crate::scenario::check_id::CheckId;
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
@@ -31,8 +32,9 @@ pub use check::{
 };
 pub use choices::RecordedRandomChoices;
 pub use detail::{
-    FlaggedCleanContrast, FlaggedVsClean, HeatMapRow, HistogramBucket, LogScaleHistogram,
-    RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport, SweepDetailTally, TimeBins,
+    FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,
+    MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
+    SweepDetailTally, TimeBins,
 };
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use latencies::{LatencyHistogram, LatencyReport};
@@ -43,13 +45,14 @@ pub use run::{
     RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
 };
 pub use service::{
-    ClientGroupReport, ClientGroupTally, LatencyOutageReport, LatencyOutageTally, ReadOrWrite,
+    ClientGroupReport, ClientGroupTally, LatencyAndOutageReport, LatencyAndOutageTally, ReadOrWrite,
 };
 pub use signature::FindingSignature;
 pub use steps::{
     BudgetExhaustion, IneffectiveStepExample, StepOutcome, StepReport, StepSweepSummary,
 };
 pub use sweep::{
-    ChainLengthBucket, SweepReport, SweepSeedCoverage, TruncatedSeedList, VerdictCounts, WorstSeed,
+    ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
+    VerdictCounts,
 };
 pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};

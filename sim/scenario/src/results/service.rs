@@ -50,14 +50,14 @@ pub struct ClientGroupTally {
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
     /// Latencies and outages, by [`ReadOrWrite`].
-    pub service: [LatencyOutageTally; ReadOrWrite::COUNT],
+    pub service: [LatencyAndOutageTally; ReadOrWrite::COUNT],
 }
 
 /// Latencies and outages of one kind of command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "ServiceTally")]
-pub struct LatencyOutageTally {
+pub struct LatencyAndOutageTally {
     /// The time from a command's issue to its completion, or to the end of the run.
     pub latencies: LatencyHistogram,
     /// Clients by their longest outage, in nanoseconds; zero for those without one.
@@ -136,9 +136,9 @@ impl ClientGroupTally {
     }
 }
 
-impl LatencyOutageTally {
-    fn report(&self) -> LatencyOutageReport {
-        LatencyOutageReport {
+impl LatencyAndOutageTally {
+    fn report(&self) -> LatencyAndOutageReport {
+        LatencyAndOutageReport {
             latency: self.latencies.report(),
             longest_outage_ns: self.longest_outage,
             clients_with_outage: self.outages.above_zero(),
@@ -160,16 +160,16 @@ pub struct ClientGroupReport {
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
     /// Commands that any node with the data can serve.
-    pub reads: LatencyOutageReport,
+    pub reads: LatencyAndOutageReport,
     /// Commands that need a primary, transactions included.
-    pub writes: LatencyOutageReport,
+    pub writes: LatencyAndOutageReport,
 }
 
 /// The latencies and outages of reads or of writes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "ServiceReport")]
-pub struct LatencyOutageReport {
+pub struct LatencyAndOutageReport {
     /// The time from a command's issue to its reply or failure, or to the end of the run. Blocking
     /// pops are omitted, because they wait for an element.
     pub latency: LatencyReport,

@@ -61,7 +61,7 @@ pub struct SweepReport {
     pub inconclusive_seeds: TruncatedSeedList,
     /// The seeds with the longest chains of redirects, longest first, then lowest seed; at most
     /// ten, none without a redirect.
-    pub worst_seeds: Vec<WorstSeed>,
+    pub worst_seeds: Vec<LongRedirectChainSeed>,
     /// Runs by their longest chain of redirects, shortest first; lengths that no run has are left
     /// out.
     #[serde(default)]
@@ -170,7 +170,8 @@ pub struct TruncatedSeedList {
 /// A seed with a long redirect chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct WorstSeed {
+#[serde(rename = "WorstSeed")]
+pub struct LongRedirectChainSeed {
     /// The seed, as a decimal string.
     pub seed: String,
     /// The longest chain of redirects in its run.

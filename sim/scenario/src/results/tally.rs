@@ -19,7 +19,8 @@ use super::run::{
 use super::service::{ClientGroupTally, ReadOrWrite};
 use super::steps::{BudgetExhaustion, StepSweepSummary};
 use super::sweep::{
-    ChainLengthBucket, SweepReport, SweepSeedCoverage, TruncatedSeedList, VerdictCounts, WorstSeed,
+    ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
+    VerdictCounts,
 };
 
 /// The maximum length of each list of seeds.
@@ -277,7 +278,7 @@ impl SweepTally {
             worst_seeds: self
                 .worst
                 .iter()
-                .map(|ranked| WorstSeed {
+                .map(|ranked| LongRedirectChainSeed {
                     seed: ranked.mark.seed.to_string(),
                     max_chain: ranked.max_chain,
                 })

@@ -13,19 +13,19 @@ use rebound_engine::Duration;
 #[serde(rename = "CheckConfig")]
 pub struct AllChecksConfig {
     /// `bounce`
-    pub bounce: BounceConfig,
+    pub bounce: BounceCheckConfig,
     /// `lost-write`
     pub lost_write: CheckToggle,
     /// `duplicate-write`
     pub duplicate_write: CheckToggle,
     /// `two-primaries`
-    pub two_primaries: TwoPrimariesConfig,
+    pub two_primaries: TwoPrimariesCheckConfig,
     /// `no-primary`
-    pub no_primary: NoPrimaryConfig,
+    pub no_primary: NoPrimaryCheckConfig,
     /// `stuck-client`
-    pub stuck_client: StuckClientConfig,
+    pub stuck_client: StuckClientCheckConfig,
     /// `lost-message`
-    pub lost_message: LostMessageConfig,
+    pub lost_message: LostMessageCheckConfig,
     /// `undone-migration`
     pub undone_migration: CheckToggle,
     /// `two-in-one-epoch`
@@ -33,21 +33,21 @@ pub struct AllChecksConfig {
     /// `unvoted-election`
     pub unvoted_election: CheckToggle,
     /// `error-surfaced`
-    pub error_surfaced: ErrorSurfacedConfig,
+    pub error_surfaced: ErrorSurfacedCheckConfig,
     /// `connection-storm`
-    pub connection_storm: ConnectionStormConfig,
+    pub connection_storm: ConnectionStormCheckConfig,
     /// `stale-redirect`
-    pub stale_redirect: StaleRedirectConfig,
+    pub stale_redirect: StaleRedirectCheckConfig,
     /// `thundering-herd`
-    pub thundering_herd: ThunderingHerdConfig,
+    pub thundering_herd: ThunderingHerdCheckConfig,
     /// `early-unblock`
-    pub early_unblock: EarlyUnblockConfig,
+    pub early_unblock: EarlyUnblockCheckConfig,
     /// `stale-read`
-    pub stale_read: StaleReadConfig,
+    pub stale_read: StaleReadCheckConfig,
     /// `linearizability`
-    pub linearizability: LinearizabilityConfig,
+    pub linearizability: LinearizabilityCheckConfig,
     /// `orphaned-replica`
-    pub orphaned_replica: OrphanedReplicaConfig,
+    pub orphaned_replica: OrphanedReplicaCheckConfig,
     /// `false-quorum`
     pub false_quorum: CheckToggle,
     /// `diverged-replica`
@@ -55,7 +55,7 @@ pub struct AllChecksConfig {
     /// `overstated-wait`
     pub overstated_wait: CheckToggle,
     /// `inconsistent-slots`
-    pub inconsistent_slots: InconsistentSlotsConfig,
+    pub inconsistent_slots: SlotConsistencyCheckConfig,
     /// `missing-redirect`
     pub missing_redirect: CheckToggle,
 }
@@ -112,7 +112,7 @@ pub struct CheckToggle {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "Bounce", expecting = "an object")]
-pub struct BounceConfig {
+pub struct BounceCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The maximum number of consecutive redirects of one command.
@@ -123,7 +123,7 @@ pub struct BounceConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "TwoPrimaries", expecting = "an object")]
-pub struct TwoPrimariesConfig {
+pub struct TwoPrimariesCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The longest allowed time with two primaries.
@@ -134,7 +134,7 @@ pub struct TwoPrimariesConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "NoPrimary", expecting = "an object")]
-pub struct NoPrimaryConfig {
+pub struct NoPrimaryCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The longest allowed time without a primary.
@@ -146,7 +146,7 @@ pub struct NoPrimaryConfig {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 #[serde(rename = "OrphanedReplica", expecting = "an object")]
-pub struct OrphanedReplicaConfig {
+pub struct OrphanedReplicaCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The longest time that a replica may have gone without replicating when the run ends. A
@@ -159,7 +159,7 @@ pub struct OrphanedReplicaConfig {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 #[serde(rename = "InconsistentSlots", expecting = "an object")]
-pub struct InconsistentSlotsConfig {
+pub struct SlotConsistencyCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The time that nodes get to agree after the last fault or change, in addition to
@@ -171,7 +171,7 @@ pub struct InconsistentSlotsConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "StuckClient", expecting = "an object")]
-pub struct StuckClientConfig {
+pub struct StuckClientCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The time within which a command must complete, counted from the healing of the last fault or
@@ -183,7 +183,7 @@ pub struct StuckClientConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "LostMessage", expecting = "an object")]
-pub struct LostMessageConfig {
+pub struct LostMessageCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The longest allowed delivery time. Messages published within this time before the end of a
@@ -195,7 +195,7 @@ pub struct LostMessageConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "ErrorSurfaced", expecting = "an object")]
-pub struct ErrorSurfacedConfig {
+pub struct ErrorSurfacedCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The error codes to ignore: `READONLY`, `UNBLOCKED`, `REDIRECT`, `TIMEOUT`, …
@@ -206,7 +206,7 @@ pub struct ErrorSurfacedConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "ConnectionStorm", expecting = "an object")]
-pub struct ConnectionStormConfig {
+pub struct ConnectionStormCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
     /// The maximum number of connections that one client or node opens in one window.
@@ -219,7 +219,7 @@ pub struct ConnectionStormConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "StaleRedirect", expecting = "an object")]
-pub struct StaleRedirectConfig {
+pub struct StaleRedirectCheckConfig {
     /// Turns the check on or off. Default off: late clients get such a redirect in every version,
     /// so the check serves to compare remedies.
     pub enabled: bool,
@@ -231,7 +231,7 @@ pub struct StaleRedirectConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "ThunderingHerd", expecting = "an object")]
-pub struct ThunderingHerdConfig {
+pub struct ThunderingHerdCheckConfig {
     /// Turns the check on or off. Default off, because the limit depends on the scenario's load.
     pub enabled: bool,
     /// The maximum number of requests that reach one node in one window.
@@ -244,7 +244,7 @@ pub struct ThunderingHerdConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "EarlyUnblock", expecting = "an object")]
-pub struct EarlyUnblockConfig {
+pub struct EarlyUnblockCheckConfig {
     /// Turns the check on or off. Default off, because every version that it could flag unblocks
     /// its clients when it is demoted.
     pub enabled: bool,
@@ -254,7 +254,7 @@ pub struct EarlyUnblockConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "StaleRead", expecting = "an object")]
-pub struct StaleReadConfig {
+pub struct StaleReadCheckConfig {
     /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
     /// Also checks clients that have sent `READONLY`, although they accept stale reads.
@@ -265,7 +265,7 @@ pub struct StaleReadConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[serde(rename = "Linearizability", expecting = "an object")]
-pub struct LinearizabilityConfig {
+pub struct LinearizabilityCheckConfig {
     /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
     /// Also checks the reads of clients that have sent `READONLY`, although they accept stale
@@ -287,14 +287,14 @@ macro_rules! defaults {
 // The checks that are not listed here are off by default.
 defaults! {
     CheckToggle { enabled: true },
-    BounceConfig { enabled: true, max_hops: 1 },
-    TwoPrimariesConfig { enabled: true, allowed_for: Duration::ZERO },
-    NoPrimaryConfig { enabled: true, allowed_for: Duration::secs(5) },
-    OrphanedReplicaConfig { enabled: true, allowed_for: Duration::secs(10) },
-    InconsistentSlotsConfig { enabled: true, allowed_for: Duration::secs(2) },
-    StuckClientConfig { enabled: true, within: Duration::secs(10) },
-    LostMessageConfig { enabled: true, within: Duration::secs(1) },
-    ErrorSurfacedConfig { enabled: true, ignore: Vec::new() },
-    ConnectionStormConfig { enabled: true, max_opened: 50, within: Duration::secs(1) },
-    ThunderingHerdConfig { enabled: false, max_requests: 1000, within: Duration::millis(10) },
+    BounceCheckConfig { enabled: true, max_hops: 1 },
+    TwoPrimariesCheckConfig { enabled: true, allowed_for: Duration::ZERO },
+    NoPrimaryCheckConfig { enabled: true, allowed_for: Duration::secs(5) },
+    OrphanedReplicaCheckConfig { enabled: true, allowed_for: Duration::secs(10) },
+    SlotConsistencyCheckConfig { enabled: true, allowed_for: Duration::secs(2) },
+    StuckClientCheckConfig { enabled: true, within: Duration::secs(10) },
+    LostMessageCheckConfig { enabled: true, within: Duration::secs(1) },
+    ErrorSurfacedCheckConfig { enabled: true, ignore: Vec::new() },
+    ConnectionStormCheckConfig { enabled: true, max_opened: 50, within: Duration::secs(1) },
+    ThunderingHerdCheckConfig { enabled: false, max_requests: 1000, within: Duration::millis(10) },
 }

@@ -49,7 +49,7 @@ pub trait ExternalClients: ExternalCommandHandler {
         &mut self,
         _on: ConnSlot,
         _bytes: &[u8],
-        _server: &RealReplySource<'_>,
+        _server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         Vec::new()
     }
@@ -65,17 +65,17 @@ pub type RealReply = (Option<Request>, Reply);
 
 /// A real server that has written to an external client.
 #[non_exhaustive]
-pub struct RealReplySource<'a> {
+pub struct ReplyingRealServer<'a> {
     /// The node, or `None` for a Sentinel.
     pub node: Option<NodeId>,
     /// Translates the text of an error reply, if it is a redirect or an error that the model has.
     pub read_error: &'a dyn Fn(&str) -> Option<Reply>,
 }
 
-impl<'a> RealReplySource<'a> {
+impl<'a> ReplyingRealServer<'a> {
     /// Describes a server.
     pub fn new(node: Option<NodeId>, read_error: &'a dyn Fn(&str) -> Option<Reply>) -> Self {
-        RealReplySource { node, read_error }
+        ReplyingRealServer { node, read_error }
     }
 }
 
@@ -113,7 +113,7 @@ pub trait RecordedClients: Debug + Send + Sync {
 
 /// The identity of an external client.
 #[derive(Clone, Debug)]
-pub struct ExternalClient {
+pub struct ExternalClientIdentity {
     /// The name in reports.
     pub name: String,
     /// `true` if the client has sent `READONLY`, and so accepts stale reads.
@@ -135,10 +135,10 @@ impl Plan {
     pub fn with_external_clients(
         &self,
         (group, start): (usize, Addr),
-        clients: &[ExternalClient],
+        clients: &[ExternalClientIdentity],
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
-        let own_group = |external: &ExternalClient| ClientGroup {
+        let own_group = |external: &ExternalClientIdentity| ClientGroup {
             name: external.name.clone(),
             count: 1,
             start: vec![start],

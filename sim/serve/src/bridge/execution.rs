@@ -18,7 +18,7 @@ const MAX_UNKNOWN_COMMANDS: usize = 100;
 
 /// The content of a reply. The model's `Reply` only refers to it while it crosses the network.
 #[derive(Debug, Default)]
-pub(super) struct PreparedReply {
+pub(super) struct InFlightReplyContent {
     pub frame: Option<RespFrame>,
     /// The connection's new mode, if the request changed it.
     pub mode: Option<ProtocolAndSubscriptions>,
@@ -32,7 +32,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         self.prepared.entry(call).or_default().frame = Some(frame);
     }
 
-    pub(super) fn take_prepared(&mut self, call: ExternalRequestId) -> PreparedReply {
+    pub(super) fn take_prepared(&mut self, call: ExternalRequestId) -> InFlightReplyContent {
         let prepared = self.prepared.remove(&call).unwrap_or_default();
         self.size -= prepared.frame.as_ref().map_or(0, RespFrame::size);
         prepared

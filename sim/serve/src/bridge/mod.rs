@@ -17,7 +17,7 @@ use rebound_engine::{Duration, Time};
 use rebound_net::CloseReason;
 use rebound_sim::client::{ConnSlot, Effect, Input};
 use rebound_sim::scenario::external_clients::{
-    Effects, ExternalClients, RealReply, RealReplySource,
+    Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
@@ -25,9 +25,9 @@ use rebound_sim::valkey::{Addr, Command, CommandKind, ExternalRequestId, Request
 use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3;
 
-use self::execution::PreparedReply;
-use self::relay::RealServerRelay;
-use crate::commands::{ClientInfo, ProtocolAndSubscriptions, ServerKind, lookup};
+use self::execution::InFlightReplyContent;
+use self::relay::RealServerConnectionState;
+use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState, lookup};
 use crate::reconstruct::ReconstructedCommands;
 use crate::resp::{Arg, RespFrame};
 
@@ -54,7 +54,7 @@ fn is_http(args: &[Arg]) -> bool {
 /// The source of steps and the destination of bytes: live sockets or a recording.
 pub(crate) trait RealClientIo {
     /// Returns the time of the next step, if it is before `until`.
-    fn next_step(&mut self, now: Time, until: Time, status: &SimulationStatus) -> Option<Time>;
+    fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time>;
 
     /// Takes the step that `next_step` announced.
     fn take_step(&mut self, now: Time) -> ClientAction;
@@ -70,7 +70,7 @@ pub(crate) trait RealClientIo {
 }
 
 /// The state of the simulation that a [`RealClientIo`] needs.
-pub(crate) struct SimulationStatus<'a> {
+pub(crate) struct SimStateForClientIo<'a> {
     /// For each host of the network, true if it accepts connections.
     pub listening: &'a [bool],
     /// True if a request sent before the end of the load still awaits its reply.
@@ -86,14 +86,14 @@ pub(crate) struct RealClientBridge<'a, O> {
     pub frontend: O,
     pub transcript: ClientTrafficTranscript,
     /// Replies that are crossing the simulated network.
-    prepared: BTreeMap<ExternalRequestId, PreparedReply>,
+    prepared: BTreeMap<ExternalRequestId, InFlightReplyContent>,
     /// The connections to real servers.
-    relays: BTreeMap<u32, RealServerRelay>,
+    relays: BTreeMap<u32, RealServerConnectionState>,
     /// True if the servers are real binaries.
     is_real: bool,
     /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
-    /// The number of requests that make the session [busy](SimulationStatus::is_busy).
+    /// The number of requests that make the session [busy](SimStateForClientIo::is_busy).
     awaited: usize,
     digest: Xxh3,
 }
@@ -156,7 +156,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         let conn = self.transcript.connections.len() as u32;
         let sentinel = self.config.plan.sentinel_listening(address);
         self.transcript.connections.push(TranscriptConnection {
-            client: ClientInfo::new(conn + 1, address, port),
+            client: ServerSideClientState::new(conn + 1, address, port),
             mode: ProtocolAndSubscriptions::default(),
             server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
             node: None,
@@ -289,7 +289,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
 impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
         self.transcript.latest.at = now;
-        let status = SimulationStatus {
+        let status = SimStateForClientIo {
             listening,
             is_busy: self.awaited > 0,
             is_full: self.is_full(),
@@ -365,7 +365,7 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         &mut self,
         conn: ConnSlot,
         bytes: &[u8],
-        server: &RealReplySource<'_>,
+        server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         self.relay_output(conn, bytes, server)
     }

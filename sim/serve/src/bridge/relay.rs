@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::simulated_ip;
-use rebound_sim::scenario::external_clients::{RealReply, RealReplySource};
+use rebound_sim::scenario::external_clients::{RealReply, ReplyingRealServer};
 use rebound_sim::valkey::{Command, ExternalRequestId, Reply, Request};
 
 use super::{RealClientBridge, RealClientIo};
@@ -18,7 +18,7 @@ use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// The state of one connection to a real server.
 #[derive(Debug, Default)]
-pub(super) struct RealServerRelay {
+pub(super) struct RealServerConnectionState {
     /// The requests that have reached the server and await a reply.
     pending: VecDeque<(Request, ExternalRequestId)>,
     /// The start of an incomplete reply.
@@ -68,7 +68,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         &mut self,
         ConnSlot(conn): ConnSlot,
         bytes: &[u8],
-        server: &RealReplySource<'_>,
+        server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         let mut relay = self.relays.remove(&conn).unwrap_or_default();
         let connection = &mut self.transcript.connections[conn as usize];

@@ -6,24 +6,24 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::{
-    ClientExitState, ExternalClient, ExternalClients, RecordedClients,
+    ClientExitState, ExternalClientIdentity, ExternalClients, RecordedClients,
 };
 use rebound_sim::valkey::{ExternalRequestId, WriteId};
 
-use super::{RealClientBridge, RealClientIo, SimulationStatus};
+use super::{RealClientBridge, RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
-use crate::step::{ClientAction, TimedClientAction};
+use crate::step::{ClientAction, TimedClientSocketAction};
 
 /// The frontend that replays recorded steps.
 pub(crate) struct ReplayClientIo<'a> {
-    pub steps: &'a [TimedClientAction],
+    pub steps: &'a [TimedClientSocketAction],
     /// The bytes sent to each connection; empty if they are not collected.
     pub received: Vec<Vec<u8>>,
 }
 
 impl ReplayClientIo<'_> {
-    pub(crate) fn of(steps: &[TimedClientAction]) -> ReplayClientIo<'_> {
+    pub(crate) fn of(steps: &[TimedClientSocketAction]) -> ReplayClientIo<'_> {
         ReplayClientIo {
             steps,
             received: Vec::new(),
@@ -32,7 +32,7 @@ impl ReplayClientIo<'_> {
 }
 
 impl RealClientIo for ReplayClientIo<'_> {
-    fn next_step(&mut self, _: Time, until: Time, _: &SimulationStatus) -> Option<Time> {
+    fn next_step(&mut self, _: Time, until: Time, _: &SimStateForClientIo) -> Option<Time> {
         Some(Time(self.steps.first()?.at_ns)).filter(|at| *at < until)
     }
 
@@ -53,7 +53,7 @@ impl RealClientIo for ReplayClientIo<'_> {
 pub(crate) struct ClientRecordingReplayer {
     pub file: String,
     pub config: SessionConfig,
-    pub steps: Vec<TimedClientAction>,
+    pub steps: Vec<TimedClientSocketAction>,
     pub reconstruction: ReconstructedCommands,
     /// A summary of each request and of its reply.
     pub summaries: Vec<(String, String)>,
@@ -73,7 +73,7 @@ impl ClientRecordingReplayer {
             channels: BTreeMap::new(),
             cut_short: None,
         };
-        let all = ExternalClient {
+        let all = ExternalClientIdentity {
             name: "clients".to_owned(),
             readonly: false,
         };

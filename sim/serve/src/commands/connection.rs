@@ -14,7 +14,7 @@ use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// The server's state for a real client's connection, beyond what the model keeps.
 #[derive(Debug)]
-pub(crate) struct ClientInfo {
+pub(crate) struct ServerSideClientState {
     id: u32,
     /// The address that the client dialled.
     pub address: Addr,
@@ -32,9 +32,9 @@ pub(crate) struct ClientInfo {
     pub own_messages: BTreeMap<MessageId, Vec<RespFrame>>,
 }
 
-impl ClientInfo {
-    pub(crate) fn new(id: u32, address: Addr, port: u16) -> ClientInfo {
-        ClientInfo {
+impl ServerSideClientState {
+    pub(crate) fn new(id: u32, address: Addr, port: u16) -> ServerSideClientState {
+        ServerSideClientState {
             id,
             address,
             port,

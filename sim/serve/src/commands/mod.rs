@@ -18,11 +18,11 @@ mod strings;
 mod table;
 mod transactions;
 
-pub(crate) use connection::ClientInfo;
+pub(crate) use connection::ServerSideClientState;
 pub(crate) use lookup::{ServerKind, lookup};
 pub(crate) use pubsub::ProtocolAndSubscriptions;
 pub(crate) use sentinel::event;
-pub(crate) use store::RealClientDataStore;
+pub(crate) use store::KeyspaceForRealClients;
 pub(crate) use table::CommandTableEntry;
 
 use rebound_sim::sentinel::SentinelInfo;
@@ -38,8 +38,8 @@ use crate::resp::{Arg, RespFrame};
 /// The context in which a command executes.
 pub(crate) struct CommandCall<'a> {
     pub args: &'a [Arg],
-    pub client: &'a mut ClientInfo,
-    pub store: &'a mut RealClientDataStore,
+    pub client: &'a mut ServerSideClientState,
+    pub store: &'a mut KeyspaceForRealClients,
     pub config: &'a SessionConfig,
     pub server: ExecutingServerInfo,
 }

@@ -6,10 +6,10 @@ use rebound_sim::valkey::{BaseVersion, CommandKind, ErrorKind, Flags, NodeId};
 use super::lookup::{ServerKind, lookup};
 use super::lua::{self, LuaExpression};
 use super::table::CommandTableEntry;
-use super::{CommandCall, CommandError, HandlerResult, Node, RealClientDataStore, integer};
+use super::{CommandCall, CommandError, HandlerResult, KeyspaceForRealClients, Node, integer};
 use crate::resp::{Arg, RespFrame};
 
-impl RealClientDataStore {
+impl KeyspaceForRealClients {
     /// Returns the kind that the gates use for a request. A script's shebang line may declare flags
     /// (`evalGetCommandFlags`).
     pub(crate) fn kind(&self, spec: &CommandTableEntry, args: &[Arg]) -> CommandKind {

@@ -36,7 +36,7 @@ type DbKey = (u8, Arg);
 
 /// All data that real clients have sent to any server.
 #[derive(Debug, Default)]
-pub(crate) struct RealClientDataStore {
+pub(crate) struct KeyspaceForRealClients {
     keys: BTreeMap<DbKey, u32>,
     names: BTreeMap<u32, DbKey>,
     keys_in_slot: BTreeMap<HashSlot, u32>,
@@ -56,7 +56,7 @@ pub(crate) struct RealClientDataStore {
     pub(super) scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
 }
 
-impl RealClientDataStore {
+impl KeyspaceForRealClients {
     /// Returns the model's ID of a key, or `None` if its slot has no IDs left.
     pub(crate) fn key(&mut self, database: u8, key: &Arg) -> Option<u32> {
         let name = (database, key.clone());

@@ -57,13 +57,13 @@ impl Sink for ServerEventPrinter<'_> {
 /// A rate-limited report of the errors and redirects that clients get, and of the nodes that serve
 /// them.
 #[derive(Default)]
-pub(super) struct ClientErrorPrinter {
+pub(super) struct RateLimitedReplyPrinter {
     /// By client, listener and error code: the time of the last line, and the number suppressed
     /// since.
     topics: BTreeMap<(String, Addr, Option<String>), (Time, u64)>,
 }
 
-impl ClientErrorPrinter {
+impl RateLimitedReplyPrinter {
     pub(super) fn line(
         &mut self,
         config: &SessionConfig,

@@ -14,7 +14,7 @@ const BACKLOG: i32 = 511;
 
 /// A loopback port that stays reserved while it refuses connections.
 #[derive(Debug)]
-pub(super) struct ReservedListener {
+pub(super) struct PortHoldingListener {
     pub port: u16,
     token: Token,
     listener: Option<TcpListener>,
@@ -30,14 +30,14 @@ fn bind_socket(port: u16) -> io::Result<Socket> {
     Ok(socket)
 }
 
-impl ReservedListener {
+impl PortHoldingListener {
     /// Listens on `port`, or on any free port if it is zero.
     pub(super) fn new(
         port: u16,
         token: Token,
         registry: &Registry,
-    ) -> io::Result<ReservedListener> {
-        let mut listener = ReservedListener {
+    ) -> io::Result<PortHoldingListener> {
+        let mut listener = PortHoldingListener {
             port,
             token,
             listener: None,

@@ -51,11 +51,11 @@ pub struct ServerAddresses {
     /// The address of the node or host name at which clients start.
     pub start: SocketAddr,
     /// The nodes.
-    pub nodes: Vec<ListenAddress>,
+    pub nodes: Vec<NamedListenAddress>,
     /// The scenario's host names, which resolve to nodes.
-    pub names: Vec<ListenAddress>,
+    pub names: Vec<NamedListenAddress>,
     /// The Sentinels.
-    pub sentinels: Vec<ListenAddress>,
+    pub sentinels: Vec<NamedListenAddress>,
     /// The duration of the scenario's load in real seconds, from the first connection.
     pub seconds: f64,
 }
@@ -63,7 +63,7 @@ pub struct ServerAddresses {
 /// A node, host name or Sentinel with its address.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename = "Listener")]
-pub struct ListenAddress {
+pub struct NamedListenAddress {
     /// The name in the scenario.
     pub name: String,
     /// The loopback address and port.
@@ -83,13 +83,13 @@ pub struct ServeOutcome {
 
 /// A scenario's servers, listening on loopback. Their clock starts with the first connection.
 #[derive(Debug)]
-pub struct LoopbackDeployment {
+pub struct SimServersOnLoopback {
     config: SessionConfig,
     options: ServeOptions,
     sockets: SocketTable,
 }
 
-impl LoopbackDeployment {
+impl SimServersOnLoopback {
     /// Opens the ports.
     ///
     /// # Errors
@@ -97,7 +97,7 @@ impl LoopbackDeployment {
     pub fn bind(
         mut config: SessionConfig,
         options: ServeOptions,
-    ) -> io::Result<LoopbackDeployment> {
+    ) -> io::Result<SimServersOnLoopback> {
         let count = config.ports.len();
         let ports: Vec<u16> = match options.port {
             Some(first) => (first..=u16::MAX).take(count).collect(),
@@ -111,7 +111,7 @@ impl LoopbackDeployment {
         }
         let sockets = SocketTable::new(&ports, options.max_connections, config.behaviour)?;
         config.ports = sockets.ports();
-        Ok(LoopbackDeployment {
+        Ok(SimServersOnLoopback {
             config,
             options,
             sockets,
@@ -121,10 +121,12 @@ impl LoopbackDeployment {
     /// Returns the addresses that it listens on.
     pub fn addresses(&self) -> ServerAddresses {
         let (config, plan) = (&self.config, &self.config.plan);
-        let mut all = config.listeners().map(|(address, name)| ListenAddress {
-            name: name.to_owned(),
-            address: config.socket(address),
-        });
+        let mut all = config
+            .listeners()
+            .map(|(address, name)| NamedListenAddress {
+                name: name.to_owned(),
+                address: config.socket(address),
+            });
         let load = plan.limits.load_until.since(config.start_time());
         ServerAddresses {
             mode: match (&plan.cluster, &plan.sentinel) {
@@ -150,7 +152,7 @@ impl LoopbackDeployment {
         ends: &mut dyn FnMut() -> Option<ServeEndReason>,
         tell: &dyn Fn(StoryLine),
     ) -> io::Result<ServeOutcome> {
-        let LoopbackDeployment {
+        let SimServersOnLoopback {
             mut config,
             options,
             mut sockets,

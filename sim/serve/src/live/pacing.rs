@@ -9,11 +9,11 @@ use rebound_engine::Time;
 use rebound_net::CloseReason;
 
 use super::ServeOptions;
-use super::commentary::{ClientErrorPrinter, LineSink};
+use super::commentary::{LineSink, RateLimitedReplyPrinter};
 use super::sockets::SocketTable;
-use crate::bridge::{RealClientIo, SimulationStatus};
+use crate::bridge::{RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
-use crate::step::{ClientAction, ServeEndReason, TimedClientAction};
+use crate::step::{ClientAction, ServeEndReason, TimedClientSocketAction};
 use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
 /// The longest interval between checks for a request to stop.
@@ -49,8 +49,8 @@ pub(super) struct RealTimePacingState {
     lingering: BTreeSet<(Time, u32)>,
     /// The reason for the end, and its time, which is delayed so that replies in flight can arrive.
     ending: Option<(ServeEndReason, Time)>,
-    commentary: ClientErrorPrinter,
-    pub steps: Vec<TimedClientAction>,
+    commentary: RateLimitedReplyPrinter,
+    pub steps: Vec<TimedClientSocketAction>,
     /// The largest lag of virtual time behind the wall clock.
     pub late: rebound_engine::Duration,
     pub failure: Option<io::Error>,
@@ -79,7 +79,7 @@ impl SocketClientIo<'_> {
     }
 
     /// Polls the sockets, waiting until the virtual time `until` at the latest.
-    fn poll(&mut self, until: Time, status: &SimulationStatus) -> io::Result<()> {
+    fn poll(&mut self, until: Time, status: &SimStateForClientIo) -> io::Result<()> {
         // Close a port before its clients learn that the process is gone, since they redial
         // immediately.
         self.sync_ports(status.listening)?;
@@ -108,7 +108,7 @@ impl SocketClientIo<'_> {
         Ok(())
     }
 
-    fn end(&mut self, reached: Time, status: &SimulationStatus) -> Option<ServeEndReason> {
+    fn end(&mut self, reached: Time, status: &SimStateForClientIo) -> Option<ServeEndReason> {
         let is_over = reached >= self.config.plan.limits.load_until && !status.is_busy;
         if status.is_full {
             return Some(ServeEndReason::Full);
@@ -126,7 +126,7 @@ impl SocketClientIo<'_> {
 }
 
 impl RealClientIo for SocketClientIo<'_> {
-    fn next_step(&mut self, now: Time, until: Time, status: &SimulationStatus) -> Option<Time> {
+    fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time> {
         let now = now.max(self.started.1);
         if now >= until {
             return None;
@@ -160,7 +160,7 @@ impl RealClientIo for SocketClientIo<'_> {
             | ClientAction::Close { .. } => {}
         }
         self.progress.last_poll = Some(Instant::now());
-        self.progress.steps.push(TimedClientAction {
+        self.progress.steps.push(TimedClientSocketAction {
             at_ns: now.nanos(),
             action: action.clone(),
         });

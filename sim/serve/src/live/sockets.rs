@@ -12,7 +12,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::valkey::ErrorKind::MaxClients;
 use socket2::SockRef;
 
-use super::listener::ReservedListener;
+use super::listener::PortHoldingListener;
 use crate::resp::RequestReader;
 use crate::step::ClientAction;
 
@@ -59,7 +59,7 @@ impl AcceptedConnection {
 pub(super) struct SocketTable {
     poll: Poll,
     events: Events,
-    listeners: Vec<ReservedListener>,
+    listeners: Vec<PortHoldingListener>,
     peers: BTreeMap<u32, AcceptedConnection>,
     opened: u32,
     most: usize,
@@ -89,7 +89,7 @@ impl SocketTable {
         let poll = Poll::new()?;
         let listeners = (0..)
             .zip(ports)
-            .map(|(place, port)| ReservedListener::new(*port, Token(place), poll.registry()));
+            .map(|(place, port)| PortHoldingListener::new(*port, Token(place), poll.registry()));
         Ok(SocketTable {
             listeners: listeners.collect::<io::Result<_>>()?,
             poll,

@@ -24,7 +24,7 @@ pub(super) struct KeyHistoryOperation {
 /// The operations of a session. Their keys and writes are renumbered without gaps, the writes in
 /// order of issue. All other writes are numbered after them.
 #[derive(Debug, Default)]
-pub(crate) struct KeyOperationHistory {
+pub(crate) struct SessionOperationHistory {
     operations: BTreeMap<ExternalRequestId, KeyHistoryOperation>,
     /// The servers' ID of each operation's write.
     stored: Vec<Option<WriteId>>,
@@ -43,11 +43,11 @@ struct SimpleKeyCommand<'a> {
     write: Option<WriteId>,
 }
 
-impl KeyOperationHistory {
+impl SessionOperationHistory {
     pub(super) fn of(
         transcript: &ClientTrafficTranscript,
         commands: &[CommandWithRetries],
-    ) -> KeyOperationHistory {
+    ) -> SessionOperationHistory {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
@@ -66,9 +66,9 @@ impl KeyOperationHistory {
         let mut simple: Vec<SimpleKeyCommand> = simple.collect();
         let left_out = excluded_keys(transcript, &simple);
         simple.retain(|it| !left_out.contains(&it.key));
-        let mut history = KeyOperationHistory {
+        let mut history = SessionOperationHistory {
             left_out: left_out.len(),
-            ..KeyOperationHistory::default()
+            ..SessionOperationHistory::default()
         };
         let writing = simple
             .iter()

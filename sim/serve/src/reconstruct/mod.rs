@@ -15,11 +15,11 @@ use rebound_sim::client::{
     ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, ReadResult, WaitReason, WriteRange,
     WrittenKeys,
 };
-use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClient};
+use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClientIdentity};
 use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTag, WriteId};
 
 use self::attempts::RequestAttemptOutcome;
-use self::history::KeyOperationHistory;
+use self::history::SessionOperationHistory;
 use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows};
 use crate::step::ServeEndReason;
 use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPosition};
@@ -29,8 +29,8 @@ use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPo
 /// The default is for the first pass: all connections belong to one client, which has no commands.
 #[derive(Debug, Default)]
 pub(crate) struct ReconstructedCommands {
-    pub guests: Vec<ExternalClient>,
-    pub history: KeyOperationHistory,
+    pub guests: Vec<ExternalClientIdentity>,
+    pub history: SessionOperationHistory,
     /// The client of each connection.
     owners: Vec<ClientId>,
     tags: BTreeMap<ExternalRequestId, RequestTag>,
@@ -70,13 +70,13 @@ impl ReconstructedCommands {
         let exchanges = transcript.exchanges.iter();
         let said = exchanges.filter(|it| it.kind == CommandKind::ReadOnly);
         let readers: BTreeSet<ClientId> = said.map(|it| owners[it.connection as usize]).collect();
-        let guests = (0..).zip(names).map(|(id, name)| ExternalClient {
+        let guests = (0..).zip(names).map(|(id, name)| ExternalClientIdentity {
             name,
             readonly: readers.contains(&ClientId(id)),
         });
         let mut known = ReconstructedCommands {
             guests: guests.collect(),
-            history: KeyOperationHistory::of(transcript, &commands),
+            history: SessionOperationHistory::of(transcript, &commands),
             owners,
             departures,
             digest: Some(digest),

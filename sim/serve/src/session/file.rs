@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::RealClientRecording;
 use crate::config::SessionConfig;
-use crate::step::{self, TimedClientAction};
+use crate::step::{self, TimedClientSocketAction};
 
 /// A recorded session, with everything needed to replay it.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +38,7 @@ pub struct ClientRecordingFile {
     /// A hash of all replies and their times.
     digest: String,
     /// The clients' actions, in order.
-    steps: Vec<TimedClientAction>,
+    steps: Vec<TimedClientSocketAction>,
 }
 
 impl ClientRecordingFile {

@@ -17,14 +17,14 @@ use crate::bridge::{ClientRecordingReplayer, RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
 use crate::report::WireTrafficReport;
-use crate::step::{self, ClientAction, ServeEndReason, TimedClientAction};
+use crate::step::{self, ClientAction, ServeEndReason, TimedClientSocketAction};
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]
 pub struct RealClientRecording {
     /// The scenario, behaviour and seed.
     pub setting: SessionConfig,
-    pub(crate) steps: Vec<TimedClientAction>,
+    pub(crate) steps: Vec<TimedClientSocketAction>,
     /// See [`RealClientBridge::digest`].
     pub(crate) digest: String,
 }
@@ -37,7 +37,7 @@ impl RealClientRecording {
     /// A message that names the first impossible step.
     pub fn play(
         config: SessionConfig,
-        steps: Vec<TimedClientAction>,
+        steps: Vec<TimedClientSocketAction>,
     ) -> Result<(RealClientRecording, Vec<Vec<u8>>), String> {
         step::check(&steps, config.ports.len())?;
         let opened = steps

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rebound_serve::{
     ClientAction, RealClientRecording, RequestReader, ServeEndReason, SessionConfig,
-    TimedClientAction, WireTrafficReport,
+    TimedClientSocketAction, WireTrafficReport,
 };
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::parse;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 /// The steps so far. Listeners have ports from 6379 up, and connections from 50000 up.
 pub struct Script {
     setting: SessionConfig,
-    steps: Vec<TimedClientAction>,
+    steps: Vec<TimedClientSocketAction>,
     opened: u32,
     now_ms: u64,
 }
@@ -52,7 +52,7 @@ impl Script {
 
     pub fn act(&mut self, action: ClientAction) -> &mut Script {
         let at_ns = self.now_ms * 1_000_000;
-        self.steps.push(TimedClientAction { at_ns, action });
+        self.steps.push(TimedClientSocketAction { at_ns, action });
         self
     }
 

@@ -45,7 +45,7 @@ enum SentinelFailoverStage {
 
 /// The failover in progress, or what remains of the last one.
 #[derive(Debug, Default)]
-pub(super) struct FailoverProgress {
+pub(super) struct SentinelFailoverProgress {
     stage: SentinelFailoverStage,
     /// `failover_state_change_time`
     since: Time,
@@ -60,7 +60,7 @@ pub(super) struct FailoverProgress {
     pub(super) promoted: Option<NodeId>,
 }
 
-impl FailoverProgress {
+impl SentinelFailoverProgress {
     fn enter(&mut self, stage: SentinelFailoverStage, now: Time) {
         self.stage = stage;
         self.since = now;

@@ -3,7 +3,7 @@
 use super::failover::FailoverMode;
 use super::reconfigure::SentinelSetting;
 use super::{InstanceId, SentinelEvent, SentinelHelloInterner, SentinelId};
-use crate::valkey::{Addr, InfoFieldsInterner, NodeId, Reply, Request, RequestTag};
+use crate::valkey::{Addr, NodeId, Reply, Request, RequestTag, StableInfoFieldsInterner};
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 
 /// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
@@ -132,7 +132,7 @@ pub struct Context<'a> {
     /// The random stream for disk latency.
     pub disk_stream: StreamId,
     /// The fields of the nodes' `INFO` replies.
-    pub particulars: &'a InfoFieldsInterner,
+    pub particulars: &'a StableInfoFieldsInterner,
     /// Hello messages in transit.
     pub hellos: &'a mut SentinelHelloInterner,
     /// The output buffer for effects, in order.

@@ -42,7 +42,7 @@ pub use crate::compat::sentinel::*;
 use std::collections::BTreeMap;
 
 use self::election::SentinelVoteState;
-use self::failover::FailoverProgress;
+use self::failover::SentinelFailoverProgress;
 use self::instance::{FirstPeriodicSendTimes, MonitoredInstance};
 use crate::valkey::{ClientsByKeyOrChannel, NodeId, Role};
 use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
@@ -124,7 +124,7 @@ pub struct Sentinel {
     order: Vec<usize>,
     /// `SRI_O_DOWN`: a quorum considers the primary down.
     objectively_down: bool,
-    failover: FailoverProgress,
+    failover: SentinelFailoverProgress,
     /// The start of TILT mode, while it lasts.
     tilt: Option<Time>,
     /// `previous_time`
@@ -157,7 +157,7 @@ impl Sentinel {
             instances: Vec::new(),
             order: Vec::new(),
             objectively_down: false,
-            failover: FailoverProgress::default(),
+            failover: SentinelFailoverProgress::default(),
             tilt: None,
             ticked_at: Time::ZERO,
             subscribers: ClientsByKeyOrChannel::default(),
@@ -223,7 +223,7 @@ impl Sentinel {
         } = self;
         order.clear();
         *objectively_down = false;
-        *failover = FailoverProgress::default();
+        *failover = SentinelFailoverProgress::default();
         *tilt = None;
         *ticked_at = Time::ZERO;
         subscribers.clear();

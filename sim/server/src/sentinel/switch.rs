@@ -1,6 +1,6 @@
 //! Updates of Sentinel's instance table on `+switch-master` and `SENTINEL RESET`.
 
-use super::failover::FailoverProgress;
+use super::failover::SentinelFailoverProgress;
 use super::instance::MonitoredInstance;
 use super::interface::{ConnSlot, Context, Effect};
 use super::{InstanceId, Sentinel, SentinelEvent, role_of};
@@ -70,7 +70,7 @@ impl Sentinel {
 
     /// The part of `sentinelResetPrimary` that does not touch the instance table.
     pub(super) fn reset_failover(&mut self) {
-        self.failover = FailoverProgress::default();
+        self.failover = SentinelFailoverProgress::default();
         self.vote.leader = None;
         self.objectively_down = false;
     }

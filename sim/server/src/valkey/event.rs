@@ -276,7 +276,7 @@ pub enum ClusterEvent {
         /// The new config epoch.
         epoch: u64,
         /// The node's claim afterwards.
-        claim: Option<SlotClaim>,
+        claim: Option<AdvertisedSlotsAndEpoch>,
     },
     /// Slots change owner in the node's slot table.
     SlotsMoved {
@@ -287,7 +287,7 @@ pub enum ClusterEvent {
         /// The number of slots.
         count: u32,
         /// This node's own claim afterwards.
-        claim: Option<SlotClaim>,
+        claim: Option<AdvertisedSlotsAndEpoch>,
     },
     /// The node adds a peer to its node table.
     NodeMet {
@@ -341,7 +341,7 @@ hashed!(enum ClusterEvent {
 /// The slots and epoch that a cluster node advertises. Trace hashes omit it, because it is derived
 /// from the other events.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct SlotClaim {
+pub struct AdvertisedSlotsAndEpoch {
     /// The number of slots, which is zero for a replica.
     pub slots: u16,
     /// The node's `configEpoch`.
@@ -511,7 +511,7 @@ pub enum ServerEvent {
         /// The current replication offset.
         offset: u64,
         /// The node's claim, in cluster mode.
-        claim: Option<SlotClaim>,
+        claim: Option<AdvertisedSlotsAndEpoch>,
     },
     /// The node's failover state changed.
     Failover {
@@ -529,7 +529,7 @@ pub enum ServerEvent {
         /// The node's reply.
         reply: Reply,
         /// The node's claim afterwards, in cluster mode.
-        claim: Option<SlotClaim>,
+        claim: Option<AdvertisedSlotsAndEpoch>,
     },
     /// A cluster event.
     Cluster(ClusterEvent),

@@ -31,7 +31,7 @@ impl NodeSet {
 
 /// The `INFO` fields of a node that rarely change.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct InfoFields {
+pub struct StableInfoFields {
     /// `run_id`, which identifies the process. Real ones are 40 random hex digits.
     pub run_id: u32,
     /// `slave_priority`
@@ -40,46 +40,46 @@ pub struct InfoFields {
     pub replicas: NodeSet,
 }
 
-/// An index into the [`InfoFieldsInterner`]. The default is a placeholder for replies that no modelled
+/// An index into the [`StableInfoFieldsInterner`]. The default is a placeholder for replies that no modelled
 /// server sent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct InfoFieldsId(u16);
+pub struct StableInfoFieldsId(u16);
 
-hashed!(struct InfoFieldsId(number));
+hashed!(struct StableInfoFieldsId(number));
 
-/// The interned [`InfoFields`] of a run. Equal values have the same ID.
+/// The interned [`StableInfoFields`] of a run. Equal values have the same ID.
 #[derive(Debug, Default)]
-pub struct InfoFieldsInterner {
-    entries: Vec<InfoFields>,
+pub struct StableInfoFieldsInterner {
+    entries: Vec<StableInfoFields>,
 }
 
-impl InfoFieldsInterner {
+impl StableInfoFieldsInterner {
     /// Removes all entries.
     pub fn clear(&mut self) {
         self.entries.clear();
     }
 
     /// Interns `fields`.
-    pub fn intern(&mut self, fields: InfoFields) -> InfoFieldsId {
+    pub fn intern(&mut self, fields: StableInfoFields) -> StableInfoFieldsId {
         let known = self.entries.iter().rposition(|known| *known == fields);
         let index = known.unwrap_or_else(|| {
             self.entries.push(fields);
             self.entries.len() - 1
         });
-        InfoFieldsId(u16::try_from(index).expect("nodes change less often within an hour"))
+        StableInfoFieldsId(u16::try_from(index).expect("nodes change less often within an hour"))
     }
 
     /// Returns the fields stored under `id`.
     ///
     /// # Panics
     /// Panics if `id` is not from this run.
-    pub fn get(&self, id: InfoFieldsId) -> InfoFields {
+    pub fn get(&self, id: StableInfoFieldsId) -> StableInfoFields {
         self.entries[usize::from(id.0)]
     }
 
     /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
-        memory::of_list::<InfoFields>(self.entries.len())
+        memory::of_list::<StableInfoFields>(self.entries.len())
     }
 }
 
@@ -93,12 +93,12 @@ mod tests {
         replicas.insert(NodeId(1_999));
         replicas.insert(NodeId(0));
         assert!(replicas.iter().eq([NodeId(0), NodeId(1_999)]));
-        let fields = |run_id| InfoFields {
+        let fields = |run_id| StableInfoFields {
             run_id,
             priority: 100,
             replicas,
         };
-        let mut log = InfoFieldsInterner::default();
+        let mut log = StableInfoFieldsInterner::default();
         let (first, second) = (log.intern(fields(1)), log.intern(fields(2)));
         assert_ne!(first, second);
         assert_eq!(log.intern(fields(1)), first);

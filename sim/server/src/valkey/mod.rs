@@ -34,11 +34,12 @@ pub use data::{Dataset, MgetValueTable, StoredValue, WriteDuplicateStatus};
 pub use dropped::{DroppedWrites, WriteLossCause};
 pub use epoch::Epoch;
 pub use event::{
-    CannotFailOver, ClusterEvent, ClusterHealth, DatasetOrigin, ElectionReset, FailoverEnd,
-    GateVerdict, ManualFailoverOutcome, ProcessEvent, Resync, ServerEvent, SlotClaim, VoteRefusal,
+    AdvertisedSlotsAndEpoch, CannotFailOver, ClusterEvent, ClusterHealth, DatasetOrigin,
+    ElectionReset, FailoverEnd, GateVerdict, ManualFailoverOutcome, ProcessEvent, Resync,
+    ServerEvent, VoteRefusal,
 };
 pub use hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
-pub use info_fields::{InfoFields, InfoFieldsId, InfoFieldsInterner, NodeSet};
+pub use info_fields::{NodeSet, StableInfoFields, StableInfoFieldsId, StableInfoFieldsInterner};
 pub use protocol::codec;
 pub use protocol::command::{
     ClientType, ClientUnblockMode, ClusterFailover, Command, CommandKind, ExternalRequestId, Flags,
@@ -69,13 +70,14 @@ pub use topology::{ClusterSlotsEntry, ClusterSlotsReplies};
 pub use version::canonical_version;
 pub use version::{
     BEHAVIOURS, BaseVersion, Behaviour, BehaviourNameError, BehaviourRuleAccessor, ClusterRules,
-    DemotionTiming, DualChannelReplyRule, ElectionDelayRule, EmptyReplStreamRule, ErrorWording,
-    FailoverRemedySet, FailureReportCountRule, Gate, GossipSelectionRule, InjectedDefect,
-    LegacyRedisRules, LostElectionRule, PostponedUnblockRule, PromotionCheck, PromotionRetryRule,
+    DemotionTiming, ElectionDelayRule, EmptyReplStreamRule, ErrorWording, FailoverRemedySet,
+    FailoverTargetRedirectRule, FailureReportCountRule, Gate, GossipSelectionRule,
+    HandOverDualChannelRule, InjectedDefect, LegacyRedisRules, LostElectionRule,
+    OpaqueServerBinaries, PostponedUnblockRule, PromotionCheck, PromotionRetryRule,
     RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti,
     RedirectLoopGuard, Remedy, RemedyTargetRule, RoleBroadcastTiming, RoleChangeUnblockRule,
-    ServerBinaries, ServerBuild, StalePacketRule, TargetRedirectRule, VoteRefusalCountRule,
-    behaviour_named, binaries_missing, defect_named,
+    ServerBuild, StalePacketRule, VoteRefusalCountRule, behaviour_named, binaries_missing,
+    defect_named,
 };
 
 #[doc(hidden)]

@@ -22,7 +22,7 @@ use rebound_sim::valkey::{
 };
 
 /// A candidate row, before folding.
-pub(super) struct DiagramEntry {
+pub(super) struct CandidateDiagramRow {
     /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
     pub order: u64,
     /// `None` for entries that involve no client.
@@ -53,7 +53,7 @@ impl DiagramEntryClient {
     }
 }
 
-impl DiagramEntry {
+impl CandidateDiagramRow {
     /// Returns the client and number of the command that the entry belongs to.
     pub(super) fn command(&self) -> Option<(ClientId, u32)> {
         self.of
@@ -77,7 +77,7 @@ pub(super) struct UnplacedArrow {
     pub from: HostRole,
     pub to: HostRole,
     pub sent: Time,
-    /// The tie-breaker of the departure; see [`DiagramEntry::order`].
+    /// The tie-breaker of the departure; see [`CandidateDiagramRow::order`].
     pub sent_order: u64,
     pub fate: ArrowOutcome,
     pub label: String,
@@ -102,8 +102,8 @@ pub struct DiagramBuilder {
     /// Selects the story lines that serve as the details of notes.
     detail_filter: StoryFilter,
     story: Story,
-    pub(super) entries: Vec<DiagramEntry>,
-    /// Every status change of a node, with its time and [`DiagramEntry::order`].
+    pub(super) entries: Vec<CandidateDiagramRow>,
+    /// Every status change of a node, with its time and [`CandidateDiagramRow::order`].
     pub(super) lives: Vec<(NodeId, (Time, u64), HostStatus)>,
     /// The latest status of each node.
     statuses: Vec<HostStatus>,
@@ -219,7 +219,7 @@ impl DiagramBuilder {
             if let Some(command) = &finding.command {
                 label.push_str(&format!(", {command}"));
             }
-            self.entries.push(DiagramEntry {
+            self.entries.push(CandidateDiagramRow {
                 order: u64::MAX,
                 of,
                 hops_before: u32::MAX,
@@ -260,7 +260,7 @@ impl DiagramBuilder {
         if again {
             return None;
         }
-        self.entries.push(DiagramEntry {
+        self.entries.push(CandidateDiagramRow {
             order: self.order,
             of,
             hops_before: u32::MAX,
@@ -279,7 +279,7 @@ impl DiagramBuilder {
     /// Moves an operator's command before its effects. The trace records it with its reply, which
     /// comes after them.
     fn move_before_effects(&mut self, index: usize, node: NodeId) {
-        let is_effect = |entry: &&DiagramEntry| match &entry.what {
+        let is_effect = |entry: &&CandidateDiagramRow| match &entry.what {
             DiagramEntryContent::Note { at, host, .. } => {
                 *at == self.run.at() && *host == HostRole::Node(node)
             }
@@ -299,7 +299,7 @@ impl DiagramBuilder {
         hops_before: u32,
         (label, detail, look): (String, String, ArrowStyle),
     ) -> usize {
-        self.entries.push(DiagramEntry {
+        self.entries.push(CandidateDiagramRow {
             order: self.order,
             of,
             hops_before,

@@ -1,4 +1,4 @@
-//! Short labels for arrows and notes.
+//! Short labels for the arrows and notes of a sequence diagram.
 
 use super::kinds::is_reconfiguration;
 use super::{Arrow, ArrowStyle, NoteStyle};

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent, UnplacedArrow};
+use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent, UnplacedArrow};
 use super::{ArrowOutcome, ArrowStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
@@ -65,7 +65,7 @@ enum DiagramFoldReason {
 }
 
 /// Returns the time of an entry's row: for an arrow its arrival, or else its departure.
-pub(super) fn shown_at(entry: &DiagramEntry) -> Time {
+pub(super) fn shown_at(entry: &CandidateDiagramRow) -> Time {
     match &entry.what {
         DiagramEntryContent::Arrow(arrow) => match arrow.fate {
             ArrowOutcome::Arrived(at) => at,
@@ -118,12 +118,12 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
 }
 
 /// Returns the commands that have a note, or a message that was slow or never arrived.
-fn slow_commands(entries: &[DiagramEntry]) -> BTreeSet<(ClientId, u32)> {
+fn slow_commands(entries: &[CandidateDiagramRow]) -> BTreeSet<(ClientId, u32)> {
     let slow = entries.iter().filter(|entry| match &entry.what {
         DiagramEntryContent::Arrow(arrow) => is_slow(arrow),
         DiagramEntryContent::Note { .. } => true,
     });
-    slow.filter_map(DiagramEntry::command).collect()
+    slow.filter_map(CandidateDiagramRow::command).collect()
 }
 
 struct DiagramCondenser<'r> {
@@ -171,7 +171,7 @@ impl DiagramCondenser<'_> {
         }
     }
 
-    fn action(&self, entry: &DiagramEntry) -> DiagramFoldDecision {
+    fn action(&self, entry: &CandidateDiagramRow) -> DiagramFoldDecision {
         let summary = |id| Some((id, self.builder.commands.get(&id)?));
         let DiagramEntryContent::Arrow(arrow) = &entry.what else {
             return if entry.routine {
@@ -200,7 +200,7 @@ impl DiagramCondenser<'_> {
 
     /// Closes the folds that must not extend past `entry`. A client's run of served commands is
     /// broken only by that client's own entries.
-    fn close_for(&mut self, entry: &DiagramEntry) {
+    fn close_for(&mut self, entry: &CandidateDiagramRow) {
         let owner = entry.of.map(|owner| owner.client);
         self.open.retain(|kind, _| match kind {
             DiagramFoldReason::Chain(client, _) => owner.is_some_and(|owner| owner != *client),

@@ -1,7 +1,7 @@
 //! Summarizes the nodes of a large cluster that a sequence diagram does not show individually.
 
 use super::NoteStyle;
-use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent};
+use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent};
 use crate::focus::ClusterFocus;
 use crate::story::{EventGroupId, EventGrouper, EventGroupingDecision};
 use rebound_engine::Time;
@@ -70,7 +70,7 @@ impl DiagramBuilder {
         let Some(DiagramEventGroups { grouper, notes }) = &mut self.summaries else {
             return;
         };
-        let note = |at, order, label: String, look| DiagramEntry {
+        let note = |at, order, label: String, look| CandidateDiagramRow {
             order,
             of: None,
             hops_before: u32::MAX,

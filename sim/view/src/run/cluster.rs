@@ -7,13 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::format;
 use rebound_sim::scenario::DisplayNames;
-use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverOutcome, NodeId, SlotClaim};
+use rebound_sim::valkey::{
+    AdvertisedSlotsAndEpoch, ClusterEvent, ClusterHealth, ManualFailoverOutcome, NodeId,
+};
 
 /// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TrackedClusterState {
     /// Its slots and epoch. `None` outside cluster mode and for real servers.
-    claim: Option<SlotClaim>,
+    claim: Option<AdvertisedSlotsAndEpoch>,
     /// Its view of `cluster_state`.
     health: ClusterHealth,
     /// `true` while a manual failover pauses writes on this node.
@@ -40,7 +42,7 @@ enum FailureFlag {
 
 /// One node's decision about another.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum DecisionAboutPeer {
+pub(super) enum PeerFailureOrVoteEvent {
     /// The node timeout has passed without contact (`PFAIL`).
     PossiblyFailing,
     /// The peer is marked `FAIL`.
@@ -51,18 +53,18 @@ pub(super) enum DecisionAboutPeer {
     Vote(u64),
 }
 
-impl DecisionAboutPeer {
+impl PeerFailureOrVoteEvent {
     /// Returns the peer that an event is about and the decision, if the event is one.
-    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, DecisionAboutPeer)> {
+    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, PeerFailureOrVoteEvent)> {
         if let ClusterEvent::PossiblyFailing { peer } = what {
-            Some((peer, DecisionAboutPeer::PossiblyFailing))
+            Some((peer, PeerFailureOrVoteEvent::PossiblyFailing))
         } else if let ClusterEvent::Failed { peer } = what {
-            Some((peer, DecisionAboutPeer::Failed))
+            Some((peer, PeerFailureOrVoteEvent::Failed))
         } else if let ClusterEvent::Reachable { peer } | ClusterEvent::NodeForgotten { peer } = what
         {
-            Some((peer, DecisionAboutPeer::None))
+            Some((peer, PeerFailureOrVoteEvent::None))
         } else if let ClusterEvent::Voted { to, epoch } = what {
-            Some((to, DecisionAboutPeer::Vote(epoch)))
+            Some((to, PeerFailureOrVoteEvent::Vote(epoch)))
         } else {
             None
         }
@@ -109,7 +111,7 @@ impl TrackedClusterState {
     }
 
     /// Updates the slots and epoch if `claim` has them. Returns `true` if they changed.
-    pub(super) fn update_claim(&mut self, claim: Option<SlotClaim>) -> bool {
+    pub(super) fn update_claim(&mut self, claim: Option<AdvertisedSlotsAndEpoch>) -> bool {
         let before = self.claim;
         self.claim = claim.or(before);
         self.claim != before
@@ -121,12 +123,16 @@ impl TrackedClusterState {
     }
 
     /// Applies node `by`'s decision about this node. Returns `true` if the state changed.
-    pub(super) fn on_peer_decision(&mut self, by: NodeId, decision: DecisionAboutPeer) -> bool {
+    pub(super) fn on_peer_decision(
+        &mut self,
+        by: NodeId,
+        decision: PeerFailureOrVoteEvent,
+    ) -> bool {
         let flag = match decision {
-            DecisionAboutPeer::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
-            DecisionAboutPeer::Failed => Some(FailureFlag::Failed),
-            DecisionAboutPeer::None => None,
-            DecisionAboutPeer::Vote(under) => {
+            PeerFailureOrVoteEvent::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
+            PeerFailureOrVoteEvent::Failed => Some(FailureFlag::Failed),
+            PeerFailureOrVoteEvent::None => None,
+            PeerFailureOrVoteEvent::Vote(under) => {
                 if let Some(ElectionPhase::Asks { epoch, votes }) = &mut self.election {
                     *votes += u64::from(*epoch == under);
                 }

@@ -28,7 +28,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 
 use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
-use cluster::DecisionAboutPeer;
+use cluster::PeerFailureOrVoteEvent;
 use network::TrackedNetworkState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
@@ -382,7 +382,7 @@ impl RunState {
             }
             ServerEvent::Cluster(what) => {
                 let changed = own.membership.on_event(node, what);
-                if let Some((other, decision)) = DecisionAboutPeer::of(what) {
+                if let Some((other, decision)) = PeerFailureOrVoteEvent::of(what) {
                     let other_node = &mut self.nodes[usize::from(other.0)];
                     if other_node.membership.on_peer_decision(node, decision) {
                         self.mark_changed(ChangedHost::Node(other));
@@ -517,7 +517,7 @@ impl RunState {
         for index in 0..self.nodes.len() {
             if self.nodes[index]
                 .membership
-                .on_peer_decision(of, DecisionAboutPeer::None)
+                .on_peer_decision(of, PeerFailureOrVoteEvent::None)
             {
                 self.mark_changed(ChangedHost::Node(NodeId(index as u16)));
             }

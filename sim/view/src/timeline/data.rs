@@ -96,7 +96,7 @@ pub enum TimelineLaneKind {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray, IntoStaticStr)]
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
-pub enum MessageClass {
+pub enum TimelineEventClass {
     /// An event that is not a message.
     Point,
     /// A request of a client, Sentinel or the operator.
@@ -113,10 +113,10 @@ pub enum MessageClass {
     Replication,
 }
 
-impl MessageClass {
+impl TimelineEventClass {
     /// Every class, in discriminant order.
-    pub const ALL: [MessageClass; MessageClass::COUNT] =
-        *MessageClass::VARIANTS.first_chunk().unwrap();
+    pub const ALL: [TimelineEventClass; TimelineEventClass::COUNT] =
+        *TimelineEventClass::VARIANTS.first_chunk().unwrap();
 
     /// Returns the name in kebab case.
     pub fn name(self) -> &'static str {
@@ -124,7 +124,7 @@ impl MessageClass {
     }
 }
 
-impl Serialize for MessageClass {
+impl Serialize for TimelineEventClass {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_u8(*self as u8)
     }
@@ -169,7 +169,7 @@ pub struct ColumnarEvents {
     /// The discriminant of the [`StoryKind`].
     pub kind: Vec<u8>,
     /// The message class.
-    pub class: Vec<MessageClass>,
+    pub class: Vec<TimelineEventClass>,
     /// The host's lane. For a message, this is the receiver.
     pub lane: Vec<u32>,
     /// The other host's lane plus one, or zero if there is none. For a message, this is the sender.
@@ -201,7 +201,7 @@ pub(super) struct TimelineEventRow {
     pub at: u64,
     pub number: u64,
     pub kind: StoryKind,
-    pub class: MessageClass,
+    pub class: TimelineEventClass,
     pub lane: u32,
     pub other: Option<u32>,
     pub took: u64,
@@ -329,7 +329,7 @@ pub struct UndeliveredMessage {
     /// The receiver's lane.
     pub to: u32,
     /// The message class.
-    pub class: MessageClass,
+    pub class: TimelineEventClass,
     /// `true` if the message was lost with its connection, `false` if it was in flight when the run
     /// ended.
     pub lost: bool,

@@ -14,9 +14,9 @@ mod templates;
 mod tests;
 
 pub use data::{
-    ColumnarEvents, ColumnarHostStates, CommandEventKind, MessageClass, StateBandKind,
-    TextTemplateTable, TimeWindow, Timeline, TimelineFindingMarker, TimelineLane, TimelineLaneKind,
-    TimelineStateBand, UndeliveredMessage,
+    ColumnarEvents, ColumnarHostStates, CommandEventKind, StateBandKind, TextTemplateTable,
+    TimeWindow, Timeline, TimelineEventClass, TimelineFindingMarker, TimelineLane,
+    TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
 };
 pub use divergence::{RunDivergence, TimelineEventText};
 
@@ -156,7 +156,9 @@ impl TimelineBuilder {
             left_out: self.left_out,
             lanes,
             kinds: StoryKind::ALL.map(StoryKind::name).to_vec(),
-            classes: MessageClass::ALL.map(MessageClass::name).to_vec(),
+            classes: TimelineEventClass::ALL
+                .map(TimelineEventClass::name)
+                .to_vec(),
             texts: self.texts.finish(),
             events: self.events,
             states: self.states,
@@ -170,17 +172,17 @@ impl TimelineBuilder {
         self.lanes.of(self.run.names().role(host))
     }
 
-    fn class(&self, from: HostId, to: HostId, message: Message) -> MessageClass {
+    fn class(&self, from: HostId, to: HostId, message: Message) -> TimelineEventClass {
         let is_node = |host| self.run.plan().node_at(host).is_some();
         match message {
-            Message::Request(_) if !is_node(from) => MessageClass::Request,
+            Message::Request(_) if !is_node(from) => TimelineEventClass::Request,
             Message::Reply { reply, .. } if !is_node(to) => {
                 if reply.is_redirect() {
-                    MessageClass::Redirect
+                    TimelineEventClass::Redirect
                 } else if matches!(reply, Reply::Error(_)) {
-                    MessageClass::Error
+                    TimelineEventClass::Error
                 } else {
-                    MessageClass::Reply
+                    TimelineEventClass::Reply
                 }
             }
             Message::Request(_)
@@ -275,7 +277,7 @@ impl TimelineBuilder {
         let line = story::render_line(&self.run, record);
         self.records.push(self.run.records());
         let row = self.events.len();
-        let mut class = MessageClass::Point;
+        let mut class = TimelineEventClass::Point;
         let mut took = 0;
         let mut progress = CommandEventKind::Other;
         let mut decided_by = self
@@ -432,7 +434,7 @@ impl Sink for TimelineBuilder {
 }
 
 /// Classifies a message between two nodes.
-fn class_between_nodes(message: Message) -> MessageClass {
+fn class_between_nodes(message: Message) -> TimelineEventClass {
     let decides = |message: BusMessage| match message.kind {
         BusKind::Fail
         | BusKind::FailoverAuthRequest
@@ -448,8 +450,8 @@ fn class_between_nodes(message: Message) -> MessageClass {
     };
     let of_an_election = matches!(message, Message::Bus(message) if decides(message));
     if of_an_election || is_handshake(message) {
-        MessageClass::Handshake
+        TimelineEventClass::Handshake
     } else {
-        MessageClass::Replication
+        TimelineEventClass::Replication
     }
 }

@@ -62,7 +62,7 @@ fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
     let events = &timeline.events;
     let (mut arrows, mut bounces) = (0, 0);
     for index in 0..events.len() as usize {
-        if events.class[index] == MessageClass::Redirect && events.hop[index] > 0 {
+        if events.class[index] == TimelineEventClass::Redirect && events.hop[index] > 0 {
             arrows += 1;
             bounces += events.hop[index] & 1;
             let gate = index - events.decided[index] as usize;

@@ -2,13 +2,13 @@
 //! the comparison with real servers detects each.
 
 use rebound_conform::virtual_time::{
-    DistributionComparison, GroupSequentialTest, MetricComparisonRow, SeededRunProvider,
+    DistributionComparison, GroupSequentialTest, MetricComparisonRow, RunMetricsSource,
 };
 use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::runs::{LazySeedRuns, ScenarioOnRealServer};
+use super::runs::{CachedRealServerRuns, LazySeedRuns};
 use crate::exit::{Exit, Failure};
 
 /// A defect that changes no metric in this many seeds is left to other scenarios.
@@ -19,7 +19,8 @@ const SOUND_P_VALUE: f64 = 0.05;
 
 /// The result of one injected defect on one server.
 #[derive(Serialize, JsonSchema)]
-pub struct DefectDetection {
+#[serde(rename = "DefectDetection")]
+pub struct InjectedDefectResult {
     /// The server's short version name.
     pub label: String,
     /// The behaviour into which the defect was injected.
@@ -35,11 +36,11 @@ pub struct DefectDetection {
 /// Tries each defect that no earlier scenario has detected, and updates `detections`. `baseline` is
 /// the comparison with the `sound` model.
 pub(super) fn detect(
-    trial: &mut ScenarioOnRealServer<'_>,
+    trial: &mut CachedRealServerRuns<'_>,
     sound: &mut LazySeedRuns,
     baseline: &DistributionComparison,
     test: GroupSequentialTest,
-    detections: &mut Vec<DefectDetection>,
+    detections: &mut Vec<InjectedDefectResult>,
 ) -> Result<(), Failure> {
     for defect in InjectedDefect::ALL {
         let Some(broken) = sound.behaviour.broken_by(defect) else {
@@ -51,9 +52,9 @@ pub(super) fn detect(
             defect.name(),
         );
         let is_this =
-            |known: &DefectDetection| (&*known.label, known.behaviour, known.defect) == key;
+            |known: &InjectedDefectResult| (&*known.label, known.behaviour, known.defect) == key;
         let index = detections.iter().position(is_this).unwrap_or_else(|| {
-            detections.push(DefectDetection {
+            detections.push(InjectedDefectResult {
                 label: key.0.to_owned(),
                 behaviour: key.1,
                 defect: key.2,

@@ -10,8 +10,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{PROGRESS, VirtualTimeComparer};
-use crate::commands::conform::random::{MinimalScenario, RandomScenarioResult, name, plan};
+use super::{PROGRESS, VirtualTimeCompareOptions};
+use crate::commands::conform::random::{
+    MinimisedMismatchScenario, RandomScenarioResult, name, plan,
+};
 use crate::commands::conform::report::{ConformResults, ConformRun};
 use crate::commands::conform::stories::LiveAndModelEvents;
 use crate::exit::{Exit, Failure};
@@ -21,7 +23,7 @@ use crate::panic::catch;
 /// The random scenarios whose first differing row is of one kind, on one server.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename = "DifferenceKind")]
-pub struct MismatchGroup {
+pub struct ScenariosByMismatchKind {
     /// The kind of that row.
     pub kind: String,
     /// The server's short version name.
@@ -34,13 +36,13 @@ pub struct MismatchGroup {
 
 /// A random scenario on one server, against one behaviour.
 #[derive(Copy, Clone)]
-struct RandomScenarioCase {
+struct VirtualTimeRandomJob {
     seed: u64,
     server: usize,
     behaviour: &'static Behaviour,
 }
 
-impl VirtualTimeComparer<'_> {
+impl VirtualTimeCompareOptions<'_> {
     /// Compares the scenario of each seed on all servers before the next seed.
     pub(super) fn fleet(
         &self,
@@ -81,7 +83,7 @@ impl VirtualTimeComparer<'_> {
             });
             self.skip_if_unsupported(outcome, &plan.name, server, results)?;
             for (behaviour, run, stage) in compared {
-                let case = RandomScenarioCase {
+                let case = VirtualTimeRandomJob {
                     seed,
                     server,
                     behaviour,
@@ -96,11 +98,11 @@ impl VirtualTimeComparer<'_> {
     /// Completes `run`. A difference is added to `kinds`, saved, and minimised if its kind is new.
     fn triage(
         &self,
-        case: RandomScenarioCase,
+        case: VirtualTimeRandomJob,
         scenario: &Value,
         mut run: ConformRun,
         compared: &DistributionComparison,
-        kinds: &mut Vec<MismatchGroup>,
+        kinds: &mut Vec<ScenariosByMismatchKind>,
     ) -> Result<ConformRun, Failure> {
         let (seed, label) = (case.seed, run.agreement.label.clone());
         let Some(first) = compared.differences().next() else {
@@ -113,15 +115,16 @@ impl VirtualTimeComparer<'_> {
             return Ok(run);
         };
         let key = (&first.kind, &label, case.behaviour.name);
-        let is_same =
-            |known: &&mut MismatchGroup| (&known.kind, &known.label, known.behaviour) == key;
+        let is_same = |known: &&mut ScenariosByMismatchKind| {
+            (&known.kind, &known.label, known.behaviour) == key
+        };
         let mut scenario = scenario.clone();
         if let Some(known) = kinds.iter_mut().find(is_same) {
             known.seeds.push(seed);
         } else {
             let test = GroupSequentialTest::screening().at_most(compared.real_runs);
             scenario = self.minimise(case, scenario, &first.kind, test, &mut run)?;
-            kinds.push(MismatchGroup {
+            kinds.push(ScenariosByMismatchKind {
                 kind: first.kind.clone(),
                 label: label.clone(),
                 behaviour: case.behaviour.name,
@@ -139,7 +142,7 @@ impl VirtualTimeComparer<'_> {
                 real.seeds.start,
             )
         };
-        let mut smallest = MinimalScenario {
+        let mut smallest = MinimisedMismatchScenario {
             stories: catch(|| format!("while running {}", name(seed)), stories)?,
             scenario,
             file: None,
@@ -163,7 +166,7 @@ impl VirtualTimeComparer<'_> {
     /// comparison in `best`.
     fn minimise(
         &self,
-        case: RandomScenarioCase,
+        case: VirtualTimeRandomJob,
         scenario: Value,
         kind: &str,
         test: GroupSequentialTest,

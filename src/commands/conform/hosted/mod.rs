@@ -6,9 +6,9 @@ mod fleet;
 mod runs;
 mod servers;
 
-pub use defects::DefectDetection;
-pub use fleet::MismatchGroup;
-pub use servers::VirtualTimeBinaries;
+pub use defects::InjectedDefectResult;
+pub use fleet::ScenariosByMismatchKind;
+pub use servers::VirtualTimeServerBinaries;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,14 +23,14 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
 use super::list::LiveUnsupportedFeature;
-use super::repeated::RepeatedRunComparison;
+use super::repeated::LiveVsModelStatistics;
 use super::report::ConformResults;
 use super::scenarios::load_selected;
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::Output;
 use crate::panic::catch;
-use runs::ScenarioOnRealServer;
+use runs::CachedRealServerRuns;
 
 const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
 
@@ -38,9 +38,9 @@ const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
 const SEEDS: u64 = 1_000;
 
 /// The options that all comparisons of one command share.
-struct VirtualTimeComparer<'a> {
+struct VirtualTimeCompareOptions<'a> {
     arguments: &'a Arguments,
-    servers: &'a VirtualTimeBinaries,
+    servers: &'a VirtualTimeServerBinaries,
     /// The values of `--behaviour`.
     forced: &'a [&'static Behaviour],
     seeds: Range<u64>,
@@ -52,11 +52,11 @@ struct VirtualTimeComparer<'a> {
 /// If a scenario or an option is invalid.
 pub fn run(
     arguments: &Arguments,
-    servers: &VirtualTimeBinaries,
+    servers: &VirtualTimeServerBinaries,
     forced: &[&'static Behaviour],
     out: &Output,
 ) -> Result<ConformResults, Failure> {
-    let comparisons = VirtualTimeComparer {
+    let comparisons = VirtualTimeCompareOptions {
         arguments,
         servers,
         forced,
@@ -88,7 +88,7 @@ fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
     Ok(seeds.0.clone())
 }
 
-impl VirtualTimeComparer<'_> {
+impl VirtualTimeCompareOptions<'_> {
     /// Returns the behaviours that a server is compared with.
     fn behaviours(&self, server: usize) -> Vec<&'static Behaviour> {
         match self.forced {
@@ -166,15 +166,15 @@ impl VirtualTimeComparer<'_> {
                 run.findings = judge_findings_by_runs(&report, plan, trial.real.executed());
             }
             if arguments.repeat > 1 {
-                results.together.push(RepeatedRunComparison::of(&run));
+                results.together.push(LiveVsModelStatistics::of(&run));
             }
             results.runs.push(run);
         }
         Ok(())
     }
 
-    fn trial(&self, server: usize, plan: &Plan) -> Result<ScenarioOnRealServer<'_>, Failure> {
+    fn trial(&self, server: usize, plan: &Plan) -> Result<CachedRealServerRuns<'_>, Failure> {
         let jobs = usize::from(self.arguments.jobs);
-        ScenarioOnRealServer::new(self.servers, server, plan, self.seeds.clone(), jobs)
+        CachedRealServerRuns::new(self.servers, server, plan, self.seeds.clone(), jobs)
     }
 }

@@ -7,14 +7,14 @@ use rebound_conform::ModelAgreement;
 use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
 use rebound_conform::virtual_time::{
-    DistributionComparison, ModelVsRealPlan, RunMetrics, SeededRunProvider,
+    ComparedRunMetrics, DistributionComparison, ModelVsRealPlan, RunMetricsSource,
 };
 use rebound_sim::results::{CheckId, can_judge};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::servers::VirtualTimeBinaries;
+use super::servers::VirtualTimeServerBinaries;
 use crate::commands::conform::list::LiveUnsupportedFeature;
 use crate::commands::conform::report::ConformRun;
 use crate::exit::{Exit, Failure};
@@ -27,20 +27,20 @@ pub struct LazySeedRuns {
     pub behaviour: &'static Behaviour,
     pub seeds: Range<u64>,
     jobs: usize,
-    runs: Vec<RunMetrics>,
+    runs: Vec<ComparedRunMetrics>,
 }
 
 impl LazySeedRuns {
     /// Returns all runs so far.
-    pub fn executed(&self) -> &[RunMetrics] {
+    pub fn executed(&self) -> &[ComparedRunMetrics] {
         &self.runs
     }
 }
 
-impl SeededRunProvider for LazySeedRuns {
+impl RunMetricsSource for LazySeedRuns {
     type Error = Failure;
 
-    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Failure> {
+    fn first(&mut self, count: usize) -> Result<&[ComparedRunMetrics], Failure> {
         let (plan, behaviour) = (&self.plan, self.behaviour);
         let end = self.seeds.start.saturating_add(count as u64);
         let seeds = self.seeds.start + self.runs.len() as u64..end.min(self.seeds.end);
@@ -63,24 +63,24 @@ impl SeededRunProvider for LazySeedRuns {
 }
 
 /// One scenario on one server, whose runs serve any number of comparisons.
-pub struct ScenarioOnRealServer<'a> {
+pub struct CachedRealServerRuns<'a> {
     pub binary: &'a ServerBinary,
     pub real: LazySeedRuns,
     left_out: Vec<LiveUnsupportedFeature>,
 }
 
-impl<'a> ScenarioOnRealServer<'a> {
+impl<'a> CachedRealServerRuns<'a> {
     /// Prepares `plan` for the binary with the index `server`.
     ///
     /// # Errors
     /// If the model cannot run the scenario as real servers do.
     pub fn new(
-        servers: &'a VirtualTimeBinaries,
+        servers: &'a VirtualTimeServerBinaries,
         server: usize,
         plan: &Plan,
         seeds: Range<u64>,
         jobs: usize,
-    ) -> Result<ScenarioOnRealServer<'a>, Failure> {
+    ) -> Result<CachedRealServerRuns<'a>, Failure> {
         let (binary, mut plan) = (&servers.binaries[server], plan.clone());
         let (behaviour, left_out) = servers.assign(server, &mut plan)?;
         let cannot = |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
@@ -91,7 +91,7 @@ impl<'a> ScenarioOnRealServer<'a> {
             jobs,
             runs: Vec::new(),
         };
-        Ok(ScenarioOnRealServer {
+        Ok(CachedRealServerRuns {
             binary,
             real,
             left_out,

@@ -17,7 +17,7 @@ use crate::output::print_message;
 type BinaryAssignment = (usize, Vec<(String, usize)>);
 
 /// The values of `--server`, all of which can run in virtual time.
-pub struct VirtualTimeBinaries {
+pub struct VirtualTimeServerBinaries {
     pub(super) binaries: Vec<ServerBinary>,
     /// The paths as given. A server takes its mode from its file name, so links are not resolved.
     programs: Vec<PathBuf>,
@@ -25,7 +25,7 @@ pub struct VirtualTimeBinaries {
     probed: RefCell<BTreeMap<BinaryAssignment, &'static Behaviour>>,
 }
 
-impl VirtualTimeBinaries {
+impl VirtualTimeServerBinaries {
     /// Checks that `binaries`, which were found at `paths`, can run in virtual time.
     ///
     /// # Errors
@@ -33,9 +33,9 @@ impl VirtualTimeBinaries {
     pub fn probe(
         paths: &[PathBuf],
         binaries: &[ServerBinary],
-    ) -> Result<VirtualTimeBinaries, Failure> {
+    ) -> Result<VirtualTimeServerBinaries, Failure> {
         let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
-        let servers = VirtualTimeBinaries {
+        let servers = VirtualTimeServerBinaries {
             binaries: binaries.to_vec(),
             programs: paths.iter().map(absolute).collect(),
             probed: RefCell::default(),

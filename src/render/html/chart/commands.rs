@@ -6,7 +6,7 @@ use super::time_series::draw_series;
 use crate::render::html::svg::{Svg, TextAnchor, text_width};
 
 /// The data of the chart.
-pub struct CommandRates<'a> {
+pub struct ServedAndFailedRates<'a> {
     /// Commands served per second, for each time bin.
     pub served: &'a [f64],
     /// Commands failed per second, for each time bin.
@@ -35,7 +35,7 @@ const NAME: f64 = 34.0;
 const LABEL_WIDTH: f64 = 44.0;
 
 /// Draws the chart. Failures are often rare, so they have a plot and a scale of their own.
-pub fn command_rates(of: &CommandRates<'_>, width: ChartWidth) -> Svg {
+pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
     let right = width.units() - 4.0;
     let plots = [
         ("served", of.served, of.scale.served, 72.0),

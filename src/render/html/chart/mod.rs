@@ -18,12 +18,12 @@ use super::table::Table;
 use super::{Markup, markup};
 
 pub use axis::{AxisUnit, label};
-pub use commands::{CommandRateScale, CommandRates, command_rates};
+pub use commands::{CommandRateScale, ServedAndFailedRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};
 pub use share::{BarSegment, share_bar};
-pub use time_series::{TimeSeries, time_series};
+pub use time_series::{TimeSeriesChartData, time_series};
 
 /// The two widths at which a chart is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
@@ -51,7 +51,7 @@ impl ChartWidth {
 }
 
 /// The text and data that surround a chart.
-pub struct ChartAnnotations<'a> {
+pub struct ChartTitleAndCaption<'a> {
     /// The chart's title.
     pub name: &'a str,
     /// The explanation after the title.
@@ -64,7 +64,7 @@ pub struct ChartAnnotations<'a> {
 }
 
 /// Renders a figure with its chart at both widths. CSS shows the one that fits.
-pub fn figure(of: &ChartAnnotations<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) -> Markup {
+pub fn figure(of: &ChartTitleAndCaption<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) -> Markup {
     let chart = |width: ChartWidth| {
         let (svg, attributes) = draw(width);
         let attributes = markup!(" class=\"chart {}\"{}", width.class(), attributes);

@@ -4,7 +4,7 @@ use super::axis::{self, AxisUnit};
 use crate::render::html::svg::{Svg, TextAnchor, coordinate};
 
 /// The data of a time-series chart.
-pub struct TimeSeries<'a> {
+pub struct TimeSeriesChartData<'a> {
     /// One value per time bin.
     pub values: &'a [f64],
     /// The duration of a bin, in nanoseconds.
@@ -21,7 +21,7 @@ const PLOT: f64 = 84.0;
 const LEFT: f64 = 46.0;
 
 /// Draws the chart at panel size.
-pub fn time_series(of: &TimeSeries<'_>) -> Svg {
+pub fn time_series(of: &TimeSeriesChartData<'_>) -> Svg {
     let floor = TOP + PLOT;
     let right = WIDTH - 4.0;
     let mut svg = Svg::new(WIDTH, floor + 24.0);

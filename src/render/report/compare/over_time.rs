@@ -1,9 +1,9 @@
 //! The "Over time" section of a comparison: one small chart per behaviour, on shared scales.
 
-use rebound_batch::compare::{CommandTimeSeries, ScenarioComparison};
+use rebound_batch::compare::{RedirectPostponeTimeSeries, ScenarioComparison};
 use strum::{IntoStaticStr, VariantArray};
 
-use crate::render::html::chart::{AxisUnit, TimeSeries, label, time_series};
+use crate::render::html::chart::{AxisUnit, TimeSeriesChartData, label, time_series};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
@@ -28,7 +28,7 @@ impl TimeSeriesMetric {
     }
 
     /// Returns the mean per run for each time bin.
-    fn values(self, course: &CommandTimeSeries) -> Vec<f64> {
+    fn values(self, course: &RedirectPostponeTimeSeries) -> Vec<f64> {
         let (sums, scale) = match self {
             TimeSeriesMetric::Redirects => (&course.redirects, 1e9),
             TimeSeriesMetric::Postponed => (&course.postponed_ns, 1.0),
@@ -47,7 +47,7 @@ impl TimeSeriesMetric {
 
 /// Renders the section, with one row of charts per measure.
 pub fn panels(scenario: &ScenarioComparison) -> Markup {
-    let activities: Vec<(&str, &CommandTimeSeries)> = scenario
+    let activities: Vec<(&str, &RedirectPostponeTimeSeries)> = scenario
         .behaviours
         .iter()
         .filter_map(|column| Some((column.behaviour.as_str(), column.course.as_ref()?)))
@@ -72,7 +72,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
 fn row(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
-    activities: &[(&str, &CommandTimeSeries)],
+    activities: &[(&str, &RedirectPostponeTimeSeries)],
 ) -> Markup {
     let values: Vec<Vec<f64>> = activities
         .iter()
@@ -86,7 +86,7 @@ fn row(
     }
     html.push(markup!("<div class=\"panels\">\n"));
     for ((name, course), values) in activities.iter().zip(&values) {
-        let chart = time_series(&TimeSeries {
+        let chart = time_series(&TimeSeriesChartData {
             values,
             step_ns: course.bin_ns.max(1),
             max,
@@ -119,7 +119,7 @@ fn row(
 fn table(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
-    activities: &[(&str, &CommandTimeSeries)],
+    activities: &[(&str, &RedirectPostponeTimeSeries)],
     values: &[Vec<f64>],
 ) -> Table {
     let title = format!("{}: {}", scenario.scenario, measure.label().to_lowercase());
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn sums_become_rates_of_a_run() {
-        let course = CommandTimeSeries {
+        let course = RedirectPostponeTimeSeries {
             bin_ns: 1 << 27,
             covered_ns: vec![2_000_000_000, 500_000_000, 0],
             redirects: vec![4, 1, 0],

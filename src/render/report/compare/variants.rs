@@ -4,7 +4,7 @@ use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::report::assets;
-use crate::render::report::commands_over_time::{self, CommandRateFigure};
+use crate::render::report::commands_over_time::{self, CommandRateChartInput};
 use crate::render::text::comparison::rows::ComparisonRow;
 use crate::render::text::comparison::variants::{
     HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, rows, title,
@@ -17,7 +17,7 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
     let caveats = caveats(report, variants);
     let activities = (report.scenarios.iter().zip(&variants.rows).zip(&rows)).filter_map(
         |((scenario, variant), row)| {
-            Some(CommandRateFigure {
+            Some(CommandRateChartInput {
                 name: &row.label,
                 activity: scenario.behaviours.first()?.course.as_ref()?,
                 steps: &variant.steps,

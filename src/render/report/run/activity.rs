@@ -1,13 +1,13 @@
 //! Collects served and failed command counts and step times for the chart in a run's report.
 
-use rebound_batch::compare::{CommandTimeSeries, ExecutedTimelineStep};
+use rebound_batch::compare::{ExecutedTimelineStep, RedirectPostponeTimeSeries};
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{RunReport, TimeBins};
 use rebound_sim::trace::{Event, Record, Sink};
 
 use crate::render::html::Markup;
-use crate::render::report::commands_over_time::{self, CommandRateFigure};
+use crate::render::report::commands_over_time::{self, CommandRateChartInput};
 
 const MAX_BINS: usize = 256;
 
@@ -52,14 +52,14 @@ impl CommandRateCollector {
             let step = report.steps.get(*index)?;
             Some(ExecutedTimelineStep::new(*index, &step.action, at.nanos()))
         });
-        commands_over_time::section(&[CommandRateFigure {
+        commands_over_time::section(&[CommandRateChartInput {
             name: "All clients",
-            activity: &CommandTimeSeries {
+            activity: &RedirectPostponeTimeSeries {
                 bin_ns: covered.width_ns(),
                 covered_ns: covered.sums().to_vec(),
                 served,
                 failed,
-                ..CommandTimeSeries::default()
+                ..RedirectPostponeTimeSeries::default()
             },
             steps: &steps.collect::<Vec<_>>(),
         }])

@@ -19,7 +19,7 @@ use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
 use super::baseline;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
-    self, SummaryFigures, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
+    self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
 
 /// Renders the page.
@@ -91,7 +91,7 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
     let mut facts = vec![("events", text(format::events(report)))];
-    let totals = SummaryFigures::of_run(report).named().into_iter();
+    let totals = RunOrSweepMetrics::of_run(report).named().into_iter();
     facts.extend(totals.map(|(name, value)| (name, text(value))));
     facts.extend([
         (

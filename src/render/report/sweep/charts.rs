@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::summary::replay_line;
 use crate::render::html::chart::{
-    AxisUnit, BarSegment, ChartAnnotations, HeatMapData, HistogramAxes, HistogramBin,
+    AxisUnit, BarSegment, ChartTitleAndCaption, HeatMapData, HistogramAxes, HistogramBin,
     HistogramSeries, figure, heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -128,7 +128,7 @@ fn histogram_figure(
         columns: columns.clone(),
     });
     let series: Vec<HistogramSeries<'_>> = series.collect();
-    let frame = ChartAnnotations {
+    let frame = ChartTitleAndCaption {
         name,
         caption: markup!("{} {}", caption, legend),
         table: &table,
@@ -253,7 +253,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         each,
         which_seed
     );
-    let frame = ChartAnnotations {
+    let frame = ChartTitleAndCaption {
         name: "Redirects by seed and time",
         caption,
         table: &table,

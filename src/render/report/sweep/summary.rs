@@ -6,7 +6,7 @@ use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::format::{
-    SummaryFigures, abridged, grouped, not_judged, share, unvalidated,
+    RunOrSweepMetrics, abridged, grouped, not_judged, share, unvalidated,
 };
 use crate::render::text::summary::{SummaryOpening, step_count};
 
@@ -60,7 +60,7 @@ fn requested_seeds(report: &SweepReport) -> u64 {
 pub fn facts(report: &SweepReport) -> Markup {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
-    let totals = SummaryFigures::of_sweep(report).named().into_iter();
+    let totals = RunOrSweepMetrics::of_sweep(report).named().into_iter();
     let mut facts: Vec<_> = totals.map(|(name, value)| (name, text(value))).collect();
     facts.extend([
         (

@@ -6,7 +6,7 @@ use rebound_batch::compare::{
     BehaviourResults, DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison,
 };
 
-use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
+use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport};
 
 use crate::render::text::format::{grouped, share, short_span};
 
@@ -149,7 +149,7 @@ fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
 fn service(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
-    type LatencyGetter = fn(&LatencyOutageReport) -> u64;
+    type LatencyGetter = fn(&LatencyAndOutageReport) -> u64;
     let latencies: [(&str, LatencyGetter); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
         ("latency, p99", |service| service.latency.p99_ns),
@@ -157,7 +157,7 @@ fn service(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
         ("latency, max", |service| service.latency.max_ns),
     ];
     let outage: (&str, LatencyGetter) = ("outage, max", |service| service.longest_outage_ns);
-    type ReadOrWriteGetter = fn(&ClientGroupReport) -> &LatencyOutageReport;
+    type ReadOrWriteGetter = fn(&ClientGroupReport) -> &LatencyAndOutageReport;
     let kinds: [(&str, ReadOrWriteGetter); 2] = [
         ("read", |group| &group.reads),
         ("write", |group| &group.writes),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    CompareReport, Metric, SuggestedChange, VariantComparison, VariantMetricStats,
+    CompareReport, Metric, SuggestedScenarioChange, VariantComparison, VariantMetricStats,
     VariantMetricVerdict, VariantSummary,
 };
 use rebound_sim::scenario::{scenario_arguments, shell_word};
@@ -91,7 +91,7 @@ fn cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
 }
 
 /// Returns the label and the edits of the best suggestion, if one is recommended.
-pub fn best(variants: &VariantComparison) -> Option<(&str, &SuggestedChange)> {
+pub fn best(variants: &VariantComparison) -> Option<(&str, &SuggestedScenarioChange)> {
     let row = variants.rows.get(1)?;
     let change = row.change.as_ref().filter(|change| change.recommended)?;
     Some((&row.label, change))
@@ -168,7 +168,7 @@ pub fn discarded(variants: &VariantComparison) -> Vec<String> {
 /// Returns the instructions that apply `change`: sentences, each with the lines to copy.
 pub fn instructions(
     report: &CompareReport,
-    change: &SuggestedChange,
+    change: &SuggestedScenarioChange,
 ) -> Vec<(String, Vec<String>)> {
     // From the end, so that an edit does not shift the indices of those that remain.
     let edits = change.timeline.iter().rev().map(|edit| {

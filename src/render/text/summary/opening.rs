@@ -9,7 +9,7 @@ use rebound_sim::results::{
     StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
 
-use crate::render::text::format::{SummaryFigures, count, counts, grouped, share, short_span};
+use crate::render::text::format::{RunOrSweepMetrics, count, counts, grouped, share, short_span};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -37,8 +37,8 @@ impl SummaryOpening {
             );
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
-        let totals = ClientImpactFigures {
-            figures: SummaryFigures::of_run(report),
+        let totals = ClientImpactMetrics {
+            figures: RunOrSweepMetrics::of_run(report),
             groups: &report.groups,
             findings: &report.findings_total,
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
@@ -71,8 +71,8 @@ impl SummaryOpening {
         let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
-        let totals = ClientImpactFigures {
-            figures: SummaryFigures::of_sweep(report),
+        let totals = ClientImpactMetrics {
+            figures: RunOrSweepMetrics::of_sweep(report),
             groups: &report.groups,
             findings: &report.findings,
             longest_chain: None,
@@ -186,8 +186,8 @@ pub fn step_count(step: &StepSweepSummary) -> String {
 }
 
 /// The results of a run or a sweep from which its impact is described.
-struct ClientImpactFigures<'a> {
-    figures: SummaryFigures<'a>,
+struct ClientImpactMetrics<'a> {
+    figures: RunOrSweepMetrics<'a>,
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
     /// The finding with the most redirects.
@@ -197,7 +197,7 @@ struct ClientImpactFigures<'a> {
     is_complete: bool,
 }
 
-impl ClientImpactFigures<'_> {
+impl ClientImpactMetrics<'_> {
     fn impact(&self) -> String {
         let (commands, writes) = (self.figures.commands, self.figures.writes);
         if self.figures.clients.total == 0 {

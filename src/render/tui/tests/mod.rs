@@ -15,7 +15,7 @@ use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 use super::app::{LoopControl, TracePaneMode, TuiApp};
 use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
-use super::recording::{Recording, RecordingWindow};
+use super::recording::{RecordedTraceWindow, Recording};
 use super::text::Palette;
 use super::{press, view};
 
@@ -35,8 +35,8 @@ fn case(scenario: &str) -> RunSpec {
     }
 }
 
-fn until(millis: u64) -> RecordingWindow {
-    RecordingWindow {
+fn until(millis: u64) -> RecordedTraceWindow {
+    RecordedTraceWindow {
         from: Time::ZERO,
         until: Time(millis * 1_000_000),
     }
@@ -148,7 +148,7 @@ fn every_position_has_the_state_of_the_run() {
 fn a_window_starts_with_the_preceding_state() {
     let case = case("handover-slow.json");
     let whole = Recording::new(&case, until(1_320)).expect("no panic");
-    let window = RecordingWindow {
+    let window = RecordedTraceWindow {
         from: Time(1_300_000_000),
         ..until(1_320)
     };

@@ -19,8 +19,8 @@ fn found(app: &TuiApp<'_>) -> (CheckId, String, String) {
     (finding.check, client, Time(finding.shows_at()).to_string())
 }
 
-fn whole() -> RecordingWindow {
-    RecordingWindow {
+fn whole() -> RecordedTraceWindow {
+    RecordedTraceWindow {
         from: Time::ZERO,
         until: Time::NEVER,
     }

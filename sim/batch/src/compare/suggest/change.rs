@@ -5,13 +5,13 @@ use std::sync::Arc;
 use rebound_sim::scenario::{ScenarioOverride, parse};
 use serde_json::Value;
 
-use crate::compare::variants::{ScenarioVariant, SuggestedChange, TimelineStepEdit};
+use crate::compare::variants::{ScenarioVariant, SuggestedScenarioChange, TimelineStepEdit};
 
 /// A change that may help, with its short name.
 #[derive(Clone, Debug)]
 pub(super) struct CandidateChange {
     pub label: String,
-    pub change: SuggestedChange,
+    pub change: SuggestedScenarioChange,
 }
 
 impl CandidateChange {
@@ -24,7 +24,7 @@ impl CandidateChange {
     ) -> CandidateChange {
         CandidateChange {
             label: label.to_owned(),
-            change: SuggestedChange {
+            change: SuggestedScenarioChange {
                 description: description.to_owned(),
                 cost: cost.to_owned(),
                 recommended: false,
@@ -57,7 +57,7 @@ impl CandidateChange {
         }
         Some(CandidateChange {
             label: format!("{} and {}", self.label, other.label),
-            change: SuggestedChange {
+            change: SuggestedScenarioChange {
                 description: format!("{} {}", ours.description, theirs.description),
                 cost: format!("{} {}", ours.cost, theirs.cost),
                 recommended: false,

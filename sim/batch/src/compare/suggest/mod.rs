@@ -57,7 +57,7 @@ struct RankedSuggestion {
 }
 
 /// The state of [`suggest`] after the baseline has run.
-struct SuggestionSearcher {
+struct ScenarioChangeSearch {
     pool: Pool,
     baseline: RunsBySeed,
     discarded: Vec<DiscardedSuggestion>,
@@ -79,7 +79,7 @@ pub fn suggest(
     let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
     let before = tally(baseline, &runs);
     let first_row = before.report(None);
-    let mut search = SuggestionSearcher {
+    let mut search = ScenarioChangeSearch {
         pool,
         baseline: runs,
         discarded: Vec::new(),
@@ -182,7 +182,7 @@ impl SuggestionTrial {
     }
 }
 
-impl SuggestionSearcher {
+impl ScenarioChangeSearch {
     fn discard(&mut self, label: &str, reason: &str) {
         self.discarded.push(DiscardedSuggestion {
             label: label.to_owned(),

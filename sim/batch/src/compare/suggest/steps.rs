@@ -31,7 +31,7 @@ const PAUSE_COST: &str = "Writes to the old primary block until its clients move
 const HAND_OVER_COST: &str = "Writes pause until the replica has caught up.";
 
 /// An action that is inserted before a step.
-struct SuggestedPreparation {
+struct ActionInsertedBeforeStep {
     action: Value,
     /// The time until the next action.
     duration: Duration,
@@ -39,18 +39,18 @@ struct SuggestedPreparation {
     demotes: Option<String>,
 }
 
-impl SuggestedPreparation {
-    fn new(action: Value, duration: Duration) -> SuggestedPreparation {
-        SuggestedPreparation {
+impl ActionInsertedBeforeStep {
+    fn new(action: Value, duration: Duration) -> ActionInsertedBeforeStep {
+        ActionInsertedBeforeStep {
             action,
             duration,
             demotes: None,
         }
     }
 
-    fn until_demoted(self, node: &str) -> SuggestedPreparation {
+    fn until_demoted(self, node: &str) -> ActionInsertedBeforeStep {
         let demotes = Some(node.to_owned());
-        SuggestedPreparation { demotes, ..self }
+        ActionInsertedBeforeStep { demotes, ..self }
     }
 }
 
@@ -58,8 +58,8 @@ fn command(node: &str, text: &str) -> Value {
     json!({"command": {"node": node, "run": [text]}})
 }
 
-fn pause(node: &str) -> SuggestedPreparation {
-    SuggestedPreparation::new(command(node, PAUSE), CATCH_UP)
+fn pause(node: &str) -> ActionInsertedBeforeStep {
+    ActionInsertedBeforeStep::new(command(node, PAUSE), CATCH_UP)
 }
 
 /// Returns the position of the step's first command that starts with `prefix`, and its words in
@@ -158,7 +158,7 @@ impl TimelineJson<'_> {
     /// A step with a fixed time keeps it, since later steps rely on it, and the actions run
     /// earlier. Otherwise the first action takes the step's trigger, and the rest follow in
     /// sequence.
-    fn precede(&self, index: usize, actions: Vec<SuggestedPreparation>) -> TimelineStepEdit {
+    fn precede(&self, index: usize, actions: Vec<ActionInsertedBeforeStep>) -> TimelineStepEdit {
         let original = &self.steps[index];
         let mut steps = Vec::new();
         if let Some(at) = fixed_time(original) {
@@ -166,7 +166,7 @@ impl TimelineJson<'_> {
             // An early step leaves less room, and its clients need time to connect.
             let room = lead.min(at.as_nanos() / 2);
             let mut time = at.as_nanos() - room;
-            for SuggestedPreparation {
+            for ActionInsertedBeforeStep {
                 action, duration, ..
             } in actions
             {
@@ -317,7 +317,7 @@ impl TimelineJson<'_> {
     fn before_stops(
         &self,
         (label, description, cost): (&str, &str, &str),
-        actions: impl Fn(&str, &str) -> Vec<SuggestedPreparation>,
+        actions: impl Fn(&str, &str) -> Vec<ActionInsertedBeforeStep>,
     ) -> Option<CandidateChange> {
         let is_monitored = |node| (self.plan.sentinel.as_ref()).is_none_or(|it| it.primary == node);
         let stops = self.primary_stops().into_iter();
@@ -334,7 +334,7 @@ impl TimelineJson<'_> {
         let text = ("fail over before stopping", description, HAND_OVER_COST);
         self.before_stops(text, |primary, replica| {
             let failover = command(replica, "CLUSTER FAILOVER");
-            vec![SuggestedPreparation::new(failover, PROMOTION).until_demoted(primary)]
+            vec![ActionInsertedBeforeStep::new(failover, PROMOTION).until_demoted(primary)]
         })
     }
 
@@ -345,8 +345,8 @@ impl TimelineJson<'_> {
         self.before_stops(text, |primary, _| {
             let failover = command(primary, "FAILOVER TIMEOUT 5000");
             vec![
-                SuggestedPreparation::new(failover, PROMOTION),
-                SuggestedPreparation::new(command(primary, "CONFIG REWRITE"), CATCH_UP),
+                ActionInsertedBeforeStep::new(failover, PROMOTION),
+                ActionInsertedBeforeStep::new(command(primary, "CONFIG REWRITE"), CATCH_UP),
             ]
         })
     }
@@ -354,8 +354,9 @@ impl TimelineJson<'_> {
     fn hand_over_by_sentinel(&self, coordinates: bool) -> Vec<CandidateChange> {
         let service = self.plan.written["sentinel"]["service"].as_str();
         let classic = format!("SENTINEL FAILOVER {}", service.unwrap_or(MONITORED));
-        let failover =
-            |text: &str, duration| SuggestedPreparation::new(command("sentinel/0", text), duration);
+        let failover = |text: &str, duration| {
+            ActionInsertedBeforeStep::new(command("sentinel/0", text), duration)
+        };
         let coordinated = self.before_stops(
             (
                 "coordinated failover first",

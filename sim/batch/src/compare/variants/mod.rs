@@ -19,7 +19,7 @@ use crate::memory_limit;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 pub use report::{
-    DiscardedSuggestion, ExecutedTimelineStep, SuggestedChange, SuggestionScreening,
+    DiscardedSuggestion, ExecutedTimelineStep, SuggestedScenarioChange, SuggestionScreening,
     TimelineStepEdit, VariantComparison, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 pub(super) use tally::{MIN_SEEDS, VariantTally};

@@ -36,7 +36,7 @@ pub struct VariantSummary {
     pub steps: Vec<ExecutedTimelineStep>,
     /// The change that `--suggest` made. Missing for the baseline and in other comparisons.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub change: Option<SuggestedChange>,
+    pub change: Option<SuggestedScenarioChange>,
 }
 
 impl VariantSummary {
@@ -114,7 +114,8 @@ impl ExecutedTimelineStep {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct SuggestedChange {
+#[serde(rename = "SuggestedChange")]
+pub struct SuggestedScenarioChange {
     /// The change, in a sentence.
     pub description: String,
     /// The cost that the runs do not measure, in a sentence.

@@ -11,7 +11,7 @@ use super::report::{
 use crate::compare::bootstrap::intervals;
 use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
-use crate::compare::table::{BehaviourComparison, signed};
+use crate::compare::table::{ComparisonAccumulator, signed};
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
@@ -23,7 +23,7 @@ const BOOTSTRAP_SEEDS: usize = 10;
 /// The runs of one variant.
 pub(in crate::compare) struct VariantTally<'a> {
     variant: &'a ScenarioVariant,
-    comparison: BehaviourComparison,
+    comparison: ComparisonAccumulator,
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<i64>>,
     /// The sum of the times at which each step ran, and the number of those runs.
@@ -35,7 +35,7 @@ impl<'a> VariantTally<'a> {
     pub fn new(variant: &'a ScenarioVariant) -> VariantTally<'a> {
         VariantTally {
             variant,
-            comparison: BehaviourComparison::new(&[variant.behaviour]),
+            comparison: ComparisonAccumulator::new(&[variant.behaviour]),
             values: vec![Vec::new(); Metric::ALL.len()],
             step_times: BTreeMap::new(),
             counts_lost_writes: true,

@@ -12,7 +12,7 @@ use super::point::{
 };
 
 /// The properties of a scenario that rule out coverage points.
-pub(crate) struct CoverageConstraints {
+pub(crate) struct CoverageReachabilityFacts {
     /// The run's behaviour and those of individual nodes.
     behaviours: Vec<&'static Behaviour>,
     primaries: usize,
@@ -24,10 +24,10 @@ pub(crate) struct CoverageConstraints {
     passwords: bool,
 }
 
-impl CoverageConstraints {
-    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> CoverageConstraints {
+impl CoverageReachabilityFacts {
+    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> CoverageReachabilityFacts {
         let own = plan.nodes.iter().filter_map(|node| node.behaviour);
-        CoverageConstraints {
+        CoverageReachabilityFacts {
             behaviours: own.chain([behaviour]).collect(),
             primaries: (plan.nodes.iter())
                 .filter(|node| node.replica_of.is_none())

@@ -10,28 +10,28 @@ mod sink;
 pub use report::{CoverageReport, UncoveredEvents};
 
 pub(crate) use abstract_state::{AbstractDeploymentState, AbstractStateSequence};
-pub(crate) use domain::CoverageConstraints;
+pub(crate) use domain::CoverageReachabilityFacts;
 pub(crate) use sink::CoverageSink;
 
 use point::{CoveragePoint, POINTS};
 
 /// The coverage points and abstract states of one run.
 pub(crate) struct RunCoverage {
-    pub points: Coverage,
+    pub points: CoveragePointSet,
     pub route: AbstractStateSequence,
 }
 
 /// A bit set of coverage points.
 #[derive(Clone, Debug)]
-pub(crate) struct Coverage(Vec<u64>);
+pub(crate) struct CoveragePointSet(Vec<u64>);
 
-impl Default for Coverage {
-    fn default() -> Coverage {
-        Coverage(vec![0; POINTS.div_ceil(64)])
+impl Default for CoveragePointSet {
+    fn default() -> CoveragePointSet {
+        CoveragePointSet(vec![0; POINTS.div_ceil(64)])
     }
 }
 
-impl Coverage {
+impl CoveragePointSet {
     #[inline]
     fn insert(&mut self, point: CoveragePoint) {
         self.0[point.0 / 64] |= 1 << (point.0 % 64);
@@ -42,7 +42,7 @@ impl Coverage {
     }
 
     /// Adds the points of a run, and returns whether any is new.
-    pub(crate) fn add(&mut self, run: &Coverage) -> bool {
+    pub(crate) fn add(&mut self, run: &CoveragePointSet) -> bool {
         let before = self.visited();
         for (own, other) in self.0.iter_mut().zip(&run.0) {
             *own |= other;

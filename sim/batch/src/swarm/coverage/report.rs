@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::point::{
     CommandRefusalKind, CoverageEventKind, CoverageMessage, CoveragePhase, ReceiverRole,
 };
-use super::{Coverage, CoverageConstraints};
+use super::{CoveragePointSet, CoverageReachabilityFacts};
 
 /// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,11 +39,11 @@ pub struct UncoveredEvents {
     pub what: Vec<String>,
 }
 
-impl Coverage {
+impl CoveragePointSet {
     /// Returns the report for a scenario with this domain.
     pub(crate) fn report(
         &self,
-        domain: &CoverageConstraints,
+        domain: &CoverageReachabilityFacts,
         seeds_without_new: u64,
     ) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();

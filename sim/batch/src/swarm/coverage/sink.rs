@@ -13,13 +13,13 @@ use super::point::{
     CommandReadWriteKind, CommandRefusalKind, CoverageEventKind, CoverageMessage,
     InFlightMessageKind, ReceiverRole,
 };
-use super::{Coverage, RunCoverage};
+use super::{CoveragePointSet, RunCoverage};
 
 pub(crate) struct CoverageSink<'p> {
     plan: &'p Plan,
     servers: AbstractStateTracker<'p>,
     in_flight: Vec<(ConnId, InFlightMessageKind)>,
-    points: Coverage,
+    points: CoveragePointSet,
     /// The time of the latest record. A message counts as in flight from the turn that sends it,
     /// although it leaves slightly later.
     now: Time,
@@ -31,7 +31,7 @@ impl<'p> CoverageSink<'p> {
             plan,
             servers: AbstractStateTracker::new(plan),
             in_flight: Vec::new(),
-            points: Coverage::default(),
+            points: CoveragePointSet::default(),
             now: Time::ZERO,
         }
     }

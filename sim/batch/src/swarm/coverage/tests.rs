@@ -29,7 +29,7 @@ fn runs_stay_within_the_domain() {
         let mut sink = CoverageSink::new(&plan);
         runner.run(seed, &mut sink);
         let visited = sink.visited().points;
-        let domain = CoverageConstraints::new(&plan, behaviour);
+        let domain = CoverageReachabilityFacts::new(&plan, behaviour);
         let points: BTreeSet<CoveragePoint> = domain.points().collect();
         let unknown = names
             .keys()

@@ -32,14 +32,14 @@ pub struct LiveNetworkFaults {
 }
 
 /// Keeps a connection registered, so that it can be reset, until this is dropped.
-pub struct ConnectionGuard<'a> {
+pub struct ResetRegistrationGuard<'a> {
     paths: &'a LiveNetworkFaults,
     number: u64,
     /// Notified when the connection is reset.
     pub reset: Rc<Notify>,
 }
 
-impl Drop for ConnectionGuard<'_> {
+impl Drop for ResetRegistrationGuard<'_> {
     fn drop(&mut self) {
         self.paths
             .links
@@ -121,7 +121,7 @@ impl LiveNetworkFaults {
     }
 
     /// Registers an open connection.
-    pub fn open(&self, from: HostId, to: HostId) -> ConnectionGuard<'_> {
+    pub fn open(&self, from: HostId, to: HostId) -> ResetRegistrationGuard<'_> {
         let number = self.number();
         let reset = Rc::new(Notify::new());
         self.links.borrow_mut().push(ResettableConnection {
@@ -129,7 +129,7 @@ impl LiveNetworkFaults {
             ends: (from, to),
             reset: reset.clone(),
         });
-        ConnectionGuard {
+        ResetRegistrationGuard {
             paths: self,
             number,
             reset,

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, POLL};
-use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
-use crate::observe::containment::{ModelObservationTable, TimeToMilestone};
+use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, POLL};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference, observation};
+use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
@@ -68,8 +68,8 @@ pub fn compare_distributions(
 /// A history with its milestones indexed by description.
 struct IndexedClusterHistory<'a> {
     history: &'a ClusterHistory,
-    keyed: Vec<(String, &'a ClusterMilestone)>,
-    at: BTreeMap<String, &'a ClusterMilestone>,
+    keyed: Vec<(String, &'a ClusterNodeEvent)>,
+    at: BTreeMap<String, &'a ClusterNodeEvent>,
 }
 
 /// The recorded runs, or the model's.
@@ -92,8 +92,7 @@ impl IndexedClusterHistory<'_> {
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
-    let in_model =
-        ModelObservationTable::with_values(model.iter().map(IndexedClusterHistory::events));
+    let in_model = ModelValuesByFact::with_values(model.iter().map(IndexedClusterHistory::events));
     let differences = recorded.iter().flat_map(|run| {
         let slack = run.history.late + POLL + DELAYED_ACK;
         let is_due = |latest| latest + slack < run.history.end;
@@ -125,7 +124,7 @@ fn compare_frequencies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Com
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
-fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Millis) -> Millis {
+fn order_tolerance(one: &ClusterNodeEvent, other: &ClusterNodeEvent, late: Millis) -> Millis {
     match (one.is_logged(), other.is_logged()) {
         (true, true) if one.node == other.node => LOG_RESOLUTION,
         (true, true) => DELAYED_ACK + late,
@@ -185,12 +184,12 @@ fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
 fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
     let mut phases = Vec::new();
     for (index, (then, later)) in run.keyed.iter().enumerate() {
-        let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
+        let since = |cause: &dyn Fn(&ClusterNodeEvent) -> bool| {
             let before = run.keyed[..index].iter().rev();
             let mut before = before.map(|(_, milestone)| *milestone);
             before.find(|milestone| cause(milestone)).map(|m| m.at)
         };
-        let here = |milestone: &ClusterMilestone| milestone.node == later.node;
+        let here = |milestone: &ClusterNodeEvent| milestone.node == later.node;
         let (from, slack) = match &later.what {
             ClusterMilestoneKind::Suspects(_) => (Some(0.0), POLL),
             ClusterMilestoneKind::Fails(peer) => (
@@ -337,9 +336,8 @@ fn compare_value(
     run: &IndexedClusterHistory<'_>,
     model: IndexedRuns<'_>,
     of: impl Fn(&IndexedClusterHistory<'_>) -> String,
-) -> Option<ModelDifference> {
-    let in_model =
-        ModelObservationTable::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
+) -> Option<ModelVsRecordingMismatch> {
+    let in_model = ModelValuesByFact::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
     in_model.value_difference(run.history.end, format!("{what}{}", of(run)))
 }
 

@@ -25,7 +25,7 @@ pub struct ClusterHistory {
     /// Each node, with its initial primary if it is a replica.
     pub nodes: BTreeMap<String, Option<String>>,
     /// The events at the nodes, in time order.
-    pub milestones: Vec<ClusterMilestone>,
+    pub milestones: Vec<ClusterNodeEvent>,
     /// Each reply to `CLUSTER FAILOVER`, as (node, reply).
     pub replies: Vec<(String, String)>,
     /// The kinds of reply that clients received, as (node, description such as `SET: MOVED`).
@@ -38,7 +38,7 @@ pub struct ClusterHistory {
 
 /// An event at a cluster node.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ClusterMilestone {
+pub struct ClusterNodeEvent {
     /// Milliseconds since the first action.
     pub at: Millis,
     /// The node's name.
@@ -103,7 +103,7 @@ pub enum ClusterMilestoneKind {
     Learns(String),
 }
 
-impl ClusterMilestone {
+impl ClusterNodeEvent {
     /// Describes the milestone without its times. An election is numbered by its position in
     /// `epochs`, because a real cluster may start at any epoch.
     fn key(&self, epochs: &BTreeSet<u64>) -> String {
@@ -261,7 +261,7 @@ impl ClusterHistory {
     /// Returns whether a milestone depends only on network timing: the vote of the primary that is
     /// being replaced. Linux may delay the request until that primary knows the result, and no
     /// majority needs its vote.
-    fn is_timing_dependent(&self, milestone: &ClusterMilestone) -> bool {
+    fn is_timing_dependent(&self, milestone: &ClusterNodeEvent) -> bool {
         let (ClusterMilestoneKind::Votes(to, _) | ClusterMilestoneKind::Refuses(to, _)) =
             &milestone.what
         else {
@@ -271,7 +271,7 @@ impl ClusterHistory {
     }
 
     /// Returns the milestones with their descriptions. Repeated descriptions are numbered.
-    pub(super) fn keyed(&self) -> Vec<(String, &ClusterMilestone)> {
+    pub(super) fn keyed(&self) -> Vec<(String, &ClusterNodeEvent)> {
         let epochs = self.epochs();
         let mut times: BTreeMap<String, u32> = BTreeMap::new();
         let milestones = self.milestones.iter();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
-use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWriteTimes};
+use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, ShardWriteTimes};
 use crate::observe::statistics::Millis;
 use crate::recording::{
     ClusterNodesEntry, FailedCommandAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
@@ -172,7 +172,7 @@ impl ClusterHistory {
             let at = line.t - since;
             let node = name_of(&line.who);
             let mut happens = |what| {
-                history.milestones.push(ClusterMilestone {
+                history.milestones.push(ClusterNodeEvent {
                     at,
                     node: node.clone(),
                     what,

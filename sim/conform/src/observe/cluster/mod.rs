@@ -21,17 +21,17 @@ mod trace;
 
 pub use super::statistics::Millis;
 pub use compare::{compare_distributions, compare_histories};
-pub use history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind};
+pub use history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent};
 pub use live::live_history;
 pub(crate) use live::{compare_live, model_history};
 pub use manual::compare::{
-    AssumedSampleCoverage, FactSets, compare_manual_failovers, fact_sets, facts,
+    FactSets, RecordedRunsCompleteness, compare_manual_failovers, fact_sets, facts,
 };
 pub use manual::model::model_runs;
 pub(crate) use manual::recorded::is_cluster;
 pub use manual::recorded::read_manual_failover;
 pub use manual::run::{
-    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
+    CommandHopReply, CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone,
 };
 pub use manual::{SEEDS, bus_paths, compare_manual_recording};
 pub(crate) use recorded::compare_any_recording;

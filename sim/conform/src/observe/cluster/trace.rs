@@ -11,7 +11,7 @@ use rebound_sim::valkey::{
     Reply, Resync, Role, ServerEvent,
 };
 
-use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWriteTimes};
+use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, ShardWriteTimes};
 use crate::observe::statistics::Millis;
 
 /// A sink that keeps all trace records except the network's.
@@ -85,7 +85,7 @@ impl ClusterHistory {
             match record.event {
                 Event::Node(node, note) => {
                     let what = history.read_server_event(plan, &mut traced, at, node, note);
-                    history.milestones.extend(what.map(|what| ClusterMilestone {
+                    history.milestones.extend(what.map(|what| ClusterNodeEvent {
                         at,
                         node: name_of(node),
                         what,
@@ -147,7 +147,7 @@ impl ClusterHistory {
     /// replication ID for a partial resync, and a node that joins another shard does not.
     fn forget_demotion(&mut self, node: &str) {
         let demoted =
-            |m: &ClusterMilestone| m.node == node && m.what == ClusterMilestoneKind::Demoted;
+            |m: &ClusterNodeEvent| m.node == node && m.what == ClusterMilestoneKind::Demoted;
         if let Some(last) = self.milestones.iter().rposition(demoted) {
             self.milestones.remove(last);
         }
@@ -187,7 +187,7 @@ impl ClusterHistory {
                     if how == Resync::NoHistory && traced.joined.remove(&replica) {
                         self.forget_demotion(&name_of(replica));
                     }
-                    self.milestones.push(ClusterMilestone {
+                    self.milestones.push(ClusterNodeEvent {
                         at,
                         node: name_of(replica),
                         what: match how {

@@ -3,21 +3,21 @@
 use rebound_sim::scenario::Plan;
 
 use super::MetricComparison;
-use super::measurements::{ClientMetricKind, LiveMetricKey, TO_THE_END};
-use crate::agreement::{ModelDifference, difference};
+use super::measurements::{ClientMetricKind, PhaseOrCountMetricKey, TO_THE_END};
+use crate::agreement::{ModelVsRecordingMismatch, difference};
 
-impl LiveMetricKey {
+impl PhaseOrCountMetricKey {
     /// Returns the title of the table row that the metric belongs to.
     pub(super) fn row(&self, plan: &Plan) -> String {
         match self {
-            LiveMetricKey::Phase(node, ..) => {
+            PhaseOrCountMetricKey::Phase(node, ..) => {
                 format!("{}: time spent in each state", plan.node_name(*node))
             }
-            LiveMetricKey::Tries(from, to) => {
+            PhaseOrCountMetricKey::Tries(from, to) => {
                 let (from, to) = (plan.node_name(*from), plan.node_name(*to));
                 format!("{from} to {to}: number of handshakes")
             }
-            LiveMetricKey::Clients(group, _) => {
+            PhaseOrCountMetricKey::Clients(group, _) => {
                 let name = &plan.groups[*group].name;
                 format!("{name}: numbers of redirects and errors")
             }
@@ -27,18 +27,20 @@ impl LiveMetricKey {
     /// Returns the metric's name within its row.
     fn name(&self) -> String {
         match self {
-            LiveMetricKey::Phase(_, state, 1) => state.clone(),
-            LiveMetricKey::Phase(_, state, time) => format!("{state}, time {time}"),
-            LiveMetricKey::Tries(..) => "handshakes".to_owned(),
-            LiveMetricKey::Clients(_, ClientMetricKind::Redirects) => "redirects".to_owned(),
-            LiveMetricKey::Clients(_, ClientMetricKind::Errors) => "errors".to_owned(),
+            PhaseOrCountMetricKey::Phase(_, state, 1) => state.clone(),
+            PhaseOrCountMetricKey::Phase(_, state, time) => format!("{state}, time {time}"),
+            PhaseOrCountMetricKey::Tries(..) => "handshakes".to_owned(),
+            PhaseOrCountMetricKey::Clients(_, ClientMetricKind::Redirects) => {
+                "redirects".to_owned()
+            }
+            PhaseOrCountMetricKey::Clients(_, ClientMetricKind::Errors) => "errors".to_owned(),
         }
     }
 }
 
 impl MetricComparison<'_> {
     /// Describes both distributions and the p-value.
-    pub(super) fn difference(&self) -> ModelDifference {
+    pub(super) fn difference(&self) -> ModelVsRecordingMismatch {
         let p_value = match self.probability {
             Some(probability) if probability >= MIN_P_VALUE => {
                 format!("p = {}", rounded(probability))
@@ -60,11 +62,11 @@ fn rounded(probability: f64) -> String {
     format!("{probability:.0$}", digits as usize)
 }
 
-impl LiveMetricKey {
+impl PhaseOrCountMetricKey {
     /// Describes a sample: its range and median, and the runs in which a phase is absent or never
     /// ends.
     fn describe(&self, values: &[u64]) -> String {
-        let LiveMetricKey::Phase(..) = self else {
+        let PhaseOrCountMetricKey::Phase(..) = self else {
             return range(values.to_vec(), 1, "");
         };
         let count = |wanted: u64| values.iter().filter(|value| **value == wanted).count();

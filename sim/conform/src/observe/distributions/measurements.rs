@@ -18,7 +18,7 @@ pub(super) const BRIEF: [Duration; 2] = [Duration::millis(10), Duration::millis(
 
 /// A quantity that has one value in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum LiveMetricKey {
+pub(super) enum PhaseOrCountMetricKey {
     /// The time that a node spends in a state on its nth visit.
     Phase(NodeId, String, u32),
     /// The number of handshakes that one node starts with another.
@@ -40,7 +40,7 @@ pub(super) enum ClientMetricKind {
 pub(super) const TO_THE_END: u64 = u64::MAX;
 
 /// The values of a run, in nanoseconds or as counts. An absent value is zero.
-pub(super) type MetricValues = BTreeMap<LiveMetricKey, u64>;
+pub(super) type MetricValues = BTreeMap<PhaseOrCountMetricKey, u64>;
 
 /// The phase durations and event counts of one run.
 #[derive(Clone, Debug)]
@@ -56,10 +56,12 @@ impl PhaseTimesAndCounts {
     pub(crate) fn of(plan: &Plan, observed: &ObservedRun, late: Duration) -> PhaseTimesAndCounts {
         let mut counts = MetricValues::new();
         for (from, to, _) in observed.exchanges.keys() {
-            *counts.entry(LiveMetricKey::Tries(*from, *to)).or_default() += 1;
+            *counts
+                .entry(PhaseOrCountMetricKey::Tries(*from, *to))
+                .or_default() += 1;
         }
         let mut count = |group, counter, count| {
-            let metric = LiveMetricKey::Clients(group, counter);
+            let metric = PhaseOrCountMetricKey::Clients(group, counter);
             *counts.entry(metric).or_default() += count;
         };
         for ((group, _), often) in &observed.commands {
@@ -78,7 +80,10 @@ impl PhaseTimesAndCounts {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();
                         *time += 1;
-                        values.insert(LiveMetricKey::Phase(node, state.to_owned(), *time), lasts);
+                        values.insert(
+                            PhaseOrCountMetricKey::Phase(node, state.to_owned(), *time),
+                            lasts,
+                        );
                     }
                 }
             }

@@ -22,7 +22,7 @@ use super::observed::ObservedRun;
 use super::statistics::holm;
 use super::statistics::kuiper::{MeasurementWithBounds, probability};
 use crate::agreement::{self, ComparedAspect, observation};
-use measurements::{LiveMetricKey, TO_THE_END};
+use measurements::{PhaseOrCountMetricKey, TO_THE_END};
 
 pub use measurements::PhaseTimesAndCounts;
 
@@ -75,7 +75,7 @@ pub fn not_compared(why: String) -> Vec<ComparedAspect> {
 
 /// The samples and the test result of one metric.
 struct MetricComparison<'a> {
-    metric: &'a LiveMetricKey,
+    metric: &'a PhaseOrCountMetricKey,
     real: Vec<u64>,
     model: Vec<u64>,
     /// The p-value, or `None` if all values are equal within their error.
@@ -89,7 +89,7 @@ fn compare_samples(
 ) -> Vec<ComparedAspect> {
     let runs = real.iter().chain(model);
     let metrics = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
-    let metrics: BTreeSet<&LiveMetricKey> = metrics.collect();
+    let metrics: BTreeSet<&PhaseOrCountMetricKey> = metrics.collect();
     let compared = metrics.into_iter().map(|one| one.compare(real, model));
     let compared: Vec<MetricComparison<'_>> = compared.collect();
     let p_values = compared.iter().filter_map(|one| one.probability);
@@ -106,13 +106,15 @@ fn compare_samples(
     .collect()
 }
 
-impl LiveMetricKey {
+impl PhaseOrCountMetricKey {
     /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
     fn bounds(&self, measured: u64, late: Duration) -> MeasurementWithBounds {
         let by = match self {
-            LiveMetricKey::Phase(..) if measured == TO_THE_END => 0,
-            LiveMetricKey::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
-            LiveMetricKey::Tries(..) | LiveMetricKey::Clients(..) => measured / COUNT_TOLERANCE,
+            PhaseOrCountMetricKey::Phase(..) if measured == TO_THE_END => 0,
+            PhaseOrCountMetricKey::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
+            PhaseOrCountMetricKey::Tries(..) | PhaseOrCountMetricKey::Clients(..) => {
+                measured / COUNT_TOLERANCE
+            }
         };
         MeasurementWithBounds {
             least: measured.saturating_sub(by),

@@ -140,7 +140,8 @@ fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
 
 /// Returns the p-value for these durations of a phase.
 fn of_phase(real: &[u64], model: &[u64]) -> f64 {
-    let phase = LiveMetricKey::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
+    let phase =
+        PhaseOrCountMetricKey::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
     let real: Vec<MeasurementWithBounds> = real
         .iter()
         .map(|value| phase.bounds(*value, Duration::ZERO))

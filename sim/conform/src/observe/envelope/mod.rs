@@ -18,7 +18,7 @@ use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::ScenarioRunner;
 
 use super::cluster::{self, ClusterHistory, ClusterTraceSink};
-use super::containment::{ModelObservationTable, compare_with_growing_sample};
+use super::containment::{ModelValuesByFact, compare_with_growing_sample};
 use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
@@ -51,14 +51,14 @@ struct ModelRunResult {
 }
 
 /// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
-struct RunObserver {
+struct ModelRunTraceSink {
     observed: ObservedRun,
     tolerant: Checks,
     cluster_trace: Option<ClusterTraceSink>,
     sentinel_trace: Option<SentinelTraceSink>,
 }
 
-impl Sink for RunObserver {
+impl Sink for ModelRunTraceSink {
     fn record(&mut self, record: &Record) {
         self.observed.record(record);
         self.tolerant.observe(record.at, &record.event);
@@ -140,7 +140,7 @@ impl ReferenceModelRuns {
                 plan = Arc::new(late);
                 self.runner = ScenarioRunner::new(plan.clone(), self.behaviour);
             }
-            let mut observer = RunObserver {
+            let mut observer = ModelRunTraceSink {
                 observed: ObservedRun::new(&self.plan, begins),
                 tolerant: Checks::new(&self.tolerant, is_polled),
                 cluster_trace: plan.cluster.as_ref().map(|_| ClusterTraceSink::default()),
@@ -231,9 +231,8 @@ impl ReferenceModelRuns {
         let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
         for (item, _) in waiting {
-            let model = ModelObservationTable::of(
-                self.runs.iter().map(|run| [!run.missed.contains(&item)]),
-            );
+            let model =
+                ModelValuesByFact::of(self.runs.iter().map(|run| [!run.missed.contains(&item)]));
             let came = !missed.contains(&item);
             let differs = !model.allows(&came);
             let real = if came { "came" } else { "never came" };
@@ -262,8 +261,7 @@ impl ReferenceModelRuns {
         if real.is_empty() && self.observed_runs().all(|run| texts(run).is_empty()) {
             return None;
         }
-        let model =
-            ModelObservationTable::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
+        let model = ModelValuesByFact::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
         let first = live.operator.get(&node).and_then(|entries| entries.first());
         let at = first.map_or(0.0, |(at, _)| ms(*at));
         let differences = model.value_difference(at, real.join("; "));
@@ -284,7 +282,7 @@ impl ReferenceModelRuns {
         if !runs().any(|states| fits(texts(states))) {
             unexpected.push(real.join(" > "));
         }
-        let lasting = ModelObservationTable::of(runs().map(|states| lasting_states(states)));
+        let lasting = ModelValuesByFact::of(runs().map(|states| lasting_states(states)));
         for (state, _) in lasting.required() {
             if !real.contains(state) {
                 unexpected.push(format!("never {state}"));
@@ -292,7 +290,7 @@ impl ReferenceModelRuns {
         }
         let at = live.states[index].first().map_or(0.0, |(at, _)| ms(*at));
         let differences = unexpected.into_iter().map(|real| {
-            let model = ModelObservationTable::of(runs().map(|states| [texts(states).join(" > ")]));
+            let model = ModelValuesByFact::of(runs().map(|states| [texts(states).join(" > ")]));
             difference(at, real, model.alternatives())
         });
         let name = self.name(node);
@@ -305,7 +303,7 @@ impl ReferenceModelRuns {
             let states = self.plan.nodes.iter().zip(observed.last_states());
             Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
         };
-        let model = ModelObservationTable::of(self.observed_runs().map(|run| [words(run)]));
+        let model = ModelValuesByFact::of(self.observed_runs().map(|run| [words(run)]));
         let differences = model.value_difference(0.0, words(live));
         observation("final node states", self.plan.nodes.len(), differences)
     }
@@ -334,7 +332,7 @@ impl ReferenceModelRuns {
         };
         let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
-        let model = ModelObservationTable::of(runs.iter().map(|run| run.keys().cloned()));
+        let model = ModelValuesByFact::of(runs.iter().map(|run| run.keys().cloned()));
         if real.is_empty() && model.allowed().next().is_none() {
             return None;
         }
@@ -350,7 +348,7 @@ impl ReferenceModelRuns {
         }
         for (text, _) in model.required() {
             if !all_longer(&runs, text) && !real.keys().any(|whole| begins(text, whole)) {
-                let real = ModelObservationTable::of([real.keys().cloned()]).alternatives();
+                let real = ModelValuesByFact::of([real.keys().cloned()]).alternatives();
                 differences.push(difference(0.0, real, text));
             }
         }
@@ -360,8 +358,7 @@ impl ReferenceModelRuns {
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> ComparedAspect {
-        let model =
-            ModelObservationTable::with_values(self.observed_runs().map(|run| &run.commands));
+        let model = ModelValuesByFact::with_values(self.observed_runs().map(|run| &run.commands));
         let mut differences = Vec::new();
         let mut total = 0;
         for (key, outcome) in live.commands.iter().filter(|(key, _)| key.0 == group) {
@@ -388,9 +385,8 @@ impl ReferenceModelRuns {
         let mut found = Vec::new();
         let observed = |check: &CheckId| check_live_support(*check).is_ok();
         let possible =
-            ModelObservationTable::of(self.runs.iter().map(|run| run.totals.keys().copied()));
-        let robust =
-            ModelObservationTable::of(self.runs.iter().map(|run| run.robust.iter().copied()));
+            ModelValuesByFact::of(self.runs.iter().map(|run| run.totals.keys().copied()));
+        let robust = ModelValuesByFact::of(self.runs.iter().map(|run| run.robust.iter().copied()));
         for check in CheckId::ALL.into_iter().filter(observed) {
             let (with, runs) = (possible.runs_with(&check), self.seeds());
             let real = findings.totals.get(&check).copied().unwrap_or(0);

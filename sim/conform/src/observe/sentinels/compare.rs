@@ -2,7 +2,7 @@
 
 use super::history::{SentinelHistory, SentinelMilestone};
 use crate::agreement::{ComparedAspect, difference, observation};
-use crate::observe::containment::{ModelObservationTable, TimeToMilestone};
+use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,
 };
@@ -24,7 +24,7 @@ pub fn compare_histories(
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> ComparedAspect {
     let events = recorded.by_role();
-    let in_model = ModelObservationTable::with_values(model.iter().map(SentinelHistory::by_role));
+    let in_model = ModelValuesByFact::with_values(model.iter().map(SentinelHistory::by_role));
     let is_due = |latest| latest + SLACK + recorded.late < recorded.end;
     let differences = in_model.event_differences(&events, is_due);
     observation("Sentinel events", events.len(), differences)

@@ -19,10 +19,12 @@ use super::calibration::RecordingCalibration;
 use super::clients::RecordedClientTraffic;
 use super::command_parser::RecordedCommandParser;
 use super::milestones::{self, FailoverMilestone};
-use super::playback::{ClientTimeOffset, PlaybackResult, RedirectResendTiming, ReplayPlan, play};
+use super::playback::{
+    RecordingReplayResult, RedirectResendTiming, ReplayPlan, ReplayedClientTiming, play,
+};
 use super::script::{ReplayScript, ScriptAction};
-use super::time_map::RecordedToModelTime;
-use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
+use super::time_map::RecordedToModelTimeMap;
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference, observation};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::{RecordedEvent, RecordingFileLine, ms};
@@ -41,8 +43,8 @@ const MIN_LAG: Duration = Duration::millis(5);
 
 /// One replay, with the mapping from recorded times to its own.
 struct TimeAlignedReplay {
-    playback: PlaybackResult,
-    time_map: RecordedToModelTime,
+    playback: RecordingReplayResult,
+    time_map: RecordedToModelTimeMap,
 }
 
 /// A recording together with its baseline replay.
@@ -65,14 +67,24 @@ pub(crate) fn replay_and_compare(
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
     let mut milestones = milestones::recorded(recording, &plan.servers);
     milestones.retain(|milestone| milestone.at >= begin);
-    let mut time_map = RecordedToModelTime::default();
-    let mut run = play_aligned(&plan, &milestones, &time_map, ClientTimeOffset::default());
+    let mut time_map = RecordedToModelTimeMap::default();
+    let mut run = play_aligned(
+        &plan,
+        &milestones,
+        &time_map,
+        ReplayedClientTiming::default(),
+    );
     for _ in 1..MAX_PASSES {
         if run.time_map.max_distance(&time_map) < Duration::micros(200) {
             break;
         }
         time_map = run.time_map.clone();
-        run = play_aligned(&plan, &milestones, &time_map, ClientTimeOffset::default());
+        run = play_aligned(
+            &plan,
+            &milestones,
+            &time_map,
+            ReplayedClientTiming::default(),
+        );
     }
     let time_map = run.time_map.clone();
     let cx = CompareContext {
@@ -188,8 +200,8 @@ fn first_role_change(recording: &[RecordingFileLine], script: &ReplayScript) -> 
 fn play_aligned(
     plan: &ReplayPlan,
     milestones: &[FailoverMilestone],
-    time_map: &RecordedToModelTime,
-    shift: ClientTimeOffset,
+    time_map: &RecordedToModelTimeMap,
+    shift: ReplayedClientTiming,
 ) -> TimeAlignedReplay {
     let mut playback = play(plan, time_map, shift);
     // The setup before the script starts is not compared.
@@ -208,13 +220,13 @@ fn play_aligned(
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
     TimeAlignedReplay {
-        time_map: RecordedToModelTime::through(knots),
+        time_map: RecordedToModelTimeMap::through(knots),
         playback,
     }
 }
 
 /// Returns the client shifts to try after the baseline.
-fn shifts(lag: Duration) -> impl Iterator<Item = ClientTimeOffset> {
+fn shifts(lag: Duration) -> impl Iterator<Item = ReplayedClientTiming> {
     let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(MIN_LAG.0) * 2;
     let moved = SHIFTS.into_iter().filter(fits).flat_map(|tenths| {
         [
@@ -222,7 +234,7 @@ fn shifts(lag: Duration) -> impl Iterator<Item = ClientTimeOffset> {
             RedirectResendTiming::AtOnce,
             RedirectResendTiming::Late,
         ]
-        .map(|pace| ClientTimeOffset {
+        .map(|pace| ReplayedClientTiming {
             by: tenths * 100_000,
             pace,
         })
@@ -241,7 +253,7 @@ impl CompareContext<'_> {
 struct ConformanceCheckBuilder {
     what: String,
     compared: u32,
-    differences: Vec<ModelDifference>,
+    differences: Vec<ModelVsRecordingMismatch>,
 }
 
 impl ConformanceCheckBuilder {

@@ -38,14 +38,14 @@ fn lines(parts: &[&str]) -> Vec<RecordingFileLine> {
         .collect()
 }
 
-fn playback(parts: &[&str]) -> (ReplayPlan, PlaybackResult) {
+fn playback(parts: &[&str]) -> (ReplayPlan, RecordingReplayResult) {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let plan = read_plan(&lines(parts), behaviour).expect("a script");
     let run = play_aligned(
         &plan,
         &[],
-        &RecordedToModelTime::default(),
-        ClientTimeOffset::default(),
+        &RecordedToModelTimeMap::default(),
+        ReplayedClientTiming::default(),
     );
     (plan, run.playback)
 }
@@ -56,7 +56,7 @@ fn end(at: u32) -> String {
 
 /// Returns the events on the connections that `from` has opened to `to`.
 fn wire(
-    playback: &PlaybackResult,
+    playback: &RecordingReplayResult,
     from: NodeId,
     to: NodeId,
 ) -> impl Iterator<Item = &TimedServerLinkEvent> {
@@ -64,7 +64,7 @@ fn wire(
     all.filter(move |passed| (passed.from, passed.to) == (from, to))
 }
 
-fn passes(playback: &PlaybackResult, node: NodeId, what: FailoverMilestoneKind) -> bool {
+fn passes(playback: &RecordingReplayResult, node: NodeId, what: FailoverMilestoneKind) -> bool {
     let mut milestones = playback.milestones.iter();
     milestones.any(|milestone| milestone.node == node && milestone.what == what)
 }

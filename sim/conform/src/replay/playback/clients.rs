@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{CommandKind, NodeId, Reply};
 
-use super::{ClientTimeOffset, RedirectResendTiming, ReplayPlan};
+use super::{RedirectResendTiming, ReplayPlan, ReplayedClientTiming};
 use crate::harness::{ClientHandle, Harness};
 use crate::replay::clients::RedirectReply;
 use crate::replay::replies;
-use crate::replay::time_map::RecordedToModelTime;
+use crate::replay::time_map::RecordedToModelTimeMap;
 
 /// The time that recorded clients wait after a failure before they try the next node.
 const AFTER_FAILURE: Duration = Duration::millis(20);
@@ -60,7 +60,7 @@ enum ScheduledClientAction {
 
 /// The command or probe that a connection belongs to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum ConnectionOwner {
+enum ReplayConnectionPurpose {
     /// A command's index, and the number of replies to setup commands that are still due.
     Op(usize, usize),
     Probe(usize),
@@ -75,10 +75,10 @@ struct RawClientReplayState {
 
 pub(super) struct ClientReplayer<'a> {
     plan: &'a ReplayPlan,
-    time_map: &'a RecordedToModelTime,
-    shift: ClientTimeOffset,
+    time_map: &'a RecordedToModelTimeMap,
+    shift: ReplayedClientTiming,
     tasks: BTreeSet<(Time, ScheduledClientAction)>,
-    owners: BTreeMap<ClientHandle, (ConnectionOwner, NodeId)>,
+    owners: BTreeMap<ClientHandle, (ReplayConnectionPurpose, NodeId)>,
     probe_states: Vec<RawClientReplayState>,
     /// Clients whose connection the server closed after replying. Recorded clients reuse their
     /// connection for the next command.
@@ -90,8 +90,8 @@ pub(super) struct ClientReplayer<'a> {
 impl<'a> ClientReplayer<'a> {
     pub(super) fn new(
         plan: &'a ReplayPlan,
-        time_map: &'a RecordedToModelTime,
-        shift: ClientTimeOffset,
+        time_map: &'a RecordedToModelTimeMap,
+        shift: ReplayedClientTiming,
     ) -> ClientReplayer<'a> {
         let mut clients = ClientReplayer {
             plan,
@@ -154,7 +154,7 @@ impl<'a> ClientReplayer<'a> {
                     let planned = &self.plan.clients.probes[probe];
                     let client = harness.try_connect(planned.node);
                     if let Some(client) = client {
-                        let owner = (ConnectionOwner::Probe(probe), planned.node);
+                        let owner = (ReplayConnectionPurpose::Probe(probe), planned.node);
                         self.owners.insert(client, owner);
                     }
                     self.probe_states[probe].client = client;
@@ -191,7 +191,7 @@ impl<'a> ClientReplayer<'a> {
             harness.submit(client, *setup);
         }
         harness.submit(client, command);
-        let owner = (ConnectionOwner::Op(index, preamble.len()), node);
+        let owner = (ReplayConnectionPurpose::Op(index, preamble.len()), node);
         self.owners.insert(client, owner);
     }
 
@@ -237,13 +237,13 @@ impl<'a> ClientReplayer<'a> {
             let replies = harness.replies(*client);
             let open = harness.is_open(*client);
             match owner {
-                ConnectionOwner::Op(index, before) => {
+                ReplayConnectionPurpose::Op(index, before) => {
                     self.handle_command_replies(index, before, node, *client, &replies, harness);
                     if !open && self.owners.remove(client).is_some() {
                         self.retry_elsewhere(index, node, harness.now);
                     }
                 }
-                ConnectionOwner::Probe(index) => {
+                ReplayConnectionPurpose::Probe(index) => {
                     self.handle_probe_replies(index, &replies, harness.now);
                     if !open {
                         self.probes[index].closed = Some(harness.now);
@@ -268,7 +268,7 @@ impl<'a> ClientReplayer<'a> {
             if before > 0 {
                 before -= 1;
                 self.owners
-                    .insert(client, (ConnectionOwner::Op(index, before), node));
+                    .insert(client, (ReplayConnectionPurpose::Op(index, before), node));
                 continue;
             }
             self.owners.remove(&client);

@@ -12,10 +12,10 @@ use rebound_sim::valkey::{
 use super::calibration::RecordingCalibration;
 use super::clients::RecordedClientTraffic;
 use super::command_parser::RecordedCommandParser;
-use super::milestones::{FailoverMilestone, MilestoneTracker};
+use super::milestones::{FailoverMilestone, FailoverMilestoneTracker};
 use super::replies::InfoReplicationState;
 use super::script::{ReplayScript, ScriptWaitCondition};
-use super::time_map::RecordedToModelTime;
+use super::time_map::RecordedToModelTimeMap;
 use crate::harness::{Harness, TimedServerLinkEvent};
 use crate::recording::node_table::NodeTable;
 use clients::ClientReplayer;
@@ -39,7 +39,7 @@ pub struct ReplayPlan {
 /// A recorded time is the client's own, and the server read the command later by up to the
 /// recorder's lag. Near a phase boundary that changes the result.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct ClientTimeOffset {
+pub struct ReplayedClientTiming {
     /// Nanoseconds later, or earlier if negative.
     pub by: i64,
     pub pace: RedirectResendTiming,
@@ -68,7 +68,7 @@ pub struct FinalServerState {
 }
 
 /// The result of one playback.
-pub struct PlaybackResult {
+pub struct RecordingReplayResult {
     /// The time of each step of the script.
     pub steps: Vec<Time>,
     /// Indices of the steps whose wait timed out.
@@ -94,9 +94,9 @@ const POLL: Duration = Duration::millis(5);
 /// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
 pub fn play(
     plan: &ReplayPlan,
-    time_map: &RecordedToModelTime,
-    shift: ClientTimeOffset,
-) -> PlaybackResult {
+    time_map: &RecordedToModelTimeMap,
+    shift: ReplayedClientTiming,
+) -> RecordingReplayResult {
     let config = Config {
         repl_diskless_sync_delay: plan.calibration.sync_delay,
         snapshot_load: Duration::micros(200),
@@ -130,8 +130,8 @@ pub fn play(
     }
     let mut script = ScriptReplayer::new(plan);
     let mut clients = ClientReplayer::new(plan, time_map, shift);
-    let mut tracker = PlaybackTracker {
-        passing: MilestoneTracker::default(),
+    let mut tracker = ReplayServerStateTracker {
+        passing: FailoverMilestoneTracker::default(),
         states: plan.servers.nodes().map(|_| Vec::new()).collect(),
     };
     let mut next_poll = Time::ZERO;
@@ -158,7 +158,7 @@ pub fn play(
         state: state(&harness, node),
         replids: harness.server(node).replids(),
     });
-    PlaybackResult {
+    RecordingReplayResult {
         final_states: final_states.collect(),
         first_replid: script.first_replid,
         steps: script.taken,
@@ -184,12 +184,12 @@ fn state(harness: &Harness, node: NodeId) -> Option<InfoReplicationState> {
 }
 
 /// Collects the servers' milestones and states during a playback.
-struct PlaybackTracker {
-    passing: MilestoneTracker,
+struct ReplayServerStateTracker {
+    passing: FailoverMilestoneTracker,
     states: Vec<Vec<(Time, InfoReplicationState)>>,
 }
 
-impl PlaybackTracker {
+impl ReplayServerStateTracker {
     fn sample(&mut self, harness: &mut Harness) {
         for (node, note) in std::mem::take(&mut harness.events) {
             self.passing.note(harness.now, node, &note);

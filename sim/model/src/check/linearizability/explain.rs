@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::counters::{IncrHistoryViolation, contradiction};
 use super::operation::{ClientOperation, OperationEffect};
-use super::operations::{OperationOrigin, answered_by};
+use super::operations::{OperationCommandAndNode, answered_by};
 use rebound_history::single::{self, is_linearizable};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{StoredValue, WriteId};
@@ -17,7 +17,7 @@ const MAX_OPERATIONS_SHOWN: usize = 8;
 pub(super) fn describe<'a>(
     plan: &Plan,
     all: &[ClientOperation],
-    origin: impl Fn(usize) -> &'a OperationOrigin,
+    origin: impl Fn(usize) -> &'a OperationCommandAndNode,
 ) -> (usize, String) {
     let plain: Vec<single::Operation> = all
         .iter()

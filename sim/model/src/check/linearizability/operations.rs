@@ -7,13 +7,13 @@ use crate::check::history::{CommandRef, CompletedRead, HistoryCheckScope, Histor
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
-use rebound_history::RecordedOperation;
+use rebound_history::LabelledRegisterOperation;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, StoredValue, WriteId};
 
 /// The command behind an operation, and the node that replied.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct OperationOrigin {
+pub(super) struct OperationCommandAndNode {
     pub(super) command: CommandRef,
     /// The node that acknowledged it or returned the value.
     pub(super) from: Option<Addr>,
@@ -24,7 +24,7 @@ pub(super) struct CheckedOperations {
     scope: HistoryCheckScope,
     pub(super) all: Vec<ClientOperation>,
     /// Parallel to `all`.
-    pub(super) origin: Vec<OperationOrigin>,
+    pub(super) origin: Vec<OperationCommandAndNode>,
     /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
     writes: Vec<Option<u32>>,
 }
@@ -41,7 +41,7 @@ impl CheckedOperations {
 
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<ClientOperation>(self.all.len())
-            + memory::of_list::<OperationOrigin>(self.origin.len())
+            + memory::of_list::<OperationCommandAndNode>(self.origin.len())
             + memory::of_list::<Option<u32>>(self.writes.len())
     }
 
@@ -81,7 +81,7 @@ impl CheckedOperations {
                     returned: Time::NEVER,
                     action,
                 });
-                self.origin.push(OperationOrigin {
+                self.origin.push(OperationCommandAndNode {
                     command,
                     from: None,
                 });
@@ -118,7 +118,7 @@ impl CheckedOperations {
             returned,
             action: OperationEffect::Read(read.value),
         });
-        self.origin.push(OperationOrigin {
+        self.origin.push(OperationCommandAndNode {
             command: read.command,
             from: Some(read.from),
         });
@@ -155,7 +155,7 @@ impl OperationHistorySink {
         let all = self.operations.all.iter().zip(&self.operations.origin);
         let recorded = all.map(|(operation, origin)| {
             let (client, number, kind) = origin.command;
-            RecordedOperation {
+            LabelledRegisterOperation {
                 key: operation.key,
                 operation: operation.to_history(),
                 client: self.plan.client_name(client),

@@ -1,7 +1,7 @@
 //! Tests of the `linearizability` check.
 
 use super::operation::OperationEffect;
-use super::operations::OperationOrigin;
+use super::operations::OperationCommandAndNode;
 use super::*;
 use crate::check::testing::{plan, read, write};
 use crate::check::{CheckId, Checks};
@@ -77,7 +77,7 @@ fn overwritten_deletions_are_omitted() {
         230,
         OperationEffect::Read(StoredValue::Absent),
     ));
-    let origin = OperationOrigin {
+    let origin = OperationCommandAndNode {
         command: (ClientId(0), 0, CommandKind::Get),
         from: None,
     };

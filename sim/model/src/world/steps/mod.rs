@@ -6,7 +6,7 @@ mod text;
 
 use std::sync::Arc;
 
-use crate::inspection::SendStepReply;
+use crate::inspection::RawCommandReply;
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
 use rebound_scenario::results::{StepOutcome, StepReport};
@@ -299,7 +299,7 @@ impl TimelineStepTracker {
     }
 
     /// Records the reply to a command of a `send` step.
-    pub(super) fn raw_reply(&mut self, reply: &SendStepReply) {
+    pub(super) fn raw_reply(&mut self, reply: &RawCommandReply) {
         let Some(error) = &reply.error else {
             // Rebound does not know what the command does.
             return self.disturb();

@@ -12,7 +12,8 @@ const DIGITS: u32 = 8;
 
 /// The figures of flagged and of clean runs, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FlaggedVsClean(BTreeMap<String, ValueCountsByVerdict>);
+#[serde(rename = "FlaggedVsClean")]
+pub struct MetricHistogramsByVerdict(BTreeMap<String, ValueCountsByVerdict>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -44,7 +45,7 @@ pub struct FlaggedCleanContrast {
     pub less: u64,
 }
 
-impl FlaggedVsClean {
+impl MetricHistogramsByVerdict {
     /// Adds a figure of one run. Inconclusive runs are ignored.
     pub fn add(&mut self, figure: &str, verdict: Verdict, value: u64) {
         if !self.0.contains_key(figure) {
@@ -63,7 +64,7 @@ impl FlaggedVsClean {
     }
 
     /// Adds the runs of `other`.
-    pub fn merge(&mut self, other: FlaggedVsClean) {
+    pub fn merge(&mut self, other: MetricHistogramsByVerdict) {
         for (figure, ValueCountsByVerdict { flagged, clean }) in other.0 {
             let ours = self.0.entry(figure).or_default();
             ours.flagged.merge(flagged);
@@ -132,8 +133,8 @@ fn rounded(value: u64) -> u64 {
 mod tests {
     use super::*;
 
-    fn apart(flagged: &[u64], clean: &[u64]) -> FlaggedVsClean {
-        let mut apart = FlaggedVsClean::default();
+    fn apart(flagged: &[u64], clean: &[u64]) -> MetricHistogramsByVerdict {
+        let mut apart = MetricHistogramsByVerdict::default();
         for (verdict, values) in [(Verdict::Flagged, flagged), (Verdict::Clean, clean)] {
             for value in values {
                 apart.add("x", verdict, *value);

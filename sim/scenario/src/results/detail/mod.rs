@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 pub use bins::TimeBins;
 pub use buckets::{HistogramBucket, LogScaleHistogram};
-pub use flagged_vs_clean::{FlaggedCleanContrast, FlaggedVsClean};
+pub use flagged_vs_clean::{FlaggedCleanContrast, MetricHistogramsByVerdict};
 pub use heat::{HeatMapRow, RedirectHeatMap, RedirectHeatMapTally, RunBins};
 
 /// The distributions of a set of runs.
@@ -28,7 +28,7 @@ pub struct SweepDetailTally {
     /// Redirects by seed and time.
     pub redirects: RedirectHeatMapTally,
     /// The figures of flagged and of clean runs.
-    pub apart: FlaggedVsClean,
+    pub apart: MetricHistogramsByVerdict,
 }
 
 impl SweepDetailTally {

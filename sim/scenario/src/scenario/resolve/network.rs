@@ -1,4 +1,4 @@
-//! Validation of the network: latency and loss profiles, paths and TCP timers.
+//! Validation of a scenario's network settings: latency and loss profiles, paths and TCP timers.
 
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};

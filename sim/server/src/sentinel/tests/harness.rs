@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use super::A;
 use crate::sentinel::*;
 use crate::valkey::{
-    Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, InfoFields,
-    InfoFieldsInterner, LinkState, MessageId, NodeSet, ReplicationStatus, Reply, RequestTag, Role,
+    Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, LinkState, MessageId,
+    NodeSet, ReplicationStatus, Reply, RequestTag, Role, StableInfoFields,
+    StableInfoFieldsInterner,
 };
 use rebound_engine::{RandomChooser, StreamId};
 
@@ -36,7 +37,7 @@ pub(super) struct Harness {
     pub(super) watchers: Vec<MockSentinel>,
     pub(super) chooser: RandomChooser,
     pub(super) hellos: SentinelHelloInterner,
-    pub(super) particulars: InfoFieldsInterner,
+    pub(super) particulars: StableInfoFieldsInterner,
     pub(super) now: Time,
     pub(super) nodes: Vec<Node>,
     pub(super) inputs: VecDeque<(SentinelId, Input)>,
@@ -82,7 +83,7 @@ impl Harness {
             watchers,
             chooser,
             hellos: SentinelHelloInterner::default(),
-            particulars: InfoFieldsInterner::default(),
+            particulars: StableInfoFieldsInterner::default(),
             now: Time::ZERO,
             nodes: (0..nodes).map(node).collect(),
             inputs: VecDeque::new(),
@@ -221,7 +222,7 @@ impl Harness {
             primary: state.primary,
             offset: state.offset.into(),
             link_down_seconds: state.link_down_seconds,
-            particulars: self.particulars.intern(InfoFields {
+            particulars: self.particulars.intern(StableInfoFields {
                 run_id: state.run_id,
                 priority: state.priority,
                 replicas,

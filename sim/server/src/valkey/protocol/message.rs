@@ -7,7 +7,8 @@ use super::command::{Command, ExternalRequestId};
 use super::error::ErrorKind;
 use crate::valkey::sentinel_messages::SentinelReply;
 use crate::valkey::{
-    Addr, Epoch, InfoFieldsId, MessageId, Redirect, ReplId, ReplOffset, ReplStreamEntry, SnapshotId,
+    Addr, Epoch, MessageId, Redirect, ReplId, ReplOffset, ReplStreamEntry, SnapshotId,
+    StableInfoFieldsId,
 };
 use rebound_engine::hashed;
 use strum::VariantArray;
@@ -254,7 +255,7 @@ pub enum Reply {
         /// never was.
         link_down_seconds: i16,
         /// The fields of `INFO` that seldom change.
-        particulars: InfoFieldsId,
+        particulars: StableInfoFieldsId,
     },
     /// `+CONTINUE replid`, with the remedy `epoch-redirect` also the primary's epoch.
     Continue {
@@ -310,7 +311,7 @@ hashed!(enum Reply {
     Published(message),
     Error(error),
     Redirect(redirect),
-    Info { belief, offset, primary; not link_down_seconds = 0, not particulars = InfoFieldsId::default() },
+    Info { belief, offset, primary; not link_down_seconds = 0, not particulars = StableInfoFieldsId::default() },
     Continue { replid, epoch },
     FullResync { replid, offset, epoch },
     NewLine,

@@ -7,8 +7,8 @@ use super::replicas::Replica;
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, InjectedDefect, Reply,
-    TargetRedirectRule,
+    Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, FailoverTargetRedirectRule,
+    InjectedDefect, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -155,8 +155,8 @@ impl Server {
         };
         self.failover.chosen = Some(chosen);
         match turn.behaviour.failover_target {
-            TargetRedirectRule::Redirects => self.proceed(turn),
-            TargetRedirectRule::Holds => self.announce_target(chosen, turn),
+            FailoverTargetRedirectRule::Redirects => self.proceed(turn),
+            FailoverTargetRedirectRule::Holds => self.announce_target(chosen, turn),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::primary_link::ReplState;
 use super::{EventLoopTurn, Server};
-use crate::valkey::{Addr, InfoFields, LinkState, NodeSet, ReplicationStatus, Reply};
+use crate::valkey::{Addr, LinkState, NodeSet, ReplicationStatus, Reply, StableInfoFields};
 use rebound_engine::DefaultChoice;
 
 /// `run_id`. Real ones are 40 random hex digits. Here the upper half is random and the lower half
@@ -111,7 +111,7 @@ impl Server {
             primary: self.primary,
             offset: self.offset.into(),
             link_down_seconds: self.link_down_seconds(turn),
-            particulars: turn.particulars.intern(InfoFields {
+            particulars: turn.particulars.intern(StableInfoFields {
                 run_id: self.run_id.0,
                 priority: turn.config.replica_priority,
                 replicas,

@@ -3,8 +3,8 @@
 
 use super::{BusDirection, BusLinkEvent, BusPacketStore, ExternalCommandHandler, RdbSnapshotStore};
 use crate::valkey::{
-    Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InfoFieldsInterner,
-    InjectedDefect, Message, MgetValueTable, NodeId, Request, ServerEvent,
+    Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InjectedDefect, Message,
+    MgetValueTable, NodeId, Request, ServerEvent, StableInfoFieldsInterner,
 };
 use rebound_engine::{DefaultChoice, Time};
 use rebound_net::{CloseReason, ConnectFailure};
@@ -101,7 +101,7 @@ pub struct EventLoopTurn<'a> {
     /// The replies to `CLUSTER SLOTS`.
     pub topologies: &'a mut ClusterSlotsReplies,
     /// The fields of `INFO` replies.
-    pub particulars: &'a mut InfoFieldsInterner,
+    pub particulars: &'a mut StableInfoFieldsInterner,
     /// The randomness for cluster pings, gossip and election delays, and for the `run_id` of a
     /// standalone server.
     pub chance: &'a mut dyn RandomSource,

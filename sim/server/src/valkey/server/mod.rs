@@ -64,9 +64,9 @@ use self::target_holds::RedirectHoldState;
 use self::wait_queue::{BlockedClientQueue, WaitQueue};
 use crate::valkey::pause::{PausePurpose, PauseTable, PauseUpdateOutcome, PausedActions};
 use crate::valkey::{
-    Addr, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState, LinkState,
-    Message, NodeId, ReplId, ReplStreamEntry, ReplicationStatus, Reply, Request, RequestTag, Role,
-    ServerEvent, SlotClaim,
+    Addr, AdvertisedSlotsAndEpoch, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd,
+    FailoverState, LinkState, Message, NodeId, ReplId, ReplStreamEntry, ReplicationStatus, Reply,
+    Request, RequestTag, Role, ServerEvent,
 };
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
@@ -592,7 +592,7 @@ impl Server {
     }
 
     /// Returns the slots and epoch that the node advertises, in cluster mode.
-    pub fn claim(&self) -> Option<SlotClaim> {
+    pub fn claim(&self) -> Option<AdvertisedSlotsAndEpoch> {
         self.cluster.as_ref().map(|cluster| cluster.claim())
     }
 

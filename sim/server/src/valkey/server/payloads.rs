@@ -2,7 +2,7 @@
 
 use super::{BusPacketStore, Effect, EventLoopTurn, RandomSource, RdbSnapshotStore};
 use crate::valkey::{
-    AddressBook, Behaviour, ClusterSlotsReplies, Config, InfoFieldsInterner, MgetValueTable,
+    AddressBook, Behaviour, ClusterSlotsReplies, Config, MgetValueTable, StableInfoFieldsInterner,
 };
 use rebound_engine::Time;
 
@@ -22,7 +22,7 @@ pub struct MessagePayloadStore {
     /// Replies to `CLUSTER SLOTS`.
     pub topologies: ClusterSlotsReplies,
     /// Fields of replies to `INFO`.
-    pub particulars: InfoFieldsInterner,
+    pub particulars: StableInfoFieldsInterner,
 }
 
 impl MessagePayloadStore {

@@ -4,7 +4,7 @@
 use super::blocked::RoleChange;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
-    Addr, Command, DualChannelReplyRule, ErrorKind, FailoverEnd, FailoverState, InjectedDefect,
+    Addr, Command, ErrorKind, FailoverEnd, FailoverState, HandOverDualChannelRule, InjectedDefect,
     LinkState, Message, PromotionRetryRule, RdbDownloadMode, ReplId, ReplOffset, ReplOp,
     ReplStreamEntry, Reply, SnapshotId,
 };
@@ -483,13 +483,13 @@ impl Server {
             }
             // The snapshot follows.
             Reply::DualChannelSync => match turn.behaviour.dual_channel_reply {
-                DualChannelReplyRule::Refuses
+                HandOverDualChannelRule::Refuses
                     if self.failover.state == FailoverState::InProgress =>
                 {
                     self.retry_link(turn);
                     self.psync_failed(turn);
                 }
-                DualChannelReplyRule::Refuses | DualChannelReplyRule::Accepts => {
+                HandOverDualChannelRule::Refuses | HandOverDualChannelRule::Accepts => {
                     self.failover_succeeded(turn);
                 }
             },

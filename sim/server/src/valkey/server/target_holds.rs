@@ -14,7 +14,7 @@
 
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PauseUpdateOutcome;
-use crate::valkey::{Addr, FailoverState, ReplOp, TargetRedirectRule};
+use crate::valkey::{Addr, FailoverState, FailoverTargetRedirectRule, ReplOp};
 
 /// A replica's treatment of clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -29,8 +29,8 @@ impl Server {
     /// Announces the target of the failover to the replicas.
     pub(super) fn announce_target(&mut self, target: Addr, turn: &EventLoopTurn<'_>) {
         match turn.behaviour.failover_target {
-            TargetRedirectRule::Redirects => {}
-            TargetRedirectRule::Holds => {
+            FailoverTargetRedirectRule::Redirects => {}
+            FailoverTargetRedirectRule::Holds => {
                 self.failover.announced = true;
                 self.propagate(ReplOp::HandOver(target));
             }
@@ -54,8 +54,8 @@ impl Server {
     ) {
         if turn.addresses.node(target) == Some(self.node) {
             match turn.behaviour.failover_target {
-                TargetRedirectRule::Redirects => {}
-                TargetRedirectRule::Holds => {
+                FailoverTargetRedirectRule::Redirects => {}
+                FailoverTargetRedirectRule::Holds => {
                     self.hold = RedirectHoldState::Redirects;
                     self.send_ack(turn);
                 }

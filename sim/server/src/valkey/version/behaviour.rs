@@ -60,7 +60,7 @@ pub enum RoleChangeUnblockRule {
 
 /// The way the target of a failover treats clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum TargetRedirectRule {
+pub enum FailoverTargetRedirectRule {
     /// It redirects them, because it does not know of the failover until `PSYNC … FAILOVER`
     /// promotes it (every version).
     Redirects,
@@ -139,7 +139,7 @@ pub enum PostponedUnblockRule {
 
 /// The old primary's interpretation of `+DUALCHANNELSYNC` in a failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum DualChannelReplyRule {
+pub enum HandOverDualChannelRule {
     /// A refusal (8.0.1, replication.c:3564; measured with 8.1.8 and 9.0.0). The target has already
     /// promoted itself, so there are two primaries.
     Refuses,
@@ -206,7 +206,7 @@ pub struct Behaviour {
     /// The effect of a role change on blocked clients.
     pub blocked_clients: RoleChangeUnblockRule,
     /// The handling of redirects at a replica that is about to be promoted.
-    pub failover_target: TargetRedirectRule,
+    pub failover_target: FailoverTargetRedirectRule,
     /// The point at which a failover demotes the old primary.
     pub demotion: DemotionTiming,
     /// The handling of a repeated `PSYNC … FAILOVER`.
@@ -225,7 +225,7 @@ pub struct Behaviour {
     /// The effect of `CLIENT UNBLOCK` on a postponed client.
     pub postponed_unblock: PostponedUnblockRule,
     /// The interpretation of `+DUALCHANNELSYNC` in a failover.
-    pub dual_channel_reply: DualChannelReplyRule,
+    pub dual_channel_reply: HandOverDualChannelRule,
     /// Dual-channel replication exists (8.0).
     pub dual_channel: bool,
     /// The reader of the snapshot in a full resync.
@@ -256,7 +256,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     while_in_progress: RedirectDuringFailover::Redirect,
     redirect_in_multi: RedirectInMulti::LeaveUntouched,
     blocked_clients: RoleChangeUnblockRule::UnblockAtDemotion,
-    failover_target: TargetRedirectRule::Redirects,
+    failover_target: FailoverTargetRedirectRule::Redirects,
     demotion: DemotionTiming::BeforeDialling,
     promotion: PromotionRetryRule::Once,
     promotion_check: PromotionCheck::Nothing,
@@ -265,7 +265,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     replconf_version: true,
     wording: ErrorWording::V8,
     postponed_unblock: PostponedUnblockRule::Panics,
-    dual_channel_reply: DualChannelReplyRule::Refuses,
+    dual_channel_reply: HandOverDualChannelRule::Refuses,
     dual_channel: true,
     snapshot_reader: RdbDownloadMode::EventLoop,
     empty_stream: EmptyReplStreamRule::Silent,
@@ -354,7 +354,7 @@ pub(super) const V9_1: Behaviour = Behaviour {
     source: "recordings of 9.1.0, 9.1.1 and 9.1.2; blocked.c and replication.c of 9.x",
     base: BaseVersion::V9_1,
     wording: ErrorWording::V9_1,
-    dual_channel_reply: DualChannelReplyRule::Accepts,
+    dual_channel_reply: HandOverDualChannelRule::Accepts,
     empty_stream: EmptyReplStreamRule::Ping,
     stale_down_reports: true,
     cluster: ClusterRules::V9_1,
@@ -555,7 +555,7 @@ impl Behaviour {
             Remedy::RedirectAtCompletion => {
                 self.blocked_clients = RoleChangeUnblockRule::RedirectAtCompletion
             }
-            Remedy::TargetHolds => self.failover_target = TargetRedirectRule::Holds,
+            Remedy::TargetHolds => self.failover_target = FailoverTargetRedirectRule::Holds,
             Remedy::DemoteWhenConnected => self.demotion = DemotionTiming::WhenConnected,
             Remedy::IdempotentPromotion => self.promotion = PromotionRetryRule::Idempotent,
             Remedy::CheckedPromotion => self.promotion_check = PromotionCheck::Link,

@@ -41,7 +41,7 @@ impl ServerBuild {
 }
 
 /// A choice of server binaries. The world, which can start them, downcasts it to its own type.
-pub trait ServerBinaries: Any + Debug + Send + Sync {
+pub trait OpaqueServerBinaries: Any + Debug + Send + Sync {
     /// Returns the binaries, the default one first.
     fn builds(&self) -> Vec<ServerBuild>;
 
@@ -49,7 +49,7 @@ pub trait ServerBinaries: Any + Debug + Send + Sync {
     fn options(&self) -> String;
 }
 
-type RegisteredBinaries = (&'static Behaviour, &'static dyn ServerBinaries);
+type RegisteredBinaries = (&'static Behaviour, &'static dyn OpaqueServerBinaries);
 
 /// The binaries live beside their behaviours, so that `Behaviour` remains plain data.
 static REGISTRY: Mutex<Vec<RegisteredBinaries>> = Mutex::new(Vec::new());
@@ -78,7 +78,7 @@ pub fn binaries_missing(name: &str) -> String {
 #[derive(Debug)]
 struct UnavailableBinaries(String);
 
-impl ServerBinaries for UnavailableBinaries {
+impl OpaqueServerBinaries for UnavailableBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         Vec::new()
     }
@@ -108,7 +108,7 @@ impl Behaviour {
     /// Its name has the version and the hash of each binary, such as `valkey-9.1.0@5f3a09c1`, so
     /// every report and checkpoint identifies them. Its [`base`](Behaviour::base) is the modelled
     /// version nearest to the default binary.
-    pub fn of_real_servers(binaries: impl ServerBinaries) -> &'static Behaviour {
+    pub fn of_real_servers(binaries: impl OpaqueServerBinaries) -> &'static Behaviour {
         let builds = binaries.builds();
         let nearest = builds.first().and_then(nearest_model);
         let labels: Vec<String> = builds.iter().map(|build| build.label()).collect();
@@ -134,7 +134,7 @@ impl Behaviour {
     fn register(
         name: String,
         nearest: Option<&Behaviour>,
-        binaries: impl ServerBinaries,
+        binaries: impl OpaqueServerBinaries,
     ) -> &'static Behaviour {
         let behaviour = Box::leak(Box::new(Behaviour {
             name: name.leak(),
@@ -150,7 +150,7 @@ impl Behaviour {
     }
 
     /// Returns the real binaries that this behaviour stands for, if any.
-    pub fn binaries(&self) -> Option<&'static dyn ServerBinaries> {
+    pub fn binaries(&self) -> Option<&'static dyn OpaqueServerBinaries> {
         let registry = registry();
         let entry = registry
             .iter()

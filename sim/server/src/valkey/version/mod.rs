@@ -18,12 +18,12 @@ mod storage;
 
 pub use base::BaseVersion;
 pub use behaviour::{
-    BEHAVIOURS, Behaviour, DemotionTiming, DualChannelReplyRule, EmptyReplStreamRule, ErrorWording,
-    PostponedUnblockRule, PromotionCheck, PromotionRetryRule, RdbDownloadMode,
-    RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard,
-    RoleChangeUnblockRule, TargetRedirectRule,
+    BEHAVIOURS, Behaviour, DemotionTiming, EmptyReplStreamRule, ErrorWording,
+    FailoverTargetRedirectRule, HandOverDualChannelRule, PostponedUnblockRule, PromotionCheck,
+    PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport,
+    RedirectInMulti, RedirectLoopGuard, RoleChangeUnblockRule,
 };
-pub use binaries::{ServerBinaries, ServerBuild, binaries_missing};
+pub use binaries::{OpaqueServerBinaries, ServerBuild, binaries_missing};
 pub use cluster_rules::{
     ClusterRules, ElectionDelayRule, FailureReportCountRule, GossipSelectionRule, LostElectionRule,
     RoleBroadcastTiming, StalePacketRule, VoteRefusalCountRule,

@@ -10,7 +10,7 @@ use crate::observe::statistics::{Millis, range};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum AssumedSampleCoverage {
+pub enum RecordedRunsCompleteness {
     /// A single run. Anything missing from it may be missing by chance.
     OneRun,
     /// The runs show the latest time of each event, but not the earliest.
@@ -110,7 +110,7 @@ const THINK_TIME: Millis = 10.0;
 pub fn compare_manual_failovers(
     recorded: &[ManualFailoverHistory],
     model: &[ManualFailoverHistory],
-    coverage: AssumedSampleCoverage,
+    coverage: RecordedRunsCompleteness,
 ) -> Vec<ComparedAspect> {
     use ValueSetMatchRule::{Equal, Within, WithinWhereAsked};
 
@@ -121,9 +121,9 @@ pub fn compare_manual_failovers(
     };
     // Few requests reach a given node during a given phase, so a sample may lack some answers.
     let (routes, answers) = match coverage {
-        AssumedSampleCoverage::OneRun => (Within, WithinWhereAsked),
-        AssumedSampleCoverage::UpperBounds => (Equal, WithinWhereAsked),
-        AssumedSampleCoverage::All => (Equal, Equal),
+        RecordedRunsCompleteness::OneRun => (Within, WithinWhereAsked),
+        RecordedRunsCompleteness::UpperBounds => (Equal, WithinWhereAsked),
+        RecordedRunsCompleteness::All => (Equal, Equal),
     };
     let values = |sets: &FactSets| sets.values().map(BTreeSet::len).sum();
     let replies = ManualFailoverHistory::answers;
@@ -165,14 +165,14 @@ fn longest_chain(run: &ManualFailoverHistory) -> usize {
 /// error. For a single run only the causal chain counts, because any other order may be accidental.
 fn stable_orders(
     recorded: &[ManualFailoverHistory],
-    coverage: AssumedSampleCoverage,
+    coverage: RecordedRunsCompleteness,
 ) -> Vec<(&str, &str)> {
     let mut kinds: BTreeSet<&str> = BTreeSet::new();
     if let Some(run) = recorded.first() {
         kinds.extend(run.marks.iter().map(|mark| &*mark.what));
     }
     kinds.retain(|kind| recorded.iter().all(|run| run.at(kind).is_some()));
-    if coverage == AssumedSampleCoverage::OneRun {
+    if coverage == RecordedRunsCompleteness::OneRun {
         kinds.retain(|kind| CAUSES.contains(kind));
     }
     let pairs = kinds
@@ -189,7 +189,7 @@ fn stable_orders(
 struct RecordedAndModelRuns<'a> {
     recorded: &'a [ManualFailoverHistory],
     model: &'a [ManualFailoverHistory],
-    coverage: AssumedSampleCoverage,
+    coverage: RecordedRunsCompleteness,
 }
 
 impl RecordedAndModelRuns<'_> {
@@ -245,8 +245,10 @@ impl RecordedAndModelRuns<'_> {
         let (real, modelled) = (most(self.recorded), most(self.model));
         // Few commands can meet the longest chain, so a single run may miss it.
         let same = match self.coverage {
-            AssumedSampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
-            AssumedSampleCoverage::UpperBounds | AssumedSampleCoverage::All => real == modelled,
+            RecordedRunsCompleteness::OneRun => (real..=real.max(2)).contains(&modelled),
+            RecordedRunsCompleteness::UpperBounds | RecordedRunsCompleteness::All => {
+                real == modelled
+            }
         };
         let describe = |most: usize| match most {
             3 => "three redirects or more in a row".to_owned(),
@@ -293,9 +295,11 @@ impl RecordedAndModelRuns<'_> {
         let same = match (real, modelled) {
             (Some((least, most)), Some((low, high))) => match self.coverage {
                 // A single run may be slower than the model, but not faster.
-                AssumedSampleCoverage::OneRun => low <= least + PER_PACKET && most <= high + slower,
-                AssumedSampleCoverage::UpperBounds => high <= most + slack,
-                AssumedSampleCoverage::All => high <= most + slack && low >= least - slack,
+                RecordedRunsCompleteness::OneRun => {
+                    low <= least + PER_PACKET && most <= high + slower
+                }
+                RecordedRunsCompleteness::UpperBounds => high <= most + slack,
+                RecordedRunsCompleteness::All => high <= most + slack && low >= least - slack,
             },
             (None, _) => true,
             (Some(_), None) => false,

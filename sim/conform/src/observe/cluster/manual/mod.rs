@@ -14,7 +14,7 @@ use crate::agreement::ComparedAspect;
 use crate::observe::statistics::Millis;
 use crate::recording::RecordingFileLine;
 use crate::recording::error::RecordingError;
-use compare::{AssumedSampleCoverage, compare_manual_failovers};
+use compare::{RecordedRunsCompleteness, compare_manual_failovers};
 use model::model_runs;
 use recorded::read_manual_failover;
 use run::ManualFailoverHistory;
@@ -62,6 +62,6 @@ pub fn compare_manual_recording(
     Ok(compare_manual_failovers(
         &[run],
         &model,
-        AssumedSampleCoverage::OneRun,
+        RecordedRunsCompleteness::OneRun,
     ))
 }

@@ -13,7 +13,7 @@ use rebound_sim::valkey::{
 use rebound_sim::{ScenarioRunner, scenario};
 
 use super::run::{
-    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
+    CommandHopReply, CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone,
 };
 use crate::observe::live_plan::use_loopback_tcp;
 
@@ -179,7 +179,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
             ) => {
                 run.redirect = redirect_text(via);
                 if let Some(op) = open.get_mut(&(client, command)) {
-                    op.steps.push(RedirectChainReply {
+                    op.steps.push(CommandHopReply {
                         node: letter(from),
                         answer: format!("moved {}", node_at(to)),
                         at,
@@ -204,7 +204,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                         (other, _) => other.code().unwrap_or("served").to_owned(),
                     };
                     let node = node_at(from);
-                    op.steps.push(RedirectChainReply { node, answer, at });
+                    op.steps.push(CommandHopReply { node, answer, at });
                     run.ops.push(op);
                 }
             }

@@ -5,7 +5,7 @@ use rebound_sim::valkey::{ClusterFailover, HashSlot};
 use serde_json::Value;
 
 use super::run::{
-    CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone, RedirectChainReply,
+    CommandHopReply, CommandWithReplies, ManualFailoverHistory, ManualFailoverMilestone,
 };
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
@@ -207,14 +207,14 @@ fn add_command(
         };
         let redirect = redirect.trim_start_matches('-');
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
-        steps.push(RedirectChainReply {
+        steps.push(CommandHopReply {
             node: letter(&hop.0),
             answer: format!("moved {}", letter(to)),
             at: hop.1 - run.start,
         });
     }
     let sent = t0 - run.start;
-    steps.push(RedirectChainReply {
+    steps.push(CommandHopReply {
         node: letter(node),
         answer: answer(command, last),
         at: sent + lat,

@@ -49,12 +49,12 @@ pub struct CommandWithReplies {
     /// The time at which it was first sent.
     pub sent: Millis,
     /// The replies in order, ending with the final one.
-    pub steps: Vec<RedirectChainReply>,
+    pub steps: Vec<CommandHopReply>,
 }
 
 /// One reply on a command's route.
 #[derive(Clone, Debug)]
-pub struct RedirectChainReply {
+pub struct CommandHopReply {
     /// The node that replied.
     pub node: char,
     /// `moved a`, `ok`, `value`, or an error's code.
@@ -154,8 +154,7 @@ impl ManualFailoverHistory {
     pub fn held(&self) -> impl Iterator<Item = &CommandWithReplies> {
         let demoted = self.at("a demoted").unwrap_or(Millis::INFINITY);
         self.ops.iter().filter(move |op| {
-            let late =
-                |step: &RedirectChainReply| step.node == 'a' && step.at >= demoted - self.clock;
+            let late = |step: &CommandHopReply| step.node == 'a' && step.at >= demoted - self.clock;
             op.command == "SET" && op.sent < demoted && op.steps.iter().any(late)
         })
     }

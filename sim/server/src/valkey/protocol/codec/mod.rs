@@ -111,7 +111,7 @@ pub fn parse(text: &str, addresses: &mut AddressBook) -> Result<Command, String>
 pub fn parse_recorded(
     text: &str,
     addresses: &mut AddressBook,
-    symbols: &mut RecordingInterner,
+    symbols: &mut RecordedKeyAndWriteIds,
 ) -> Result<Command, String> {
     let symbols = Some(symbols);
     CommandParser { addresses, symbols }.parse(text)
@@ -119,7 +119,7 @@ pub fn parse_recorded(
 
 /// The numbers given to the keys, channels and writes of a recording.
 #[derive(Clone, Debug, Default)]
-pub struct RecordingInterner {
+pub struct RecordedKeyAndWriteIds {
     names: BTreeMap<String, u32>,
     writes: u32,
 }
@@ -127,7 +127,7 @@ pub struct RecordingInterner {
 struct CommandParser<'a> {
     addresses: &'a mut AddressBook,
     /// Present for a recording.
-    symbols: Option<&'a mut RecordingInterner>,
+    symbols: Option<&'a mut RecordedKeyAndWriteIds>,
 }
 
 impl CommandParser<'_> {

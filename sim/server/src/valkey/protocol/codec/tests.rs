@@ -251,7 +251,7 @@ fn only_recordings_have_blocking_commands_and_named_keys() {
     for text in ["BLPOP 5 0.5", "SUBSCRIBE 5", "PSYNC ? -1", "GET name"] {
         assert!(parse(text, &mut book()).is_err(), "{text}");
         assert!(
-            parse_recorded(text, &mut book(), &mut RecordingInterner::default()).is_ok(),
+            parse_recorded(text, &mut book(), &mut RecordedKeyAndWriteIds::default()).is_ok(),
             "{text}"
         );
     }

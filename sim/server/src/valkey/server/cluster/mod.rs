@@ -51,8 +51,8 @@ use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    AddressBook, BusMessage, ClusterEvent, ClusterHealth, HashSlot, LinkState, MessageId, NodeId,
-    ServerEvent, SlotClaim, SlotRange,
+    AddressBook, AdvertisedSlotsAndEpoch, BusMessage, ClusterEvent, ClusterHealth, HashSlot,
+    LinkState, MessageId, NodeId, ServerEvent, SlotRange,
 };
 use rebound_engine::{Duration, Time};
 
@@ -187,9 +187,9 @@ impl Cluster {
     }
 
     /// Returns the slots and epoch that the node advertises.
-    pub(super) fn claim(&self) -> SlotClaim {
+    pub(super) fn claim(&self) -> AdvertisedSlotsAndEpoch {
         let own = self.myself();
-        SlotClaim {
+        AdvertisedSlotsAndEpoch {
             slots: own.slots as u16,
             epoch: own.config_epoch as u32,
         }
