@@ -16,7 +16,7 @@
 //!
 //! ```
 //! use std::sync::Arc;
-//! use rebound_serve::{Arg, ClientAction, Session, SessionConfig, SessionStep};
+//! use rebound_serve::{Arg, ClientAction, Session, SessionConfig, TimedClientSocketAction};
 //!
 //! let plan = rebound_sim::scenario::parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one")?;
 //! let behaviour = plan.behaviour;
@@ -25,7 +25,7 @@
 //!     ClientAction::Open { to: 0, port: 50_000 },
 //!     ClientAction::Send { on: 0, words: vec![Arg::new("INCR"), Arg::new("visits")] },
 //! ];
-//! let steps = actions.map(|action| SessionStep { at_ns: 0, action });
+//! let steps = actions.map(|action| TimedClientSocketAction { at_ns: 0, action });
 //! let (_, replies) = Session::play(config, steps.into())?;
 //! assert_eq!(replies[0], b":1\r\n");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
