@@ -28,7 +28,7 @@ impl Lab {
         let network = r#""network": {"latency": "2ms"}"#;
         let pace = r#""pace": {"closed": {"workers": 1, "think": "100ms"}}"#;
         for name in [SLOW, CANARY] {
-            // The lines keep their numbers.
+            // No line is added, so error positions match the library's file.
             let text = (lab.read(name))
                 .replace(r#""nodes": ["#, &format!(r#"{network}, "nodes": ["#))
                 .replace(r#""workload": {"#, &format!(r#""workload": {{{pace}, "#))

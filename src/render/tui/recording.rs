@@ -262,7 +262,7 @@ impl<'a> Recording<'a> {
                     placed.push(PositionedStoryLine { position, line });
                 }
             };
-        // The lines that each record made due, with its position.
+        // The story lines that each record emitted, with the record's position.
         let mut batches: Vec<(CursorPosition, Vec<StoryLine>)> = Vec::new();
         let mut collect = |line: &StoryLine, position| match batches.last_mut() {
             Some((last, lines)) if *last == position => lines.push(line.clone()),

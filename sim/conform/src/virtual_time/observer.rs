@@ -187,7 +187,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             ClusterEvent::State {
                 state: ClusterHealth::Ok,
             } if self.down.remove(&node) => (None, "cluster_state becomes ok"),
-            // The state in which a node starts is no change.
+            // A node's initial state is not a state change.
             ClusterEvent::State {
                 state: ClusterHealth::NotCovered | ClusterHealth::InMinority,
             } if self.down.insert(node) => (None, "cluster_state becomes fail"),

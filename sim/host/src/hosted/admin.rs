@@ -104,7 +104,7 @@ impl<T> AdminConnection<T> {
             if self.monitors.is_some() && matches!(&reply, Resp::Simple(line) if is_timed(line)) {
                 continue;
             }
-            // Only a refusal comes unasked. Another attempt would be refused too.
+            // An unsolicited reply rejects the connection, and a retry would be rejected too.
             self.stays_open &= !self.awaited.is_empty();
             replies.extend(
                 self.awaited

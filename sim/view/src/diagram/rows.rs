@@ -163,7 +163,7 @@ fn column(
     drafts: &[UnsortedDiagramRow],
 ) -> DiagramLifeline {
     if host == OTHER_NODES {
-        // It has no single role, so it is drawn like a client.
+        // This column stands for all omitted nodes, so it has no primary or replica band.
         let (name, lives) = ("others".to_owned(), vec![(0, HostStatus::Client)]);
         return DiagramLifeline { name, lives };
     }
