@@ -170,7 +170,11 @@ impl Client {
             TopologyRefreshState::Backoff => self.query_next_node(spec, ctx),
             TopologyRefreshState::Processing => self.finish_refresh(spec, ctx),
             // The reply timed out. Closing the connection fails the query.
-            TopologyRefreshState::Sent(slot) => self.close_after_timeout(spec, ctx, slot, None),
+            TopologyRefreshState::Sent(slot) if self.conns.is_used(slot) => {
+                self.close_after_timeout(spec, ctx, slot, None);
+            }
+            // The client itself has closed the connection, which does not fail the query.
+            TopologyRefreshState::Sent(_) => self.on_topology_failed(spec, ctx),
             TopologyRefreshState::Connecting => topology.deadline = Time::NEVER,
         }
     }

@@ -86,6 +86,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Server
 fn impatient(preset: &ClientLibraryPreset) -> Policy {
     let mut policy = preset.policy();
     policy.command_timeout = policy.command_timeout.or(Some(Duration::secs(5)));
+    policy.dial_timeout = policy.dial_timeout.min(Duration::secs(30));
     policy
 }
 
@@ -167,6 +168,18 @@ proptest! {
             });
             prop_assert_eq!(with, without, "{}", preset.name);
         }
+    }
+}
+
+/// The servers redirect every command, and leave one request unanswered. Some cluster clients then
+/// close the connection on which they wait for the slot map.
+#[test]
+fn a_slot_map_query_on_a_closed_connection_times_out() {
+    let mut dice = vec![0; 25];
+    dice.extend([65, 85]);
+    for (preset, named) in PRESETS.iter().enumerate() {
+        let rig = live(preset, 1, &dice);
+        assert_eq!(rig.client.open_commands(), 0, "{}", named.name);
     }
 }
 
