@@ -186,7 +186,12 @@ fn fault(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
             &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"]
         }
     };
-    fault_of(draw.one_of(kinds), node, ends, draw)
+    let mut fault = fault_of(draw.one_of(kinds), node, ends, draw);
+    if servers.backend == ScenarioBackend::Hosted && fault.get("slow").is_some() {
+        // The turns of a real server and of the model differ by up to 100 µs.
+        fault["slow"]["factor"] = json!(draw.between(2, 300));
+    }
+    fault
 }
 
 /// Returns a fault of this kind without its duration. It affects either `node` or the paths from

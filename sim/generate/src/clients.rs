@@ -54,7 +54,7 @@ fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let pipeline = if pipelined { draw.between(2, 4) } else { 1 };
     // A command costs a real server far more than the model, and a higher rate shows nothing new.
     let (every, think) = match servers.backend {
-        ScenarioBackend::Hosted => ((20, 100), (20, 100)),
+        ScenarioBackend::Hosted => ((50, 250), (50, 250)),
         ScenarioBackend::Model | ScenarioBackend::RealServers => ((5, 60), (2, 60)),
     };
     workload["pace"] = if draw.once_in(4) {

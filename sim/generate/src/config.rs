@@ -30,8 +30,8 @@ fn candidates(parameter: Parameter) -> Vec<ConfigSetting> {
     let texts: &[&str] = match (unit.as_str(), default.as_u64()) {
         (Some("1ms"), _) => &["500", "1000", "2000", "3000"],
         _ if read(&"16kb").is_some() => &["16kb", "64kb"],
-        // Limits on the number of connections.
-        (_, Some(1_000..)) => &["12", "40"],
+        // Limits on the number of connections. The bus of the largest cluster takes 14.
+        (_, Some(1_000..)) => &["18", "40"],
         _ => &["yes", "no", "0", "1", "2", "3", "5"],
     };
     let is_new = |word: &&&str| {

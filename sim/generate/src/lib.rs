@@ -55,6 +55,7 @@ pub fn drivable(seed: u64) -> Value {
 /// `behaviour` names the release that it should run.
 pub fn hosted(seed: u64) -> Value {
     let mut scenario = generate(seed, ScenarioBackend::Hosted);
+    network::slow_down_clients(&mut scenario);
     stress::add(&mut scenario, seed);
     scenario
 }

@@ -35,6 +35,15 @@ pub(crate) fn network(servers: &GeneratedDeployment, draw: &mut Draw) -> Option<
     Some(network)
 }
 
+/// Puts the clients 5 ms away from the servers. On a faster network, a redirect loop of a few
+/// seconds would cost real servers as much as dozens of other scenarios.
+pub(crate) fn slow_down_clients(scenario: &mut Value) {
+    let paths = &mut scenario["network"]["paths"];
+    let mut all = paths.as_array().cloned().unwrap_or_default();
+    all.push(json!({"from": "clients", "to": "nodes", "latency": "5ms"}));
+    *paths = Value::Array(all);
+}
+
 /// Returns a latency. Constant ones make events coincide, and distributions reorder them.
 fn latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
     let low = draw.between(1, 3_000);

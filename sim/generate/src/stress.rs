@@ -31,6 +31,10 @@ pub(crate) fn add(scenario: &mut Value, seed: u64) {
             added.push(name);
         }
     }
+    // A real server cannot be made to load slowly from its socket.
+    if scenario.to_string().contains("repl-diskless-load") {
+        scenario["config"]["snapshot-load"] = json!("0ms");
+    }
     if !added.is_empty() {
         scenario["description"] = json!(format!("With {}.", added.join(", ")));
     }
@@ -91,8 +95,6 @@ fn slow_snapshots(scenario: &mut Value, draw: &mut Draw) -> bool {
     }
     if draw.once_in(4) {
         config["repl-diskless-load"] = json!(draw.one_of(&["on-empty-db", "swapdb"]));
-        // A real server cannot be made to load slowly from its socket.
-        config["snapshot-load"] = json!("0ms");
     }
     if draw.once_in(4) {
         config["repl-timeout"] = json!("2s");

@@ -60,6 +60,9 @@ pub struct Arguments {
     /// Generate a random scenario for each of these seeds
     #[arg(long, value_name = "A..B", requires = "server", conflicts_with_all = ["scenarios", "seed", "repeat", "record"])]
     random: Option<Seeds>,
+    /// Compare each random scenario on one of the servers, in turn, instead of on all
+    #[arg(long, requires = "random", conflicts_with_all = ["real_time", "record"])]
+    rotate: bool,
     /// Save the generated scenarios and minimised differences in this folder
     #[arg(long, value_name = "DIR", requires = "random")]
     out: Option<PathBuf>,
@@ -142,8 +145,11 @@ fn run_servers(
     let binaries = binaries.map(|path| ServerBinary::find(path, forced.first().copied()));
     let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
     if !arguments.real_time && arguments.record.is_none() {
-        let needs_virtual_time =
-            arguments.all || arguments.defects || arguments.seeds.is_some() || forced.len() > 1;
+        let needs_virtual_time = arguments.all
+            || arguments.defects
+            || arguments.rotate
+            || arguments.seeds.is_some()
+            || forced.len() > 1;
         match VirtualTimeServerBinaries::probe(&arguments.server, &binaries) {
             Ok(servers) => return hosted::run(arguments, &servers, forced, out),
             Err(failure) if needs_virtual_time => return Err(failure),

@@ -11,9 +11,6 @@ use crate::agreement::{ComparedAspect, difference, observation, sanitize};
 use crate::observe::statistics::kuiper::MeasurementWithBounds;
 use crate::observe::statistics::{exceedance, holm, min_median_max};
 
-/// An uncorrected p-value up to this asks for more runs. One real value outside the range of 25
-/// times as many model runs reaches it.
-const SUSPICIOUS: f64 = 0.04;
 /// An event in at least one of this many model runs should occur in some real run.
 const COMMON: usize = 4;
 
@@ -29,9 +26,13 @@ pub struct DistributionComparison {
     pub level: f64,
     /// One row for each metric that some run has. Causes come before their effects.
     pub rows: Vec<MetricComparisonRow>,
-    /// `true` if some row is not significant, but might be with more runs.
+    /// The smallest p-value of any row, threshold and direction, without correction.
     #[serde(skip)]
-    pub(super) is_suspicious: bool,
+    pub(super) uncorrected: f64,
+    /// `true` if, in every row, each real value is within the range of the model's other than its
+    /// two extremes. More runs of the model cannot make a single such run suspicious.
+    #[serde(skip)]
+    pub(super) is_typical: bool,
     /// `true` if no real run has an event that is common in the model.
     #[serde(skip)]
     pub(super) lacks_common_event: bool,
@@ -79,7 +80,8 @@ impl DistributionComparison {
             model_runs: model.len(),
             level,
             rows: Vec::new(),
-            is_suspicious: false,
+            uncorrected: 1.0,
+            is_typical: true,
             lacks_common_event: false,
         };
         let keys = real.iter().chain(model).flat_map(|run| run.values.keys());
@@ -94,9 +96,12 @@ impl DistributionComparison {
                     most,
                 }
             });
-            let result = exceedance::test(&bounds.collect::<Vec<_>>(), &model);
+            let bounds: Vec<_> = bounds.collect();
+            comparison.is_typical &= bounds.iter().all(|value| is_typical(value, &model));
+            let result = exceedance::test(&bounds, &model);
             tested.extend(result.map(|result| result.p_value));
-            comparison.is_suspicious |= result.is_some_and(|r| r.uncorrected <= SUSPICIOUS);
+            let uncorrected = result.map_or(1.0, |result| result.uncorrected);
+            comparison.uncorrected = comparison.uncorrected.min(uncorrected);
             comparison.lacks_common_event |= key.unit != ComparedMetricUnit::Nanoseconds
                 && occurring(&real).is_empty()
                 && occurring(&model).len() * COMMON >= model.len();
@@ -174,6 +179,13 @@ fn values(key: &RunMetricKey, runs: &[ComparedRunMetrics]) -> Vec<u64> {
     let absent = (key.unit != ComparedMetricUnit::Nanoseconds).then_some(0);
     let value = |run: &ComparedRunMetrics| run.values.get(key).copied().or(absent);
     runs.iter().filter_map(value).collect()
+}
+
+/// Returns whether `model` has two values that are as large as `real`, and two that are as small.
+fn is_typical(real: &MeasurementWithBounds, model: &[u64]) -> bool {
+    let as_large = model.iter().filter(|value| **value >= real.least);
+    let as_small = model.iter().filter(|value| **value <= real.most);
+    as_large.count().min(as_small.count()) >= 2
 }
 
 fn occurring(counts: &[u64]) -> Vec<f64> {

@@ -14,7 +14,7 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
     Addr, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState, LinkState,
-    ManualFailoverOutcome, Message, NodeId, Reply, Resync, Role, ServerEvent,
+    ManualFailoverOutcome, Message, NodeId, ProcessEvent, Reply, Resync, Role, ServerEvent,
 };
 
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, MetricSubsystem};
@@ -61,6 +61,12 @@ pub(super) struct RunMetricsTraceSink<'a> {
     failed: BTreeSet<(NodeId, NodeId)>,
     /// The nodes that consider the cluster down.
     down: BTreeSet<NodeId>,
+    /// The servers' events of the latest instant, which count unless their server crashes at it. A
+    /// triggered crash interrupts a turn of the model, but a real server logs all of its turn.
+    held: Vec<(Time, NodeId, ServerEvent)>,
+    /// For each node that is loading, its last change of each peer's `FAIL` flag. A real server
+    /// shows its node table only after the load.
+    loading: BTreeMap<NodeId, BTreeMap<NodeId, ClusterEvent>>,
 }
 
 impl<'a> RunMetricsTraceSink<'a> {
@@ -74,6 +80,8 @@ impl<'a> RunMetricsTraceSink<'a> {
             commands: BTreeMap::new(),
             failed: BTreeSet::new(),
             down: BTreeSet::new(),
+            held: Vec::new(),
+            loading: BTreeMap::new(),
         }
     }
 
@@ -124,6 +132,12 @@ impl<'a> RunMetricsTraceSink<'a> {
         }
     }
 
+    fn count_held_events(&mut self) {
+        for (at, node, event) in std::mem::take(&mut self.held) {
+            self.server_event(at, node, event);
+        }
+    }
+
     fn server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
         let name = self.plan.node_name(node);
         if let ServerEvent::Role {
@@ -136,6 +150,14 @@ impl<'a> RunMetricsTraceSink<'a> {
             self.change_state(at, node, |state| {
                 (state.role, state.primary) = (Some((role, link)), primary);
             });
+            for event in self.loading.remove(&node).unwrap_or_default().into_values() {
+                self.cluster_event(at, node, event);
+            }
+        } else if let ServerEvent::Process(
+            ProcessEvent::Loads { .. } | ProcessEvent::LoadsFromSocket { .. },
+        ) = event
+        {
+            self.loading.entry(node).or_default();
         } else if let ServerEvent::Failover { state, how, .. } = event {
             self.change_state(at, node, |node| node.failover = state);
             if let Some(kind) = describe_failover_end(how) {
@@ -173,6 +195,12 @@ impl<'a> RunMetricsTraceSink<'a> {
     }
 
     fn cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
+        if let ClusterEvent::Failed { peer } | ClusterEvent::Reachable { peer } = event
+            && let Some(changes) = self.loading.get_mut(&node)
+        {
+            changes.insert(peer, event);
+            return;
+        }
         #[expect(
             clippy::wildcard_enum_match_arm,
             reason = "some versions do not log the other events"
@@ -338,6 +366,7 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     /// Returns the metrics of the run that `report` describes.
     pub(super) fn finish(mut self, report: &RunReport) -> ComparedRunMetrics {
+        self.count_held_events();
         self.finish_states();
         self.finish_clients(report);
         self.finish_checks(report);
@@ -390,8 +419,11 @@ fn describe_outcome(outcome: CommandOutcome) -> &'static str {
 impl Sink for RunMetricsTraceSink<'_> {
     fn record(&mut self, record: &Record) {
         let at = record.at;
+        if self.held.first().is_some_and(|(held_at, ..)| *held_at < at) {
+            self.count_held_events();
+        }
         match record.event {
-            Event::Node(node, event) => self.server_event(at, node, event),
+            Event::Node(node, event) => self.held.push((at, node, event)),
             Event::Client(client, event) => self.client_event(client, event),
             Event::Sentinel { what, about, .. } => self.sentinel_event(at, what, about),
             Event::Fault {
@@ -400,9 +432,11 @@ impl Sink for RunMetricsTraceSink<'_> {
                 ..
             } => {
                 if let Some(node) = self.plan.node_at(from) {
+                    self.held.retain(|(_, by, _)| *by != node);
                     self.change_state(at, node, |state| *state = ObservedNodeState::default());
                     self.failed.retain(|(by, _)| *by != node);
                     self.down.remove(&node);
+                    self.loading.remove(&node);
                 }
             }
             Event::Net(TcpEvent::Delivered {

@@ -11,14 +11,20 @@ use super::metric::ComparedRunMetrics;
 
 /// The bound on the probability that a correct model differs in a comparison.
 const LEVEL: f64 = 0.005;
+/// An uncorrected p-value up to this asks for more runs. One real value outside the range of 25
+/// times as many model runs reaches it.
+const SUSPICIOUS: f64 = 0.04;
+/// After a screen, one such value is already known, so it takes two.
+const SUSPICIOUS_AFTER_SCREEN: f64 = 0.002;
 /// With fewer real runs, nothing is significant among a few hundred rows.
 const MIN_REAL_RUNS: usize = 4;
 /// The number of real runs doubles up to this.
 const MAX_REAL_RUNS: usize = 32;
-/// Model runs for each real run, within the following bounds.
+/// Model runs for each real run, up to the following bound.
 const MODEL_RUNS_PER_REAL: usize = 25;
-const MIN_MODEL_RUNS: usize = 50;
 const MAX_MODEL_RUNS: usize = 400;
+/// The screen compares one real run with this many of the model, until the real one is typical.
+const SCREEN_MODEL_RUNS: [usize; 5] = [3, 6, 12, 25, 50];
 
 /// The runs of one side, in the order of their seeds.
 pub trait RunMetricsSource {
@@ -82,23 +88,31 @@ impl GroupSequentialTest {
         real: &mut S,
         model: &mut S,
     ) -> Result<DistributionComparison, S::Error> {
-        let mut stage = |runs: usize, stage_level: f64| {
-            let model_runs = (runs * MODEL_RUNS_PER_REAL).clamp(MIN_MODEL_RUNS, MAX_MODEL_RUNS);
-            let (real, model) = (real.first(runs)?, model.first(model_runs.max(runs))?);
+        let mut stage = |runs: usize, model_runs: usize, stage_level: f64| {
+            let (real, model) = (real.first(runs)?, model.first(model_runs)?);
             Ok(DistributionComparison::of(real, model, LEVEL, stage_level))
         };
         if self.screens {
-            let screened = stage(1, 0.0)?;
-            if !screened.is_suspicious {
-                return Ok(screened);
+            let mut sizes = SCREEN_MODEL_RUNS.into_iter().peekable();
+            while let Some(model_runs) = sizes.next() {
+                let screened = stage(1, model_runs, 0.0)?;
+                let is_last = sizes.peek().is_none();
+                if screened.is_typical || (is_last && screened.uncorrected > SUSPICIOUS) {
+                    return Ok(screened);
+                }
             }
         }
         let next = |runs: &usize| (*runs < self.most).then(|| (2 * runs).min(self.most));
         let stage_level = LEVEL / successors(Some(self.least), next).count() as f64;
         let mut runs = self.least;
         loop {
-            let compared = stage(runs, stage_level)?;
-            let is_open = compared.is_suspicious || compared.lacks_common_event;
+            let model_runs = (runs * MODEL_RUNS_PER_REAL).min(MAX_MODEL_RUNS);
+            let compared = stage(runs, model_runs.max(runs), stage_level)?;
+            let is_open = if self.screens {
+                compared.uncorrected <= SUSPICIOUS_AFTER_SCREEN
+            } else {
+                compared.uncorrected <= SUSPICIOUS || compared.lacks_common_event
+            };
             match next(&runs) {
                 Some(more) if is_open && !compared.differs() => runs = more,
                 Some(_) | None => return Ok(compared),

@@ -100,6 +100,8 @@ fn real_runs_are_spent_only_on_suspicious_samples() {
     assert_eq!(result(compare(full, every(1), every(1))), (4, false));
     assert_eq!(result(compare(screening, every(1), every(1))), (1, false));
     assert_eq!(result(compare(screening, never, every(1))), (4, true));
+    assert_eq!(result(compare(screening, every(99), never)), (4, false));
+    assert_eq!(result(compare(screening, every(3), never)), (8, true));
     assert_eq!(result(compare(full, every(5), never)), (16, true));
     assert_eq!(result(compare(full, never, every(2))), (16, true));
     assert_eq!(result(compare(full, every(99), never)), (32, false));
@@ -107,6 +109,21 @@ fn real_runs_are_spent_only_on_suspicious_samples() {
         result(compare(full.at_most(8), never, every(2))),
         (8, false)
     );
+}
+
+#[test]
+fn the_screen_runs_the_model_until_the_real_run_is_typical() {
+    let every = |period: u64| {
+        move |n: u64| with(ComparedMetricUnit::Events, n.is_multiple_of(period).into())
+    };
+    let runs = |period| {
+        let compared = compare(GroupSequentialTest::screening(), every(1), every(period));
+        (compared.real_runs, compared.model_runs)
+    };
+    assert_eq!(runs(1), (1, 3));
+    assert_eq!(runs(10), (1, 12));
+    assert_eq!(runs(49), (1, 50));
+    assert_eq!(runs(50), (4, 100));
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! `rebound conform --random` in virtual time: compares random scenarios, groups the differences by
 //! kind, and minimises the first scenario of each kind.
 
+use std::ops::Range;
+
 use rebound_batch::{Seeds, files};
 use rebound_conform::virtual_time::{
     DistributionComparison, GroupSequentialTest, MetricComparisonRow,
@@ -43,7 +45,7 @@ struct VirtualTimeRandomJob {
 }
 
 impl VirtualTimeCompareOptions<'_> {
-    /// Compares the scenario of each seed on all servers before the next seed.
+    /// Compares the scenario of each seed on its servers before the next seed.
     pub(super) fn fleet(
         &self,
         seeds: &Seeds,
@@ -64,13 +66,23 @@ impl VirtualTimeCompareOptions<'_> {
         outcome
     }
 
+    /// Returns the indices of the servers that run the scenario of `seed`.
+    fn servers_of(&self, seed: u64) -> Range<usize> {
+        let count = self.servers.binaries.len();
+        if !self.arguments.rotate {
+            return 0..count;
+        }
+        let server = (seed % count as u64) as usize;
+        server..server + 1
+    }
+
     fn random_scenario(&self, seed: u64, results: &mut ConformResults) -> Result<(), Failure> {
         let scenario = rebound_generate::hosted(seed);
         if let Some(folder) = &self.arguments.out {
             files::write_json(&folder.join(name(seed)), &scenario)?;
         }
         let plan = plan(&scenario, seed)?;
-        for server in 0..self.servers.binaries.len() {
+        for server in self.servers_of(seed) {
             let mut compared = Vec::new();
             let outcome = self.trial(server, &plan).and_then(|mut trial| {
                 for behaviour in self.behaviours(server) {
