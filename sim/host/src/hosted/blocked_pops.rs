@@ -59,12 +59,23 @@ impl RealServerDeployment {
         };
         let text = reply.text().unwrap_or_default();
         let fields = info::fields(&text);
-        let in_table = fields
-            .get("clients_in_timeout_table")
+        // A pop that a pause has postponed then blocks without its timeout (`blockForKeys`, 8.1.1,
+        // blocked.c:406). Only `blocked_clients` counts it, but that field includes postponed
+        // clients during a pause. Servers before 8.1 do not report `paused_actions`.
+        let is_unpaused = fields
+            .get("paused_actions")
+            .is_some_and(|actions| actions.starts_with("none"));
+        let counter = if is_unpaused {
+            "blocked_clients"
+        } else {
+            "clients_in_timeout_table"
+        };
+        let blocked = fields
+            .get(counter)
             .and_then(|count| count.parse::<usize>().ok());
         let clients = self.clients.iter();
         let known = clients.filter(|(socket, client)| owner(**socket) == index && client.blocked);
-        if in_table.unwrap_or(0) < known.count() + process.waiting_pops.len() {
+        if blocked.unwrap_or(0) < known.count() + process.waiting_pops.len() {
             return;
         }
         for socket in std::mem::take(&mut process.waiting_pops) {

@@ -209,6 +209,12 @@ pub(super) fn translate(
     })
 }
 
+/// Returns whether the frame is the error that precedes the closing of a connection beyond
+/// `maxclients`. In a cluster, it mentions the bus's connections too.
+fn is_refusal(frame: &Resp) -> bool {
+    matches!(frame, Resp::Error(error) if error.starts_with("ERR max number of clients"))
+}
+
 /// Returns the push that a subscriber has been sent, if the frame is one.
 fn pushed(plan: &Plan, frame: &Resp, context: &mut Context<'_>) -> Option<Option<Reply>> {
     let Resp::Array(items) = frame else {
@@ -334,6 +340,9 @@ impl RealServerDeployment {
             let (tag, reply) = match pushed(&self.plan, &frame, context) {
                 Some(Some(message)) => (RequestTag::PUSHED, message),
                 Some(None) => continue,
+                None if is_refusal(&frame) => {
+                    (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients))
+                }
                 None => match connection.pending.pop_front() {
                     Some(Some(pending)) => {
                         let reply = self.answered(
@@ -346,7 +355,7 @@ impl RealServerDeployment {
                         )?;
                         (pending.request.tag, reply)
                     }
-                    // The reply to `AUTH`, or the error before a connection over `maxclients` closes.
+                    // The reply to `AUTH`.
                     Some(None) | None => continue,
                 },
             };

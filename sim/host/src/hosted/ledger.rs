@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::valkey::{
-    AddressBook, Dataset, DroppedWrites, NodeId, ReplOp, Role, WriteDuplicateStatus, WriteLossCause,
+    AddressBook, Dataset, DroppedWrites, LinkState, NodeId, ReplOp, Role, WriteDuplicateStatus,
+    WriteLossCause,
 };
 
 use super::status::NodeStatus;
@@ -34,6 +35,10 @@ struct NodeReplPosition {
     position: ReplHistoryPosition,
     /// The data at `position`, if the node is the one that appends to that history.
     own_data: Option<Dataset>,
+    /// The writes that the node has executed as a writable replica, which are in no history.
+    local_writes: Vec<ReplOp>,
+    /// True if its last status showed a full resync.
+    is_syncing: bool,
     replid: String,
     /// A lower bound of the node's offset.
     offset: u64,
@@ -74,32 +79,37 @@ impl ReplicatedWriteTracker {
         Some(ReplHistoryPosition { history, len })
     }
 
-    /// Replays a prefix, leaving out the operations that `keep` rejects.
-    fn replay(&self, position: ReplHistoryPosition, keep: impl Fn(ReplOp) -> bool) -> Dataset {
+    /// Replays a node's position and its local writes, leaving out those that `keep` rejects.
+    fn data_of(&self, node: NodeId, keep: impl Fn(ReplOp) -> bool) -> Dataset {
+        let account = &self.accounts[usize::from(node.0)];
+        let prefix = &self.histories[account.position.history][..account.position.len];
+        let replicated = prefix.iter().map(|entry| entry.op);
         let mut data = Dataset::default();
-        for entry in self.histories[position.history][..position.len]
-            .iter()
-            .filter(|entry| keep(entry.op))
-        {
-            // The clients use each key with one type only.
-            let _ = data.apply(entry.op);
+        for op in replicated.chain(account.local_writes.iter().copied()) {
+            if keep(op) {
+                // The clients use each key with one type only.
+                let _ = data.apply(op);
+            }
         }
         data
     }
 
     /// Starts a new history from a node's position. Unless its offsets `continue` those of the old
-    /// one, any replica of the new history has received all earlier writes in a snapshot.
+    /// one, any replica of the new history has received all earlier writes in a snapshot. Every
+    /// replica is presumed to have the node's local writes.
     fn branch(&mut self, node: NodeId, continues: bool) {
-        let position = self.account(node).position;
-        let mut entries = self.histories[position.history][..position.len].to_vec();
+        let (history, data) = (self.histories.len(), self.data_of(node, |_| true));
+        let account = &mut self.accounts[usize::from(node.0)];
+        let local = account.local_writes.drain(..);
+        let mut entries = Vec::from_iter(local.map(|op| WriteAtReplOffset { offset: 0, op }));
+        entries.extend(&self.histories[account.position.history][..account.position.len]);
         if !continues {
             entries.iter_mut().for_each(|entry| entry.offset = 0);
         }
-        let (history, data) = (self.histories.len(), self.replay(position, |_| true));
-        self.histories.push(entries);
-        let account = self.account(node);
-        account.position.history = history;
+        let len = entries.len();
+        account.position = ReplHistoryPosition { history, len };
         account.own_data = Some(data);
+        self.histories.push(entries);
     }
 
     /// Records a primary's offset, measured before the writes that are recorded next.
@@ -111,7 +121,11 @@ impl ReplicatedWriteTracker {
     pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> WriteDuplicateStatus {
         if self.account(node).own_data.is_none() {
             // A writable replica.
-            self.branch(node, true);
+            let local = &mut self.account(node).local_writes;
+            let earlier = local.contains(&op).then(|| self.data_of(node, |_| true));
+            self.account(node).local_writes.push(op);
+            let applied = earlier.and_then(|mut data| data.apply(op).ok());
+            return applied.unwrap_or(WriteDuplicateStatus::First);
         }
         let account = &mut self.accounts[usize::from(node.0)];
         let history = &mut self.histories[account.position.history];
@@ -170,26 +184,35 @@ impl ReplicatedWriteTracker {
             None if emptied => ReplHistoryPosition::default(),
             None => before,
         };
-        let dropped =
-            (position.history != before.history || position.len < before.len).then(|| {
-                let of = status.primary.unwrap_or(AddressBook::of(node));
-                let how = if restarting {
-                    WriteLossCause::ByRestart
-                } else {
-                    WriteLossCause::BySnapshot { of }
-                };
-                let [old, new] = [before, position].map(|prefix| self.replay(prefix, |_| true));
-                DroppedWrites::between(at, how, (old_offset, &old), (status.offset, &new))
-            });
+        let link = status.belief.link;
+        let is_replaced = emptied || (account.is_syncing && link == LinkState::Up);
+        let may_drop =
+            is_replaced || position.history != before.history || position.len < before.len;
+        let old = may_drop.then(|| self.data_of(node, |_| true));
         let account = self.account(node);
-        account.dropped.extend(dropped.flatten());
+        if is_replaced {
+            account.local_writes.clear();
+        }
+        account.is_syncing = link == LinkState::Sync;
         account.replid.clone_from(&status.replid);
         (account.position, account.offset) = (position, status.offset);
         (account.own_data, account.restarting) = (None, false);
+        if let Some(old) = old {
+            let of = status.primary.unwrap_or(AddressBook::of(node));
+            let how = if restarting {
+                WriteLossCause::ByRestart
+            } else {
+                WriteLossCause::BySnapshot { of }
+            };
+            let new = self.data_of(node, |_| true);
+            let dropped =
+                DroppedWrites::between(at, how, (old_offset, &old), (status.offset, &new));
+            self.account(node).dropped.extend(dropped);
+        }
         if is_primary {
             // The status may come after the first writes of the new history.
             let start = status.previous.as_ref().filter(|_| previous.is_some());
-            account.offset = start.map_or(0, |(_, offset)| *offset);
+            self.account(node).offset = start.map_or(0, |(_, offset)| *offset);
             self.branch(node, previous.is_some());
             self.by_replid
                 .insert(status.replid.clone(), self.histories.len() - 1);
@@ -202,9 +225,8 @@ impl ReplicatedWriteTracker {
         node: NodeId,
         keep: impl Fn(ReplOp) -> bool,
     ) -> (Dataset, Vec<DroppedWrites>) {
-        let account = self.account(node);
-        let (position, dropped) = (account.position, std::mem::take(&mut account.dropped));
-        (self.replay(position, keep), dropped)
+        let dropped = std::mem::take(&mut self.account(node).dropped);
+        (self.data_of(node, keep), dropped)
     }
 }
 
@@ -322,6 +344,30 @@ mod tests {
         };
         ledger.observe(Time(1), OLD, &restarted);
         assert!(writes(&mut ledger, OLD).0.is_empty());
+    }
+
+    #[test]
+    fn a_writable_replica_keeps_its_own_writes_until_a_full_resync() {
+        let has_own_write = |links: &[LinkState]| {
+            let mut ledger = replicating();
+            ledger.execute(NEW, ReplOp::Incr(1, WriteId(9)));
+            for link in links {
+                let mut status = status(Role::Replica, "a", 400, None);
+                status.belief.link = *link;
+                ledger.observe(Time(1), NEW, &status);
+            }
+            let promoted = status(Role::Primary, "b", 400, Some(("a", 400)));
+            ledger.observe(Time(2), NEW, &promoted);
+            assert_eq!(writes(&mut ledger, NEW).0, [1, 2, 3]);
+            ledger.close(NEW, |_| true).0.has(WriteId(9))
+        };
+        assert!(has_own_write(&[]));
+        assert!(has_own_write(&[
+            LinkState::Sync,
+            LinkState::Down,
+            LinkState::Up
+        ]));
+        assert!(!has_own_write(&[LinkState::Sync, LinkState::Up]));
     }
 
     #[test]

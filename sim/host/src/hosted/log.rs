@@ -61,7 +61,12 @@ pub(super) enum ParsedServerLogEvent {
     Resync(Resync),
     /// A replica is behind while the server shuts down.
     LaggingReplica,
+    /// The server cannot load a snapshot of this RDB version.
+    SnapshotRejected(u8),
 }
+
+/// The first RDB version whose signature is `VALKEY` instead of `REDIS`.
+const FIRST_VALKEY_RDB_VERSION: u8 = 80;
 
 fn number_after(text: &str, marker: &str) -> Option<u64> {
     let rest = text.split_once(marker)?.1;
@@ -128,6 +133,18 @@ pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<ParsedSe
             .addresses
             .node(address()?)
             .map(ParsedServerLogEvent::SyncRequested);
+    }
+    // `rdbLoadRioWithLoadingCtx` (8.0.1, rdb.c:3011 and 3016). Before 8.1 it does not know the
+    // `VALKEY` signature, and logs no version for such a snapshot.
+    if let Some(version) = number_after(text, "Can't handle RDB format version ") {
+        return u8::try_from(version)
+            .ok()
+            .map(ParsedServerLogEvent::SnapshotRejected);
+    }
+    if text.ends_with("Wrong signature trying to load DB from file") {
+        return Some(ParsedServerLogEvent::SnapshotRejected(
+            FIRST_VALKEY_RDB_VERSION,
+        ));
     }
     first_match(text, &PLAIN)
         .or_else(|| cluster_event(plan, me, text).map(ParsedServerLogEvent::Cluster))
@@ -373,6 +390,20 @@ mod tests {
             Some(ParsedServerLogEvent::Cluster(event))
         );
         assert_eq!(fact("connection established."), None);
+    }
+
+    #[test]
+    fn a_rejected_snapshot_has_its_rdb_version() {
+        let plan = plan(r#""cluster": {}"#);
+        for (text, version) in [
+            ("Can't handle RDB format version 11", 11),
+            ("Wrong signature trying to load DB from file", 80),
+        ] {
+            assert_eq!(
+                node_event(&plan, NodeId(1), text),
+                Some(ParsedServerLogEvent::SnapshotRejected(version))
+            );
+        }
     }
 
     #[test]

@@ -85,6 +85,11 @@ impl NodeStateTracker {
                 let peer = plan.node_host(self.syncing_replica.take()?);
                 return Some(ServerEvent::Resync { peer, how });
             }
+            ParsedServerLogEvent::SnapshotRejected(rdb_version) => {
+                // A server without a status is starting, and has rejected its own file.
+                let event = ServerEvent::Process(ProcessEvent::SnapshotRejected { rdb_version });
+                return self.status.is_some().then_some(event);
+            }
             ParsedServerLogEvent::FailoverRequested(target) => {
                 (self.failover_target, self.failover_reason) = (target, None);
             }
@@ -132,7 +137,15 @@ impl NodeStateTracker {
             }
         }
         let old_state = before.as_ref().map(|status| status.belief.failover);
+        let first_failover_note = notes.len();
         self.failover_notes(old_state.unwrap_or_default(), &now, &mut notes);
+        // The link or the role changes before a failover ends (`syncWithPrimary` and
+        // `abortFailover`, 8.0.1, replication.c). A crash that the end triggers drops later events.
+        let role_position = if now.belief.failover == FailoverState::NoFailover {
+            first_failover_note
+        } else {
+            notes.len()
+        };
         let shown = |status: &NodeStatus| {
             (
                 status.belief.role,
@@ -142,14 +155,15 @@ impl NodeStateTracker {
             )
         };
         if was_loading || before.as_ref().map(shown) != Some(shown(&now)) {
-            notes.push(ServerEvent::Role {
+            let role = ServerEvent::Role {
                 role: now.belief.role,
                 primary: now.primary,
                 link: now.belief.link,
                 replid: ids.replid(&now.replid, me),
                 offset: now.offset,
                 claim: now.claim(me),
-            });
+            };
+            notes.insert(role_position, role);
         }
         // `resetManualFailover` logs nothing when the failover succeeds.
         if before.is_some_and(|status| status.primary != now.primary)

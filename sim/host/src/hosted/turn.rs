@@ -10,7 +10,7 @@ use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, RealServerTrigger, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEvent};
+use rebound_sim::valkey::{CommandKind, ErrorKind, LinkState, ProcessEvent, Reply, ServerEvent};
 
 use super::addresses;
 use super::clients::{DecodedReplyBatch, translate};
@@ -171,8 +171,9 @@ impl RealServerDeployment {
             .flatten();
         let load = match process.monitor.status {
             None => startup_load(&server.config),
-            // A primary reads a snapshot only to send it.
+            // These nodes read a snapshot only to send it.
             Some(_) if process.monitor.is_primary() => Duration::ZERO,
+            Some(_) if process.monitor.belief().link == LinkState::Up => Duration::ZERO,
             Some(_) => server.config.snapshot_load,
         };
         let chooser = &mut *context.chooser;

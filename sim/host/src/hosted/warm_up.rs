@@ -66,13 +66,17 @@ pub(super) fn run(
     let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(SYNC_TIMEOUT));
     warm_up.advance(SECOND + gossip.unwrap_or_default())?;
 
-    // The scenario starts at a random phase of the slowest timer: Sentinel's `INFO`, or the cron.
-    let mut period = SECOND;
     if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
-        warm_up.start(plan.nodes.len()..warm_up.deployment.servers.len(), SECOND)?;
-        warm_up.advance(sentinels.config.timers.publish_period + SECOND)?;
-        period = sentinels.config.timers.info_period;
+        // Each Sentinel polls `INFO` at a phase of its own.
+        let timers = &sentinels.config.timers;
+        let ready = warm_up.context.now + timers.info_period + timers.publish_period + SECOND;
+        let indices = plan.nodes.len()..warm_up.deployment.servers.len();
+        warm_up.start(indices, timers.info_period)?;
+        warm_up.advance(ready.since(warm_up.context.now))?;
     }
+
+    // The scenario starts at a random phase of the crons.
+    let mut period = SECOND;
     for config in plan.nodes.iter().map(|node| &node.config) {
         // Where an idle link can time out, the phase of the stream's `PING` matters too.
         let pings = Duration::secs(config.repl_ping_replica_period.into());
@@ -94,7 +98,14 @@ pub(super) fn run(
             observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
             observer.flush(&mut process.machine.files);
         }
-        if node.config.persistence != Persistence::None {
+        // A node last wrote `nodes.conf` before its peers had answered. After a restart it would
+        // ping them at once, because `clusterLoadConfig` (8.0.1, cluster_legacy.c:705) restores
+        // whether a PING was outstanding and whether a PONG had arrived.
+        if plan.cluster.is_some() {
+            warm_up.send(index, &["CLUSTER", "SAVECONFIG"]);
+        }
+        // As in the model, save points count from time zero.
+        if node.config.persistence != Persistence::None || node.config.save.is_some() {
             warm_up.send(index, &["SAVE"]);
         }
     }
