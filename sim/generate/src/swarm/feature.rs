@@ -107,12 +107,14 @@ impl SwarmFaultKind {
     }
 
     /// Returns the deadline for starting, in nanoseconds: the healing phase for faults, and the end
-    /// of the load for the rest.
-    pub(super) fn end(self, plan: &Plan) -> u64 {
+    /// of the load for the rest. On real servers, commands end with the faults, because the checks
+    /// of the final state need a quiet period.
+    pub(super) fn end(self, plan: &Plan, real_servers: bool) -> u64 {
         let is_fault = matches!(
             self,
             SwarmFaultKind::Fault(_) | SwarmFaultKind::Partition | SwarmFaultKind::SentinelFault
-        ) || self.needs_real_servers();
+        ) || self.needs_real_servers()
+            || (real_servers && self != SwarmFaultKind::Newcomers);
         if is_fault {
             plan.limits.heal_at.nanos()
         } else {
@@ -121,7 +123,7 @@ impl SwarmFaultKind {
     }
 
     /// Returns whether the feature applies to `plan`.
-    pub(super) fn fits(self, plan: &Plan) -> bool {
+    pub(super) fn fits(self, plan: &Plan, real_servers: bool) -> bool {
         let (several, in_cluster) = (plan.nodes.len() > 1, plan.cluster.is_some());
         let fits = match self {
             SwarmFaultKind::Fault(_)
@@ -143,6 +145,6 @@ impl SwarmFaultKind {
             | SwarmFaultKind::SentinelFailover
             | SwarmFaultKind::SentinelReset => plan.sentinel.is_some(),
         };
-        fits && self.end(plan) > 0
+        fits && (real_servers || !self.needs_real_servers()) && self.end(plan, real_servers) > 0
     }
 }

@@ -70,7 +70,7 @@ impl FaultInjectionGenerator {
             written,
             steps: steps.collect(),
             features: SwarmFaultKind::all()
-                .filter(|one| one.fits(plan) && !one.needs_real_servers())
+                .filter(|one| one.fits(plan, false))
                 .collect(),
             budget: budget as usize,
             real_servers: false,
@@ -86,8 +86,9 @@ impl FaultInjectionGenerator {
     /// Like [`new`](Self::new), with the injections that only real servers can run.
     pub fn for_real_servers(plan: &Arc<Plan>, budget: u32) -> FaultInjectionGenerator {
         let mut swarm = FaultInjectionGenerator::new(plan, budget);
-        let more = SwarmFaultKind::all().filter(|one| one.fits(plan) && one.needs_real_servers());
+        let more = SwarmFaultKind::all().filter(|one| one.needs_real_servers());
         swarm.features.extend(more);
+        swarm.features.retain(|one| one.fits(plan, true));
         swarm.real_servers = true;
         swarm
     }
@@ -130,7 +131,8 @@ impl FaultInjectionGenerator {
         let nodes: Vec<NodeId> = scene.nodes().collect();
         let injection = |_| {
             let feature = *draw.entry(&features);
-            let any_time = draw.between(0, feature.end(&self.plan) / 1_000) * 1_000;
+            let any_time =
+                draw.between(0, feature.end(&self.plan, self.real_servers) / 1_000) * 1_000;
             let step = if self.steps.is_empty() {
                 any_time
             } else {
@@ -160,7 +162,12 @@ impl FaultInjectionGenerator {
         scene: &StableRoleInterval,
         draw: &mut Draw,
     ) -> FaultInjection {
-        let start = FaultStartCondition::within(&self.plan, scene, what.0.end(&self.plan), draw);
+        let start = FaultStartCondition::within(
+            &self.plan,
+            scene,
+            what.0.end(&self.plan, self.real_servers),
+            draw,
+        );
         self.inject(what, scene, start, draw)
     }
 
@@ -233,7 +240,7 @@ impl FaultInjectionGenerator {
     /// Returns the scenario with the `added` injections.
     pub fn scenario(&self, added: &[FaultInjection]) -> Value {
         let mut scenario = self.written.clone();
-        let end = |one: &FaultInjection| one.feature.end(&self.plan);
+        let end = |one: &FaultInjection| one.feature.end(&self.plan, self.real_servers);
         let (clients, others): (Vec<_>, Vec<_>) =
             (added.iter()).partition(|one| one.feature == SwarmFaultKind::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
