@@ -146,6 +146,9 @@ fn every_scenario_runs_the_same_twice() {
 }
 
 fn run_twice(plan: &Arc<Plan>, expectation: &Expectation, behaviour: &'static Behaviour) {
+    if plan.needs_real_servers().is_some() {
+        return;
+    }
     let mut used = ScenarioRunner::new(plan.clone(), behaviour);
     let reports: Vec<RunReport> = SEEDS.map(|seed| used.run(seed, &mut NoTrace)).collect();
     // Nothing of one seed's run may reach the next one's.
