@@ -46,7 +46,7 @@ use crate::tables::redirectors::RedirectingNodesSpillSet;
 use crate::tables::timers::{PendingWakeUps, WorkerTimers};
 use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, Reply, RequestTag};
+use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, ErrorKind, Reply, RequestTag};
 
 /// A worker of a closed loop.
 #[derive(Copy, Clone, Debug, Default, Hash)]
@@ -386,6 +386,8 @@ impl Client {
             if let Some(batch) = self.command_index.batch(number) {
                 self.on_command_reply(spec, ctx, slot, batch, reply);
             }
+        } else if reply == Reply::Error(ErrorKind::MaxClients) && tag == RequestTag::PUSHED {
+            self.on_refusal(spec, ctx, slot);
         } else if let Reply::Published(message) = reply {
             ctx.effects
                 .push(Effect::Note(ClientEvent::Heard { message }));

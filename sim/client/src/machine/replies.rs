@@ -128,7 +128,12 @@ fn action_on(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
     let is = |kinds: &[ErrorKind]| kinds.contains(&kind);
     if is_readonly(kind) {
         policy.on_readonly
-    } else if is(&[ErrorKind::NoReplicas, ErrorKind::ExecAbortNoReplicas]) {
+    } else if is(&[
+        ErrorKind::NoReplicas,
+        ErrorKind::ExecAbortNoReplicas,
+        ErrorKind::ScriptNoReplicas,
+        ErrorKind::ScriptNoReplicasUnnamed,
+    ]) {
         policy.on_noreplicas
     } else if is(&[ErrorKind::MasterDown, ErrorKind::ExecAbortMasterDown]) {
         policy.on_masterdown.unwrap_or(policy.on_transient)
@@ -188,6 +193,15 @@ impl Client {
         self.settle(spec, ctx, batch, member, source, alone);
         if complete && !alone {
             self.batches.release(batch);
+        }
+    }
+
+    /// Handles the error that a server sends before it closes a connection beyond `maxclients`.
+    /// The client takes it for the reply to its first command, if it has sent one.
+    pub(super) fn on_refusal(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        if let Some(batch) = self.batches.on(self.conns.at(slot)).last() {
+            let error = Reply::Error(ErrorKind::MaxClients);
+            self.on_command_reply(spec, ctx, slot, batch, error);
         }
     }
 

@@ -246,3 +246,19 @@ fn a_resend_can_wait() {
     assert_eq!(rig.dials()[1].0, rig.sends()[0].0 + RTT + wait);
     assert_eq!(outcomes(&rig), [CommandOutcome::Disconnected]);
 }
+
+#[test]
+fn noreplicas_from_a_script_follows_on_noreplicas() {
+    let retry = ErrorAction::Retry {
+        attempts: 1,
+        backoff: Backoff::constant(Duration::millis(40)),
+    };
+    for kind in [
+        ErrorKind::ScriptNoReplicas,
+        ErrorKind::ScriptNoReplicasUnnamed,
+    ] {
+        let mut rig = writer(|policy| policy.on_noreplicas = retry, 1);
+        rig.run(ms(1_000), at_first(1, error(kind)));
+        assert_eq!(outcomes(&rig)[0], CommandOutcome::Served, "{kind:?}");
+    }
+}

@@ -2,7 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, Command, ErrorKind, FailoverState, Redirect, Reply, WriteId,
+    AddressBook, Command, ErrorKind, FailoverState, PauseKind, Redirect, Reply, WriteId,
 };
 
 use rebound_conform::harness::{A, B, ClientHandle, Harness};
@@ -271,4 +271,22 @@ fn a_blocking_command_times_out_in_the_first_turn_after_its_deadline() {
     assert_eq!(harness.reply(client), None);
     harness.ask(other, Command::Ping);
     assert_eq!(harness.reply(client), Some(Reply::Nil));
+}
+
+#[test]
+fn a_postponed_pop_loses_its_timeout_in_some_versions() {
+    for (version, times_out) in [("7.0", true), ("8.1.1", false), ("8.1", true)] {
+        let mut harness = Harness::new(version, 1);
+        let (operator, client) = (harness.connect(A), harness.connect(A));
+        harness.ask(operator, Command::ClientPause(PauseKind::Write, 100));
+        let pop = Command::BlPop {
+            key: 7,
+            timeout_ms: 500,
+            write: WriteId(900),
+        };
+        harness.send(client, pop);
+        harness.advance(Duration::secs(2));
+        let expected = times_out.then_some(Reply::Nil);
+        assert_eq!(harness.reply(client), expected, "{version}");
+    }
 }

@@ -386,6 +386,18 @@ fn cluster_failover_at_the_wrong_node_is_refused() {
 }
 
 #[test]
+fn a_write_pause_postpones_setslot_from_8_0_on() {
+    let refused = Some(Reply::Error(ErrorKind::SetSlotOnReplica));
+    for (version, reply) in [("7.2.7", refused), ("8.0.1", None)] {
+        let mut harness = cluster(version);
+        let pause = Command::ClientPause(rebound_sim::valkey::PauseKind::Write, 60_000);
+        assert_eq!(asked(&mut harness, B, pause), Some(Reply::Ok));
+        let stable = Command::ClusterSetSlot(HashSlot(0), SetSlot::Stable);
+        assert_eq!(asked(&mut harness, B, stable), reply, "{version}");
+    }
+}
+
+#[test]
 fn a_slot_is_moved_without_keys() {
     let mut harness = cluster("8.0.1");
     let key = harness.key_of(A);

@@ -46,6 +46,21 @@ fn client_kill_ends_the_connections_of_a_type_and_spares_its_own() {
 }
 
 #[test]
+fn client_kill_drops_the_unblocked_error_of_the_same_transaction() {
+    let mut harness = Harness::new("8.0.1", 2);
+    let (admin, blocked) = (harness.connect(A), harness.connect(A));
+    let pop = Command::BlPop {
+        key: 7,
+        timeout_ms: 0,
+        write: rebound_sim::valkey::WriteId(1),
+    };
+    assert_eq!(harness.ask(blocked, pop), None);
+    transaction(&mut harness, admin, &replica_of(Some(B)));
+    assert_eq!(harness.reply(blocked), None);
+    assert!(!harness.is_open(blocked));
+}
+
+#[test]
 fn client_kill_of_replicas_makes_them_connect_anew() {
     let mut harness = Harness::new("8.0.1", 2);
     let admin = harness.connect(A);

@@ -128,6 +128,7 @@ impl NoPrimaryCheck {
             Some(RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced) => {
                 Cause::PrimaryDemoted
             }
+            None if outage.since > Time::ZERO && self.plan.cluster.is_some() => Cause::ClusterDown,
             None => Cause::NeverOne,
         }
     }

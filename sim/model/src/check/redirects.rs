@@ -43,7 +43,7 @@ pub(super) enum RedirectLoopDiagnosis<'a> {
     SlotMigration(HashSlot, NodeId),
     /// Each of the two nodes considered the other the owner of the slot.
     OwnersDisagree(HashSlot, NodeId, NodeId),
-    /// The scenario moves slots by `CLUSTER SETSLOT`, possibly this one.
+    /// The scenario has a `CLUSTER SETSLOT` for this slot.
     SetSlot(HashSlot),
     /// This redirect named a node that no longer owned the slot.
     LateNews(HashSlot, &'a TrackedRedirect, SlotOwner),
@@ -246,7 +246,8 @@ impl<'a> RedirectChainAnalysis<'a> {
             return RedirectLoopDiagnosis::OwnersDisagree(slot, one.from, other.from);
         }
         let mut by_hand = self.plan.operators_commands();
-        if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(..))) {
+        if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(set, _) if *set == slot))
+        {
             RedirectLoopDiagnosis::SetSlot(slot)
         } else {
             self.diagnose_owners(slot)

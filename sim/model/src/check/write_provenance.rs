@@ -133,6 +133,10 @@ impl LostWriteAnalysis<'_> {
                 );
             }
         };
+        // A primary without a backlog does not advance its offset.
+        if before == after {
+            return format!("{name} discarded it at {at}, {how}");
+        }
         format!("{name} discarded it at {at}, {how}: its offset went from {before} to {after}")
     }
 

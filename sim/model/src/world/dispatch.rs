@@ -114,9 +114,8 @@ impl ActiveRun<'_> {
             }
             None => {
                 let now = sched.now();
-                // `acceptCommonHandler` (8.0.1, networking.c); simulated clients ignore it.
-                if self.external.is_some() && matches!(self.owner_of(peer), HostProcess::Client(_))
-                {
+                // `acceptCommonHandler` (8.0.1, networking.c)
+                if matches!(self.owner_of(peer), HostProcess::Client(_)) {
                     let (tag, reply) = (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients));
                     let message = Message::Reply { tag, reply };
                     self.transmit(now, (conn, ConnectionSide::Acceptor), message, sched);

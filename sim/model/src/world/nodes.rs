@@ -82,6 +82,13 @@ impl NodeProcess {
         self.alive || self.begun <= now
     }
 
+    /// Returns the length of a turn that usually `takes` this long, under the slowest active fault.
+    #[inline]
+    pub(super) fn slow_down(&self, takes: Duration) -> Duration {
+        let factor = self.slowed.iter().max();
+        factor.map_or(takes, |factor| takes.times(u64::from(*factor)))
+    }
+
     fn link(&self, link: PrimaryLinkId) -> Option<ConnId> {
         let mut links = self.links.iter();
         links
@@ -124,9 +131,8 @@ impl NodeProcess {
                 let Message::Reply { reply, .. } = message else {
                     return None;
                 };
-                let accepts = matches!(reply, Reply::Continue { .. } | Reply::FullResync { .. });
-                let in_progress = self.server.failover_state() == FailoverState::InProgress;
-                (accepts && in_progress).then_some(TriggerMessage::PsyncFailoverReply)
+                (self.server.awaits_psync_failover_reply() && *reply != Reply::NewLine)
+                    .then_some(TriggerMessage::PsyncFailoverReply)
             }
         }
     }
@@ -363,7 +369,7 @@ impl ActiveRun<'_> {
             conn.map_or(0, |conn| net.undelivered(conn, ConnectionSide::Acceptor))
         });
         let before = self.state.node_effects.len();
-        let mut takes = self.with_turn(id, sched, |server, turn| {
+        let takes = self.with_turn(id, sched, |server, turn| {
             if interrupted {
                 server.turn_without_input(turn)
             } else {
@@ -371,10 +377,7 @@ impl ActiveRun<'_> {
             }
         });
         let node = self.node(id);
-        for factor in &node.slowed {
-            takes = takes.times(u64::from(*factor));
-        }
-        let end = now + takes;
+        let end = now + node.slow_down(takes);
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         node.busy_until = end;

@@ -265,9 +265,7 @@ impl ActiveRun<'_> {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
             if let InstanceId::Node(node) = process {
-                for factor in &self.node(node).slowed {
-                    takes = takes.times(u64::from(*factor));
-                }
+                takes = self.node(node).slow_down(takes);
             }
             self.timers(process).busy_until = now + takes;
             self.apply_real(process, effects, now + takes, sched);

@@ -190,20 +190,20 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} discarded it at {t}, in a full resync from {b}: its offset went from {n} to {m}\.",
+        r"{a} discarded it at {t}, in a full resync from {b}(?:: its offset went from {n} to {m})?\.",
         |c| {
-            let (a, after) = (c.node("a")?, c.number("m")?);
+            let (a, after) = (c.node("a")?, c.number("m"));
             let loaded = c.seen.at(c.text("t"), |event| {
-            matches!(event, Event::Node(of, ServerEvent::Role { offset, role: Role::Replica, .. }) if *of == a && *offset == after)
+            matches!(event, Event::Node(of, ServerEvent::Role { offset, role: Role::Replica, .. }) if *of == a && after.is_none_or(|after| *offset == after))
         });
             Some(loaded && c.seen.snapshot(c.node("b")?, a, c.text("t")))
         },
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} discarded it at {t}, when it restarted from disk: its offset went from {n} to {m}\.",
+        r"{a} discarded it at {t}, when it restarted from disk(?:: its offset went from {n} to {m})?\.",
         |c| {
-            let (a, after) = (c.node("a")?, c.number("m")?);
+            let (a, after) = (c.node("a")?, c.number("m"));
             let mut later = c.seen.later(c.text("t")).iter();
             let offset = later.find_map(|(_, event)| match event {
                 Event::Node(of, ServerEvent::Role { offset, .. }) if *of == a => Some(*offset),
@@ -217,7 +217,9 @@ const SENTENCES: &[Sentence] = &[
             let loads = c.seen.at(c.text("t"), |event| {
                 matches!(event, Event::Node(of, ServerEvent::Process(ProcessEvent::Loads { .. })) if *of == a)
             });
-            let started = offset.is_some_and(|offset| offset == after || loads && offset > after);
+            let started = offset.is_some_and(|offset| {
+                after.is_none_or(|after| offset == after || loads && offset > after)
+            });
             Some(started && c.seen.restarted(a, c.text("t")))
         },
     ),

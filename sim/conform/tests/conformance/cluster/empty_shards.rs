@@ -137,3 +137,54 @@ fn the_bus_and_the_link_to_the_primary_count_towards_maxclients() {
     // The bus reserves two connections for each of the three peers.
     assert_eq!((room(C), room(B)), (4, 3));
 }
+
+/// Seen with 9.1.0.
+#[test]
+fn a_restarted_primary_needs_no_quorum_to_mark_a_node_as_failed() {
+    for restarts in [true, false] {
+        let mut harness = Harness::cluster("9.1", &[None, Some(A), None, None], |config| {
+            config.cluster_node_timeout = Duration::millis(500)
+        });
+        harness.partition_bus(A, C);
+        if restarts {
+            harness.kill(C);
+            harness.start(C);
+        }
+        harness.advance(Duration::millis(1_500));
+        assert_eq!(marks_fail(&harness, D, A), restarts);
+    }
+}
+
+/// Seen with 9.0.3.
+#[test]
+fn a_migrated_replica_keeps_its_new_primary_across_a_restart() {
+    let layout = [None, None, None, Some(A), Some(A), Some(B)];
+    let mut harness = Harness::cluster("9.0", &layout, |config| {
+        config.cluster_node_timeout = TIMEOUT
+    });
+    harness.kill(NodeId(5));
+    let has_migrated = |harness: &Harness| harness.server(D).primary() == Some(AddressBook::of(B));
+    let migrates = (0..15_000).any(|_| {
+        harness.advance(Duration::millis(1));
+        has_migrated(&harness)
+    });
+    assert!(migrates);
+    harness.kill(D);
+    harness.start(D);
+    assert!(has_migrated(&harness));
+}
+
+/// Seen with 8.0.1.
+#[test]
+fn a_script_cannot_write_while_the_cluster_only_allows_reads() {
+    let mut harness = Harness::cluster("8.0.1", &[None, None], |config| {
+        config.cluster_allow_reads_when_down = true
+    });
+    harness.kill(A);
+    harness.start(A);
+    let (client, key) = (harness.connect(A), harness.key_of(A));
+    let mut run = |script| harness.ask(client, Command::Script(script, key));
+    assert_eq!(run(Script::Get), Some(Reply::Nil));
+    let refused = Reply::Error(ErrorKind::ScriptClusterDown);
+    assert_eq!(run(Script::Set(WriteId(1))), Some(refused));
+}

@@ -184,6 +184,19 @@ fn a_replica_moves_to_a_primary_that_has_lost_its_own() {
 }
 
 #[test]
+fn no_replica_migrates_to_a_primary_whose_last_replica_is_forgotten() {
+    let mut harness = with_an_orphan("8.0.1", |_| {});
+    let failed = |what| what == ClusterEvent::Failed { peer: B };
+    wait_until(&mut harness, Duration::millis(10), |harness| {
+        saw(harness, D, failed) > 0
+    });
+    let forget = Command::ClusterPeer(MembershipSubcommand::Forget, B);
+    assert_eq!(asked(&mut harness, D, forget), Some(Reply::Ok));
+    harness.advance(Duration::secs(20));
+    assert!(!joined(&harness, D));
+}
+
+#[test]
 fn a_replica_stays_if_its_primary_needs_it_or_nobody_may_move() {
     let wait = Duration::secs(20);
     let mut kept = with_an_orphan("8.0.1", |config| config.cluster_migration_barrier = 2);

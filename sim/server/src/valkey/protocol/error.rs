@@ -237,10 +237,14 @@ errors! {
     UnknownCommand = "-ERR unknown command",
     /// A real client's command has too few arguments or too many. (The real text names it.)
     Arity = "-ERR wrong number of arguments",
-    /// Sent to a real client before its connection is closed for exceeding `maxclients`.
+    /// Sent to a client before its connection is closed for exceeding `maxclients`.
     MaxClients = "-ERR max number of clients reached",
     /// An error of a real server that the model has no text for.
     Other = "-ERR (an error that the model does not know)",
+    /// A script wrote while the cluster is down and allows reads (up to 9.0).
+    ScriptClusterDown = "-ERR Script attempted to execute a write command while the cluster is down and readonly script: 1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64, on @user_script:1.",
+    /// [`ScriptClusterDown`](Self::ScriptClusterDown) in the wording of 9.1.
+    ScriptClusterDownUnnamed = "-ERR Can not execute a write command 'set' while the cluster is down and readonly script: on @user_script:1.",
 }
 
 hashed!(list ErrorKind);

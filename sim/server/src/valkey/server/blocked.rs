@@ -9,6 +9,7 @@ use crate::valkey::{
     PostponedUnblockRule, ReplOp, Reply, RequestTag, RoleChangeUnblockRule, StoredValue,
     WriteDuplicateStatus, WriteId,
 };
+use rebound_engine::Time;
 
 /// A role change that may unblock clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -51,8 +52,24 @@ impl Server {
             if let BlockingOperation::Released(request) = client.blocked {
                 client.blocked = BlockingOperation::No;
                 self.process_command(slot, request, turn);
+                if turn.behaviour.base.drops_postponed_timeout() {
+                    self.drop_timeout(slot);
+                }
             }
             self.process_pending_input(slot, turn);
+        }
+    }
+
+    /// Makes a client that has just blocked on a key wait without a timeout.
+    fn drop_timeout(&mut self, slot: ConnSlot) {
+        let client = &self.clients[slot.0 as usize];
+        let mut blocked = client.blocked;
+        if let BlockingOperation::List { until, .. } | BlockingOperation::Stream { until, .. } =
+            &mut blocked
+        {
+            *until = Time::NEVER;
+            self.blocked.remove(client.ticket, client.blocked);
+            self.block(slot, blocked);
         }
     }
 
@@ -255,6 +272,7 @@ impl Server {
                     self.stop_waiting(slot);
                     self.clients[slot.0 as usize].input.clear();
                     self.reply(slot, tag, Reply::Error(ErrorKind::Unblocked), turn);
+                    self.clients[slot.0 as usize].has_unsent_unblock = true;
                     self.close_asap(slot);
                 }
             }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::output_buffers::OutputBufferUsage;
 use super::wait_queue::WaitQueueTicket;
-use super::{ConnSlot, Server};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{Addr, ClientType, Command, ExternalRequestId, Request, RequestTag, WriteId};
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -82,6 +82,8 @@ pub(super) struct ServerClient {
     pub(super) write_offset: u64,
     pub(super) output: OutputBufferUsage,
     pub(super) closing: bool,
+    /// The client's last reply is an `-UNBLOCKED` of this turn, after which the connection closes.
+    pub(super) has_unsent_unblock: bool,
 }
 
 impl ServerClient {
@@ -145,15 +147,29 @@ impl Server {
     /// type, except the caller's and the operator's, and returns their number. Their postponed or
     /// blocked commands never run, even if the same transaction continues with `CLIENT UNPAUSE`.
     ///
-    /// Replies from earlier in this turn are still sent, whereas `freeClient` drops unwritten
-    /// output.
-    pub(super) fn client_kill(&mut self, me: ConnSlot, kind: ClientType) -> u32 {
+    /// `freeClient` drops unwritten output, so a blocked client never sees the `-UNBLOCKED` of a
+    /// `REPLICAOF` in the same transaction. The model still sends other replies of this turn.
+    pub(super) fn client_kill(
+        &mut self,
+        me: ConnSlot,
+        kind: ClientType,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> u32 {
         let mut killed = 0;
         for index in 0..self.clients.len() as u32 {
             let slot = ConnSlot(index);
             let client = &mut self.clients[index as usize];
             let spared = slot == me || slot == ConnSlot::OPERATOR;
-            if spared || !client.is_open() || client.closing || client.kind() != kind {
+            if spared || !client.is_open() || client.kind() != kind {
+                continue;
+            }
+            if std::mem::take(&mut client.has_unsent_unblock) {
+                let is_reply =
+                    |effect: &Effect| matches!(effect, Effect::Send(to, _) if *to == slot);
+                if let Some(position) = turn.effects.iter().rposition(is_reply) {
+                    turn.effects.remove(position);
+                }
+            } else if client.closing {
                 continue;
             }
             killed += 1;

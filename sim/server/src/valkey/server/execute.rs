@@ -225,7 +225,7 @@ impl Server {
                 self.unpause(PausePurpose::ByClientCommand, turn);
                 Reply::Ok
             }
-            Command::ClientKill(kind) => Reply::Int(self.client_kill(slot, kind)),
+            Command::ClientKill(kind) => Reply::Int(self.client_kill(slot, kind, turn)),
             Command::ConfigRewrite => {
                 self.config_rewrite(turn);
                 Reply::Ok

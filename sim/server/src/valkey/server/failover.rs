@@ -38,6 +38,12 @@ impl Failover {
 }
 
 impl Server {
+    /// Returns whether the node has sent `PSYNC … FAILOVER` and has not handled the reply.
+    pub fn awaits_psync_failover_reply(&self) -> bool {
+        self.failover.state == FailoverState::InProgress
+            && self.link.repl_state == ReplState::ReceivePsync
+    }
+
     /// `failoverCommand` (8.0.1, replication.c:4825): the checks in their order, then the pause
     /// and `waiting-for-sync`. The arguments have been parsed before (a malformed command is
     /// answered first, whatever the state).

@@ -1,6 +1,8 @@
 //! The input events, output actions and context of the server state machine. A server does no I/O,
 //! reads no clock and owns no random generator.
 
+use std::collections::BTreeMap;
+
 use super::{BusDirection, BusLinkEvent, BusPacketStore, ExternalCommandHandler, RdbSnapshotStore};
 use crate::valkey::{
     Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InjectedDefect, Message,
@@ -42,6 +44,52 @@ pub enum Input {
     Bus(NodeId, BusLinkEvent),
     /// The process receives `SIGTERM`.
     Terminate,
+}
+
+/// The source of an input, which `epoll` reports as a whole.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum InputSocket {
+    Client(ConnSlot),
+    Link(PrimaryLinkId),
+    Bus { peer: NodeId, is_inbound: bool },
+    Signal,
+}
+
+impl Input {
+    fn socket(&self) -> InputSocket {
+        match *self {
+            Input::Request(slot, _) | Input::Closed(slot, _) => InputSocket::Client(slot),
+            Input::LinkConnected(link)
+            | Input::LinkFailed(link, _)
+            | Input::LinkMessage(link, _)
+            | Input::LinkClosed(link) => InputSocket::Link(link),
+            Input::Bus(peer, event) => {
+                let is_inbound = matches!(
+                    event,
+                    BusLinkEvent::Closed(BusDirection::In)
+                        | BusLinkEvent::Message(BusDirection::In, _)
+                );
+                InputSocket::Bus { peer, is_inbound }
+            }
+            Input::Terminate => InputSocket::Signal,
+        }
+    }
+}
+
+/// Puts each socket's inputs together, in the order in which the sockets became readable.
+///
+/// A client's FIN comes last: `readQueryFromClient` (8.0.1, networking.c) sees it only after the
+/// client's data, and leaves the client to `beforeSleep` to free. A reset keeps its place, because
+/// it makes `getpeername` fail at once, so `findReplica` no longer finds that replica.
+pub(super) fn group_by_socket(inputs: &mut [Input]) {
+    let mut ranks = BTreeMap::new();
+    for (rank, input) in inputs.iter().enumerate() {
+        ranks.entry(input.socket()).or_insert(rank);
+    }
+    inputs.sort_by_cached_key(|input| {
+        let is_fin = matches!(input, Input::Closed(_, CloseReason::Fin));
+        (is_fin, ranks[&input.socket()])
+    });
 }
 
 /// An action that a server asks its driver to perform at the end of the turn.
@@ -139,5 +187,32 @@ impl EventLoopTurn<'_> {
     #[inline]
     pub(super) fn has(&self, defect: InjectedDefect) -> bool {
         self.behaviour.defect == Some(defect)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fin_is_handled_after_the_input_of_other_sockets() {
+        let fin = Input::Closed(ConnSlot(1), CloseReason::Fin);
+        let reset = Input::Closed(ConnSlot(2), CloseReason::Reset);
+        let other = Input::LinkConnected(PrimaryLinkId(1));
+        let mut inputs = [fin, reset, other];
+        group_by_socket(&mut inputs);
+        assert_eq!(inputs, [reset, other, fin]);
+    }
+
+    #[test]
+    fn inputs_are_grouped_by_the_first_arrival_on_their_socket() {
+        let (one, other) = (PrimaryLinkId(2), PrimaryLinkId(1));
+        let (opens, closes) = (Input::LinkConnected, Input::LinkClosed);
+        let mut inputs = [opens(one), opens(other), closes(other), closes(one)];
+        group_by_socket(&mut inputs);
+        assert_eq!(
+            inputs,
+            [opens(one), closes(one), opens(other), closes(other)]
+        );
     }
 }

@@ -18,6 +18,9 @@ use rebound_engine::{Duration, Time};
 /// 10 to 40 MB a second.
 pub(super) const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
+/// More than the time between two parts of a snapshot, which stand for a continuous transfer.
+const PARTS_APART: Duration = Duration::millis(1_500);
+
 /// A load in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct DatasetLoad {
@@ -27,6 +30,9 @@ pub(super) struct DatasetLoad {
     source: DatasetLoadSource,
     /// The time of the next newline to the primary.
     next_newline: Time,
+    /// The time at which `serverCron` was due when the load began. A load that ends earlier does
+    /// not move that timer (`processTimeEvents`, 8.0.1, ae.c).
+    cron_due: Time,
 }
 
 /// The place from which a server reads its data.
@@ -91,6 +97,7 @@ impl Server {
                 DatasetOrigin::Disk => Time::NEVER,
                 DatasetOrigin::Primary => turn.now + LOADED_BETWEEN_EVENTS,
             },
+            cron_due: self.next_cron,
         });
         self.next_cron = self.next_cron.max(until);
         let loads = ProcessEvent::Loads { from, takes };
@@ -108,6 +115,7 @@ impl Server {
             until: turn.now,
             source: DatasetLoadSource::Socket { serves_old_data },
             next_newline: turn.now + LOADED_BETWEEN_EVENTS,
+            cron_due: self.next_cron,
         });
         let loads = ProcessEvent::LoadsFromSocket { serves_old_data };
         turn.effects.push(Effect::Note(ServerEvent::Process(loads)));
@@ -118,11 +126,11 @@ impl Server {
     pub(super) fn continue_socket_load(&mut self, more_follow: bool, turn: &EventLoopTurn<'_>) {
         if let Some(loading) = &mut self.loading {
             loading.until = if more_follow {
-                turn.now + turn.config.repl_timeout
+                turn.now + turn.config.repl_timeout.max(PARTS_APART)
             } else {
                 turn.now.max(loading.since + turn.config.snapshot_load)
             };
-            self.next_cron = loading.until;
+            self.next_cron = loading.until.max(loading.cron_due);
         }
     }
 

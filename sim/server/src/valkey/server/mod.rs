@@ -345,8 +345,9 @@ impl Server {
 
     /// Runs the turn after a signal such as `SIGCONT` has interrupted the sleep, and returns its
     /// duration. `epoll_wait` fails with `EINTR`, so `aeProcessEvents` (8.0.1, ae.c) runs the
-    /// timers before it reads any input.
+    /// timers before it reads any input. The next turn reads one socket after the other.
     pub fn turn_without_input(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
+        interface::group_by_socket(&mut self.inbox);
         let before = self.stream_position();
         self.handled = 0;
         self.finish_turn(before, turn)

@@ -199,14 +199,21 @@ impl Server {
         kind: CommandKind,
         turn: &EventLoopTurn<'_>,
     ) -> Flags {
-        let redis = &turn.behaviour.redis;
-        let own = redis.flags(kind);
+        let flags_of = |kind: CommandKind| {
+            let flags = turn.behaviour.redis.flags(kind);
+            if kind == CommandKind::ClusterSetSlot && turn.behaviour.base.replicates_setslot() {
+                flags.with(Flags::MAY_REPLICATE)
+            } else {
+                flags
+            }
+        };
+        let own = flags_of(kind);
         if kind != CommandKind::Exec {
             return own;
         }
         let (mut any, mut all) = (own, own);
         for (_, command) in &self.clients[slot.0 as usize].queue {
-            let flags = redis.flags(command.kind());
+            let flags = flags_of(command.kind());
             any = any.with(flags);
             all = all.and(flags);
         }

@@ -1,7 +1,7 @@
 //! Execution of scripts and functions that have passed the checks of `processCommand`.
 
 use super::{ConnSlot, EventLoopTurn, Server};
-use crate::valkey::{ErrorKind, ErrorWording, ReplOp, Reply, Script};
+use crate::valkey::{ClusterHealth, ErrorKind, ErrorWording, ReplOp, Reply, Script};
 
 impl Server {
     /// `EVAL`, `FCALL` and their variants.
@@ -64,7 +64,22 @@ impl Server {
                 ErrorWording::V9_1 => ErrorKind::ScriptReadOnlyUnnamed,
             });
         }
-        if !self.lacks_good_replicas(turn.config) {
+        let lacks_replicas = self.lacks_good_replicas(turn.config);
+        let is_down = self
+            .cluster_health()
+            .is_some_and(|state| state != ClusterHealth::Ok);
+        if is_down
+            && turn.config.cluster_allow_reads_when_down
+            && (turn.behaviour.cluster.script_slots_first || !lacks_replicas)
+        {
+            return Err(match wording {
+                ErrorWording::V6_2 | ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 => {
+                    ErrorKind::ScriptClusterDown
+                }
+                ErrorWording::V9_1 => ErrorKind::ScriptClusterDownUnnamed,
+            });
+        }
+        if !lacks_replicas {
             return Ok(());
         }
         Err(match wording {

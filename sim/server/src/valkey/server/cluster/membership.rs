@@ -204,6 +204,9 @@ impl Cluster {
         self.migrating.retain(|(_, partner)| *partner != peer);
         self.importing.retain(|(_, partner)| *partner != peer);
         self.del_node_slots(peer);
+        // `freeClusterNode` calls `clusterNodeRemoveReplica` (9.1.2, cluster_legacy.c), so a primary
+        // whose last replica is forgotten is no longer a migration target.
+        self.set_replicaof(peer, None);
         for node in (0..self.nodes.len() as u16).map(NodeId) {
             self.node_mut(node).remove_report(peer);
             if self.node(node).replicaof == Some(peer) {

@@ -222,7 +222,11 @@ impl Cluster {
         packet: &Packet,
         rule: StalePacketRule,
     ) -> bool {
-        let later = |node: NodeId| self.node(node).config_epoch > packet.config_epoch;
+        // `nodeEpoch` (8.1.1, cluster_legacy.c:1132): a replica has its primary's epoch.
+        let later = |node: NodeId| {
+            let owner = self.node(node).replicaof.unwrap_or(node);
+            self.node(owner).config_epoch > packet.config_epoch
+        };
         self.node(sender).is_primary()
             && self.node(primary).shard == self.node(sender).shard
             && match rule {

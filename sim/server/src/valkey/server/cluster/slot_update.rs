@@ -5,8 +5,8 @@ use super::packet::SlotBitmapId;
 use super::slot_table::{SlotAssignment, set_partner};
 use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
-    ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId, RoleBroadcastTiming,
-    SlotRange,
+    BaseVersion, ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId,
+    RoleBroadcastTiming, SlotRange,
 };
 
 impl Cluster {
@@ -219,6 +219,8 @@ impl Cluster {
         if shard != self.myself().shard {
             let formed_by = shard;
             self.trace(ClusterEvent::ShardJoined { formed_by }, turn);
+            // `updateShardId` (7.2.7, cluster.c). Earlier versions have no shard IDs.
+            self.todo.save_config |= turn.behaviour.base > BaseVersion::V7_0;
         }
         let me = self.me;
         self.set_replicaof(me, Some(primary));

@@ -226,6 +226,8 @@ impl Cluster {
         match start {
             ServerStartMode::Now => {
                 self.state = ClusterHealth::Starting;
+                // Until the first state update, which a primary delays, one node is a quorum.
+                self.size = 0;
                 self.trace(ClusterEvent::State { state: self.state }, turn);
                 for node in &mut self.nodes {
                     node.offset = 0;
@@ -238,13 +240,13 @@ impl Cluster {
                     ClusterHealth::Ok
                 };
                 self.writable_from = Some(now);
+                self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
                 self.announces = !self.myself().is_primary();
                 if in_turn {
                     self.randomize_ping_ages(turn);
                 }
             }
         }
-        self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
         let no_failover = turn.config.cluster_replica_no_failover;
         let me = self.me;
         self.node_mut(me).nofailover = no_failover;

@@ -241,7 +241,7 @@ fn gossiped_pongs_of_an_unreachable_node_count_up_to_8_1() {
 }
 
 /// PR 1777 and PR 2811: A announces under epoch 5 that it replicates B. Depending on the version, a
-/// node that knows a later epoch of B or A drops the packet.
+/// node that knows a later epoch of B or A drops the packet. A replica has its primary's epoch.
 #[test]
 fn stale_demotion_packets_are_dropped_by_version() {
     for (version, b_is_later, a_is_later) in [
@@ -251,8 +251,13 @@ fn stale_demotion_packets_are_dropped_by_version() {
         ("9.0", true, false),
         ("9.1", true, true),
     ] {
-        for (later, drops) in [(B, b_is_later), (A, a_is_later)] {
+        for (later, b_replicates, drops) in [
+            (B, None, b_is_later),
+            (A, None, a_is_later),
+            (A, Some(A), b_is_later),
+        ] {
             let mut node = TestNode::new(version, C, 4, Duration::secs(2));
+            node.cluster.set_replicaof(B, b_replicates);
             let mut packet = node.packet_from(A, PacketBody::Nothing);
             packet.replicaof = Some(B);
             packet.config_epoch = 5;
@@ -260,7 +265,7 @@ fn stale_demotion_packets_are_dropped_by_version() {
             node.cluster.node_mut(later).config_epoch = 7;
             node.receive(packet);
             let dropped = node.cluster.node(A).is_primary();
-            assert_eq!(dropped, drops, "{version}, {later:?}");
+            assert_eq!(dropped, drops, "{version}, {later:?}, {b_replicates:?}");
         }
     }
 }
