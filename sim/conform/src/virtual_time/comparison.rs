@@ -29,8 +29,8 @@ pub struct DistributionComparison {
     /// The smallest p-value of any row, threshold and direction, without correction.
     #[serde(skip)]
     pub(super) uncorrected: f64,
-    /// `true` if, in every row, each real value is within the range of the model's other than its
-    /// two extremes. More runs of the model cannot make a single such run suspicious.
+    /// `true` if the model has two values at least as large and two at least as small as each real
+    /// one. More runs of the model cannot then turn a single real run into an outlier.
     #[serde(skip)]
     pub(super) is_typical: bool,
     /// `true` if no real run has an event that is common in the model.

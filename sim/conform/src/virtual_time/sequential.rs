@@ -14,7 +14,7 @@ const LEVEL: f64 = 0.005;
 /// An uncorrected p-value up to this asks for more runs. One real value outside the range of 25
 /// times as many model runs reaches it.
 const SUSPICIOUS: f64 = 0.04;
-/// After a screen, one such value is already known, so it takes two.
+/// The threshold after the screen has found one outlier. Reaching it takes a second one.
 const SUSPICIOUS_AFTER_SCREEN: f64 = 0.002;
 /// With fewer real runs, nothing is significant among a few hundred rows.
 const MIN_REAL_RUNS: usize = 4;

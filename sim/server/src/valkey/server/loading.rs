@@ -18,7 +18,8 @@ use rebound_engine::{Duration, Time};
 /// 10 to 40 MB a second.
 pub(super) const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
-/// More than the time between two parts of a snapshot, which stand for a continuous transfer.
+/// The shortest read timeout during a load. The model sends a snapshot in one part per second,
+/// whereas a real primary sends continuously, so a shorter timeout would expire between parts.
 const PARTS_APART: Duration = Duration::millis(1_500);
 
 /// A load in progress.
