@@ -122,11 +122,20 @@ impl NodeStateTracker {
             return notes;
         }
         let before = self.status.take();
+        let mut health_after_demotion = None;
         if let Some(view) = &now.cluster {
             let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
             let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
             notes.extend(changes.into_iter().flatten().map(ServerEvent::Cluster));
-            notes.extend(self.health_event(view).map(ServerEvent::Cluster));
+            let health = self.health_event(view).map(ServerEvent::Cluster);
+            // `clusterUpdateState` runs after the demotion, in `clusterBeforeSleep` (8.0.1). In the
+            // reverse order, the node would count as a serving primary for an instant.
+            let was_primary = before.as_ref().is_some_and(|it| it.primary.is_none());
+            if was_primary && now.primary.is_some() {
+                health_after_demotion = health;
+            } else {
+                notes.extend(health);
+            }
             let primary = view.members.get(&me).and_then(|myself| myself.primary);
             if let Some(formed_by) = primary.map(|primary| ids.shards[usize::from(primary.0)])
                 && std::mem::replace(&mut ids.shards[usize::from(me.0)], formed_by) != formed_by
@@ -165,6 +174,7 @@ impl NodeStateTracker {
             };
             notes.insert(role_position, role);
         }
+        notes.extend(health_after_demotion);
         // `resetManualFailover` logs nothing when the failover succeeds.
         if before.is_some_and(|status| status.primary != now.primary)
             && std::mem::take(&mut self.in_manual_failover)

@@ -65,6 +65,9 @@ impl Sentinel {
             instance.failing_over_since = now;
         }
         instance.info_at = Some(now);
+        // Only a reply advances `info_refresh` (`sentinelRefreshInstanceInfo`, 8.0.1), so the INFO
+        // of the first phase stays due until it is answered.
+        instance.phases.info = instance.phases.info.filter(|at| *at > now);
         if belief.role != instance.role {
             instance.role = belief.role;
             instance.role_since = now;

@@ -163,7 +163,8 @@ impl Sentinel {
         let due = |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
         let reached = |phase: &mut Option<Time>| phase.take_if(|at| *at <= now).is_some();
         let info_due = !instance.is_sentinel()
-            && (reached(&mut instance.phases.info) || due(instance.info_at, info_period));
+            && (instance.phases.info.is_some_and(|at| at <= now)
+                || due(instance.info_at, info_period));
         let ping_due = reached(&mut instance.phases.ping)
             || (elapsed_exceeds(now, instance.pong_at, ping_period)
                 && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period));

@@ -166,6 +166,20 @@ fn before_8_0_a_replica_waits_out_its_last_election() {
     }
 }
 
+/// PR 1690 added the parameter in 8.1.
+#[test]
+fn config_set_refuses_the_manual_failover_timeout_before_8_1() {
+    let setting =
+        ConfigSetting::read(Parameter::ClusterManualFailoverTimeout, "2000").expect("a value");
+    for (version, expected) in [
+        ("8.0.1", Reply::Error(ErrorKind::Other)),
+        ("8.1.1", Reply::Ok),
+    ] {
+        let reply = asked(&mut cluster(version), B, Command::ConfigSet(setting));
+        assert_eq!(reply, Some(expected), "{version}");
+    }
+}
+
 /// PR 4425. Older versions refuse the value.
 #[test]
 fn if_empty_keeps_a_replica_without_data_from_standing() {

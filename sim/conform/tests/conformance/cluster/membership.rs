@@ -49,6 +49,20 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
     }
 }
 
+/// `clusterNodeCronHandleReconnect` (9.1.2, cluster_legacy.c:6091)
+#[test]
+fn a_forgotten_node_waits_for_the_handshake_timeout_before_it_sends_meet() {
+    let mut harness = cluster("9.1");
+    harness.advance(PINGED.times(2));
+    let before = met(&harness, A, D);
+    let forget = Command::ClusterPeer(MembershipSubcommand::Forget, D);
+    assert_eq!(asked(&mut harness, A, forget), Some(Reply::Ok));
+    harness.advance(Duration::millis(1_900));
+    assert_eq!(met(&harness, A, D), before);
+    harness.advance(TIMEOUT);
+    assert!(met(&harness, A, D) > before);
+}
+
 #[test]
 fn forget_and_replicate_reject_invalid_nodes() {
     let mut harness = cluster("8.0.1");

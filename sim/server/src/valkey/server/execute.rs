@@ -310,6 +310,12 @@ impl Server {
 
     /// `configSetCommand` (8.0.1, config.c)
     fn config_set(&mut self, setting: ConfigSetting, turn: &mut EventLoopTurn<'_>) -> Reply {
+        // `lookupConfig` (8.0.1, config.c) does not know this parameter before 8.1.
+        if setting.parameter == Parameter::ClusterManualFailoverTimeout
+            && !turn.behaviour.cluster.manual_timeout_option
+        {
+            return Reply::Error(ErrorKind::Other);
+        }
         if self.loading.is_some() && setting.parameter.is_denied_while_loading() {
             return Reply::Error(loading_error(turn.behaviour.wording));
         }

@@ -294,7 +294,14 @@ impl Server {
                     && self.link.state() != LinkState::Up
                     && !flags.any(Flags::STALE)
                 {
-                    return CommandGateDecision::Reject(ErrorKind::MasterDown);
+                    // A script without a shebang has the flag `STALE`, and `scriptPrepareForRun`
+                    // (8.0.1, script.c:209) rejects it only after the check for loading.
+                    let loading_comes_first = turn.behaviour.redis.newer_flags
+                        && matches!(kind, CommandKind::Eval | CommandKind::EvalRo)
+                        && (self.loading).is_some_and(|loading| loading.refuses(kind, flags));
+                    if !loading_comes_first {
+                        return CommandGateDecision::Reject(ErrorKind::MasterDown);
+                    }
                 }
             }
             Gate::Loading => {

@@ -366,7 +366,11 @@ impl Server {
                 cluster.link_lost(peer)
             }
             BusLinkEvent::Closed(BusDirection::In) => {
-                cluster.node_mut(peer).has_inbound_link = false
+                // `freeClusterLink` (8.1.1, cluster_legacy.c:1440)
+                let node = cluster.node_mut(peer);
+                if std::mem::take(&mut node.has_inbound_link) {
+                    node.inbound_freed_at = turn.now;
+                }
             }
             BusLinkEvent::Message(direction, message) => {
                 cluster.node_mut(peer).has_inbound_link |= direction == BusDirection::In;

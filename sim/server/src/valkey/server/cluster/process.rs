@@ -253,7 +253,9 @@ impl Cluster {
                 !self.node(new).is_primary()
             }
         };
-        if !believed || new == self.me {
+        // `clusterProcessPacket` (8.0.1, cluster_legacy.c:3328) does not exempt the receiver, so
+        // a primary that has since bumped its epoch falls back to the packet's older one.
+        if !believed || (new == self.me && !self.myself().is_primary()) {
             return;
         }
         self.set_node_as_primary(new);
