@@ -1,6 +1,7 @@
 //! Integration tests of the model against observations and recordings of real servers.
 
 mod conformance;
+mod false_rejections;
 mod folder;
 mod recorded;
 mod recorded_cluster;
