@@ -87,6 +87,8 @@ struct BehaviourEntry {
     /// The effect of `CLIENT UNBLOCK … TIMEOUT` on a postponed client: the server panics or
     /// refuses.
     postponed_unblock: &'static str,
+    /// True if a blocking command loses its timeout once a pause has postponed it.
+    drops_postponed_timeout: bool,
     /// The old primary's reading of `+DUALCHANNELSYNC` during a failover: a refusal, or success.
     dual_channel_reply: &'static str,
     /// The time at which a replica loads the RDB of a full resync: at once, or in its next
@@ -130,6 +132,7 @@ impl From<&'static Behaviour> for BehaviourEntry {
             client_guard: rules::client_guard(behaviour),
             replconf_version: behaviour.replconf_version,
             postponed_unblock: rules::postponed_unblock(behaviour),
+            drops_postponed_timeout: behaviour.drops_postponed_timeout,
             dual_channel_reply: rules::dual_channel_reply(behaviour),
             snapshot_load: rules::snapshot_load(behaviour),
             empty_stream: rules::empty_stream(behaviour),

@@ -96,6 +96,9 @@ pub(super) const STANDALONE: &[BehaviourRuleRow] = &[
         "CLIENT UNBLOCK in pause",
         postponed_unblock,
     ),
+    rule("drops_postponed_timeout", "pause drops timeout", |b| {
+        yes_or_no(b.drops_postponed_timeout)
+    }),
     rule(
         "dual_channel_reply",
         "+DUALCHANNELSYNC reply",
@@ -321,6 +324,9 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     }),
     rule("leaving unsubscribes", "new shard unsubscribes", |b| {
         yes_or_no(b.cluster.unsubscribes_on_leaving_shard)
+    }),
+    rule("SETSLOT postponed", "pause postpones SETSLOT", |b| {
+        yes_or_no(b.cluster.replicates_setslot)
     }),
 ];
 

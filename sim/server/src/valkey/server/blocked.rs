@@ -52,7 +52,7 @@ impl Server {
             if let BlockingOperation::Released(request) = client.blocked {
                 client.blocked = BlockingOperation::No;
                 self.process_command(slot, request, turn);
-                if turn.behaviour.base.drops_postponed_timeout() {
+                if turn.behaviour.drops_postponed_timeout {
                     self.drop_timeout(slot);
                 }
             }

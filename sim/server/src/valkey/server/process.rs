@@ -201,7 +201,7 @@ impl Server {
     ) -> Flags {
         let flags_of = |kind: CommandKind| {
             let flags = turn.behaviour.redis.flags(kind);
-            if kind == CommandKind::ClusterSetSlot && turn.behaviour.base.replicates_setslot() {
+            if kind == CommandKind::ClusterSetSlot && turn.behaviour.cluster.replicates_setslot {
                 flags.with(Flags::MAY_REPLICATE)
             } else {
                 flags

@@ -100,24 +100,6 @@ impl BaseVersion {
         )
     }
 
-    /// Returns whether a blocking command loses its timeout if a pause has postponed it
-    /// (`blockForKeys`, 8.1.1, blocked.c:406; Redis PR 13004, fixed by PR 2109).
-    pub(crate) const fn drops_postponed_timeout(self) -> bool {
-        matches!(
-            self,
-            BaseVersion::V7_2_7
-                | BaseVersion::V8_0_0Rc1
-                | BaseVersion::V8_0_1
-                | BaseVersion::V8_1_1
-        )
-    }
-
-    /// Returns whether `CLUSTER SETSLOT` has the flag `MAY_REPLICATE`, so that a write pause
-    /// postpones it (`processCommand`, 8.0.1; commands/cluster-setslot.json).
-    pub(crate) const fn replicates_setslot(self) -> bool {
-        self.is_valkey_after_fork()
-    }
-
     const fn is_after_7_0(self) -> bool {
         !matches!(
             self,

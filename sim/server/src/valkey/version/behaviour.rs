@@ -224,6 +224,9 @@ pub struct Behaviour {
     pub wording: ErrorWording,
     /// The effect of `CLIENT UNBLOCK` on a postponed client.
     pub postponed_unblock: PostponedUnblockRule,
+    /// A blocking command loses its timeout if a pause has postponed it (`blockForKeys`, 8.1.1,
+    /// blocked.c:406; Redis PR 13004, fixed by PR 2109).
+    pub drops_postponed_timeout: bool,
     /// The interpretation of `+DUALCHANNELSYNC` in a failover.
     pub dual_channel_reply: HandOverDualChannelRule,
     /// Dual-channel replication exists (8.0).
@@ -265,6 +268,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     replconf_version: true,
     wording: ErrorWording::V8,
     postponed_unblock: PostponedUnblockRule::Panics,
+    drops_postponed_timeout: true,
     dual_channel_reply: HandOverDualChannelRule::Refuses,
     dual_channel: true,
     snapshot_reader: RdbDownloadMode::EventLoop,
@@ -287,7 +291,7 @@ pub(super) const V8_0_1: Behaviour = Behaviour {
     ..RC1
 };
 
-/// 8.0.5 to 8.0.9 changed no modelled rule of a standalone server.
+/// 8.0.5 to 8.0.9 changed one modelled rule of a standalone server (PR 2109).
 pub(super) const V8_0_9: Behaviour = Behaviour {
     name: "8.0.9",
     aliases: &["8.0.5"],
@@ -296,6 +300,7 @@ pub(super) const V8_0_9: Behaviour = Behaviour {
               UPDATE (PR 2178)",
     source: "8.0.9 cluster_legacy.c; recordings of 8.0.9 in cluster mode",
     base: BaseVersion::V8_0_9,
+    drops_postponed_timeout: false,
     cluster: ClusterRules::V8_0_9,
     ..V8_0_1
 };
@@ -308,6 +313,7 @@ pub(super) const V8_1_1: Behaviour = Behaviour {
               once (PR 1295); a candidate with stale slot epochs gets no UPDATE",
     source: "8.1.1 cluster_legacy.c",
     base: BaseVersion::V8_1_1,
+    drops_postponed_timeout: true,
     cluster: ClusterRules::V8_1_1,
     ..V8_0_9
 };
@@ -322,6 +328,7 @@ pub(super) const V8_1: Behaviour = Behaviour {
     source: "recordings of 8.1.8; 8.0.1 server.c:3808, whose rules it keeps; 8.1.7 cluster_legacy.c",
     base: BaseVersion::V8_1,
     postponed_unblock: PostponedUnblockRule::Refused,
+    drops_postponed_timeout: false,
     cluster: ClusterRules::V8_1,
     ..V8_1_1
 };
@@ -396,6 +403,7 @@ pub(super) const V7_0: Behaviour = Behaviour {
               primaries without slots report failures",
     source: "Redis 7.0.15 cluster.c and rdb.h; compared with 7.0.15",
     base: BaseVersion::V7_0,
+    drops_postponed_timeout: false,
     cluster: ClusterRules::V7_0,
     ..V7_2_7
 };
@@ -423,6 +431,7 @@ pub(super) const V6_2: Behaviour = Behaviour {
     base: BaseVersion::V6_2,
     gates: gate::ORDER_6_2,
     wording: ErrorWording::V6_2,
+    drops_postponed_timeout: false,
     redis: LegacyRedisRules::V6_2,
     cluster: ClusterRules::V6_2,
     ..V7_2_7
@@ -437,6 +446,7 @@ pub(super) const REDIS_7_4: Behaviour = Behaviour {
     source: "Redis 7.4.1 cluster_legacy.c; compared with Redis 7.4.7",
     base: BaseVersion::Redis7_4,
     postponed_unblock: PostponedUnblockRule::Refused,
+    drops_postponed_timeout: false,
     cluster: ClusterRules::REDIS_7_4,
     ..V7_2_7
 };

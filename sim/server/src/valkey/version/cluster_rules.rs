@@ -201,6 +201,9 @@ pub struct ClusterRules {
     /// The only primary of a cluster marks a node `FAIL` without waiting for a report (Redis PR
     /// 12824; `clusterCron`, 7.2.7, cluster.c:4829).
     pub sole_primary_marks_fail: bool,
+    /// `CLUSTER SETSLOT` has the flag `MAY_REPLICATE`, so a write pause postpones it
+    /// (`processCommand`, 8.0.1; commands/cluster-setslot.json).
+    pub replicates_setslot: bool,
 }
 
 impl ClusterRules {
@@ -226,6 +229,7 @@ impl ClusterRules {
         light_publish_header: false,
         unsubscribes_on_leaving_shard: false,
         empty_shards_fail_over: false,
+        replicates_setslot: false,
         ..ClusterRules::V8_0_RC1
     };
 
@@ -296,6 +300,7 @@ impl ClusterRules {
         empty_shards_fail_over: true,
         empty_primaries_report: false,
         sole_primary_marks_fail: true,
+        replicates_setslot: true,
     };
 
     /// 8.0.5 and later.

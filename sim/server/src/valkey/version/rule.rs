@@ -38,6 +38,7 @@ rules! {
     replconf_version;
     wording;
     postponed_unblock;
+    drops_postponed_timeout;
     dual_channel_reply;
     dual_channel;
     snapshot_reader;
@@ -97,6 +98,7 @@ rules! {
     cluster.empty_shards_fail_over;
     cluster.empty_primaries_report;
     cluster.sole_primary_marks_fail;
+    cluster.replicates_setslot;
 }
 
 impl BehaviourRuleAccessor {
