@@ -125,17 +125,11 @@ fn action_on(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
             return cluster.on_clusterdown;
         }
     }
-    let is = |kinds: &[ErrorKind]| kinds.contains(&kind);
     if is_readonly(kind) {
         policy.on_readonly
-    } else if is(&[
-        ErrorKind::NoReplicas,
-        ErrorKind::ExecAbortNoReplicas,
-        ErrorKind::ScriptNoReplicas,
-        ErrorKind::ScriptNoReplicasUnnamed,
-    ]) {
+    } else if kind.code() == "NOREPLICAS" || kind == ErrorKind::ExecAbortNoReplicas {
         policy.on_noreplicas
-    } else if is(&[ErrorKind::MasterDown, ErrorKind::ExecAbortMasterDown]) {
+    } else if matches!(kind, ErrorKind::MasterDown | ErrorKind::ExecAbortMasterDown) {
         policy.on_masterdown.unwrap_or(policy.on_transient)
     } else if kind.is_loading() {
         policy.on_loading.unwrap_or(policy.on_transient)
