@@ -1,6 +1,6 @@
 //! Rare conditions, such as simultaneous resyncs, added to random scenarios for real servers.
 
-use rebound_sim::valkey::{Behaviour, HASH_SLOTS};
+use rebound_sim::valkey::{Behaviour, HASH_SLOTS, Parameter};
 use serde_json::{Value, json};
 
 use crate::draw::Draw;
@@ -32,12 +32,25 @@ pub(crate) fn add(scenario: &mut Value, seed: u64) {
         }
     }
     // A real server cannot be made to load slowly from its socket.
-    if scenario.to_string().contains("repl-diskless-load") {
+    if sets_parameter(scenario, Parameter::ReplDisklessLoad) {
         scenario["config"]["snapshot-load"] = json!("0ms");
     }
     if !added.is_empty() {
         scenario["description"] = json!(format!("With {}.", added.join(", ")));
     }
+}
+
+/// Returns whether `parameter` is set for all nodes, for one node, or by a `CONFIG SET` step.
+fn sets_parameter(scenario: &Value, parameter: Parameter) -> bool {
+    let name = parameter.name();
+    let configures = |owner: &Value| owner["config"].get(name).is_some();
+    let is_config_set = |command: &str| command.split(' ').take(3).eq(["CONFIG", "SET", name]);
+    let mut nodes = scenario["nodes"].as_array().into_iter().flatten();
+    let steps = scenario["timeline"].as_array().into_iter().flatten();
+    let commands = steps.filter_map(|step| step["do"]["command"]["run"].as_array());
+    configures(scenario)
+        || nodes.any(configures)
+        || (commands.flatten().filter_map(Value::as_str)).any(is_config_set)
 }
 
 /// Returns the names of the replicas, or of the primaries.

@@ -45,6 +45,17 @@ fn hosted_scenarios_are_valid_and_have_every_stress() {
     }
 }
 
+/// Fails if the generator sets the parameter in a place that `sets_parameter` does not read.
+#[test]
+fn hosted_scenarios_with_diskless_load_have_no_load_time() {
+    for seed in 0..1_000 {
+        let hosted = super::hosted(seed);
+        if hosted.to_string().contains("repl-diskless-load") {
+            assert_eq!(hosted["config"]["snapshot-load"], "0ms", "seed {seed}");
+        }
+    }
+}
+
 #[test]
 fn the_same_seed_gives_the_same_scenario() {
     assert_eq!(scenario(5), scenario(5));
