@@ -42,6 +42,8 @@ struct ScenarioEntry {
     topic: ScenarioTopic,
     /// The scenario's `description` field.
     description: String,
+    /// True if it has a step or a fault that the model lacks, so it runs only with `--server`.
+    needs_real_servers: bool,
 }
 
 /// The subject of a scenario, derived from its topology and timeline.
@@ -156,6 +158,7 @@ fn list() -> Result<ScenarioList, Failure> {
             name: scenario.name,
             topic: ScenarioTopic::of(&plan),
             description: description.to_owned(),
+            needs_real_servers: plan.needs_real_servers().is_some(),
         });
     }
     scenarios.sort_by_key(|entry| (entry.topic, entry.name));

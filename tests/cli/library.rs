@@ -60,6 +60,10 @@ fn the_list_has_one_line_for_each_scenario_file() {
         let entry = entries.iter().find(|entry| entry["name"] == name);
         assert_eq!(entry.expect(name)["topic"], topic, "{name}");
     }
+    for (name, needs) in [("clean-failover", false), ("bug-wait-in-script", true)] {
+        let entry = entries.iter().find(|entry| entry["name"] == name);
+        assert_eq!(entry.expect(name)["needs_real_servers"], needs, "{name}");
+    }
 }
 
 #[test]
