@@ -69,16 +69,17 @@ pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), 
         }
         return Ok(());
     }
+    check_modelled(&plan.overrides)?;
     check_model_can_run(plan, behaviour, "run this scenario with --server PATH")
 }
 
-/// Checks that the model has all that `plan` needs. `remedy` says how to run it on real servers.
+/// Checks that the model has all that `plan` needs, apart from its overrides ([`check_modelled`]).
+/// `remedy` says how to run it on real servers.
 pub fn check_model_can_run(
     plan: &Plan,
     behaviour: &'static Behaviour,
     remedy: &str,
 ) -> Result<(), Failure> {
-    check_modelled(&plan.overrides)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
     plan.check_shutdown_options(behaviour).map_err(refuse)?;
     let Some(place) = plan.needs_real_servers() else {
