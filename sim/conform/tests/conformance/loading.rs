@@ -5,7 +5,7 @@ use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AddressBook, Command, Config, DatasetOrigin, ErrorKind, LinkState, Persistence, ProcessEvent,
-    Reply, ServerEvent,
+    Reply, Script, ServerEvent,
 };
 
 fn loads_for(span: Duration) -> impl Fn(&mut Config) {
@@ -139,4 +139,34 @@ fn a_replica_that_loads_a_snapshot_has_no_cron() {
     harness.advance(Duration::secs(5));
     assert_eq!(harness.server(B).replication_status().link, LinkState::Up);
     assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
+}
+
+/// `EVAL` and `EVAL_RO` pass the gate for stale data (`scriptPrepareForRun`, 8.0.1, script.c:209).
+#[test]
+fn a_stale_replica_answers_eval_with_loading_until_it_has_loaded() {
+    for (version, loading) in [
+        ("7.2.7", ErrorKind::LoadingRedis),
+        ("8.0.1", ErrorKind::Loading),
+        ("9.1", ErrorKind::Loading),
+    ] {
+        let mut harness = Harness::with(version, 2, |config| {
+            config.dataset_load = Duration::secs(8);
+            config.replica_serve_stale_data = false;
+        });
+        harness.kill(A);
+        harness.kill(B);
+        harness.start(B);
+        let client = harness.connect(B);
+        let stale = Some(Reply::Error(ErrorKind::MasterDown));
+        assert_eq!(harness.ask(client, Command::Get(1)), stale, "{version}");
+        let scripts = [Script::Get, Script::RoGet].map(|script| Command::Script(script, 1));
+        for script in scripts {
+            let reply = harness.ask(client, script);
+            assert_eq!(reply, Some(Reply::Error(loading)), "{version}: {script:?}");
+        }
+        harness.advance(Duration::secs(9));
+        for script in scripts {
+            assert_eq!(harness.ask(client, script), stale, "{version}: {script:?}");
+        }
+    }
 }

@@ -270,6 +270,23 @@ fn stale_demotion_packets_are_dropped_by_version() {
     }
 }
 
+/// `clusterProcessPacket` (8.0.1, cluster_legacy.c:3328): B has replaced A under epoch 5, and has
+/// taken epoch 7 by the time A announces its demotion.
+#[test]
+fn a_stale_demotion_packet_resets_the_new_primarys_own_epoch_in_8_0_1() {
+    for (version, epoch) in [("8.0.1", 5), ("8.0.9", 7), ("9.1", 7)] {
+        let mut node = TestNode::new(version, B, 4, Duration::secs(2));
+        node.cluster.set_replicaof(B, None);
+        node.cluster.node_mut(B).config_epoch = 7;
+        node.cluster.current_epoch = 7;
+        let mut packet = node.packet_from(A, PacketBody::Nothing);
+        packet.replicaof = Some(B);
+        packet.config_epoch = 5;
+        node.receive(packet);
+        assert_eq!(node.cluster.myself().config_epoch, epoch, "{version}");
+    }
+}
+
 /// PR 4171: A answers no PING, but keeps sending other data.
 #[test]
 fn a_connection_without_a_pong_is_renewed_from_9_2_on() {
