@@ -31,9 +31,14 @@ fn drivable_scenarios_are_supported_by_real_servers() {
 fn hosted_scenarios_are_valid_and_have_every_stress() {
     let mut texts = String::new();
     for seed in 0..1_000 {
-        let text = super::hosted(seed).to_string();
+        let hosted = super::hosted(seed);
+        let text = hosted.to_string();
         if let Err(error) = rebound_sim::scenario::parse(&text, "random.json") {
             panic!("seed {seed}: {error}\n{text}");
+        }
+        // Fails if the parameter is set in a place that `sets_parameter` does not read.
+        if text.contains("repl-diskless-load") {
+            assert_eq!(hosted["config"]["snapshot-load"], "0ms", "seed {seed}");
         }
         texts += &text;
     }
@@ -42,17 +47,6 @@ fn hosted_scenarios_are_valid_and_have_every_stress() {
     let fields = fields.map(|field| format!("\"{field}\":"));
     for wanted in fields.iter().map(String::as_str).chain(stresses) {
         assert!(texts.contains(wanted), "never drawn: {wanted}");
-    }
-}
-
-/// Fails if the generator sets the parameter in a place that `sets_parameter` does not read.
-#[test]
-fn hosted_scenarios_with_diskless_load_have_no_load_time() {
-    for seed in 0..1_000 {
-        let hosted = super::hosted(seed);
-        if hosted.to_string().contains("repl-diskless-load") {
-            assert_eq!(hosted["config"]["snapshot-load"], "0ms", "seed {seed}");
-        }
     }
 }
 
