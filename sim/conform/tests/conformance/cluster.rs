@@ -19,6 +19,8 @@ mod membership;
 mod migration;
 mod news;
 mod pubsub;
+mod quorum;
+mod restarts;
 mod votes;
 
 const D: NodeId = NodeId(3);
@@ -66,6 +68,12 @@ fn saw(harness: &Harness, node: NodeId, what: impl Fn(ClusterEvent) -> bool) -> 
     events
         .filter(|(who, seen)| *who == node && what(*seen))
         .count()
+}
+
+fn marks_fail(harness: &Harness, node: NodeId, failed: NodeId) -> bool {
+    saw(harness, node, |what| {
+        what == ClusterEvent::Failed { peer: failed }
+    }) > 0
 }
 
 /// Asserts that no two nodes claim a slot under one epoch, and that all agree on every slot.

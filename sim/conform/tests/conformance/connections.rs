@@ -1,11 +1,13 @@
-//! Connection state: capabilities, RESET, CLIENT UNBLOCK, idle time, and the address in a redirect.
+//! Connection state: capabilities, RESET, CLIENT UNBLOCK, idle time, `maxclients`, and the address
+//! in a redirect.
 
 use rebound_engine::Duration;
+use rebound_net::HostId;
 use rebound_sim::valkey::{
-    AddressBook, ClientUnblockMode, Command, ErrorKind, Redirect, Reply, WriteId,
+    AddressBook, ClientUnblockMode, Command, Config, ErrorKind, Redirect, Reply, WriteId,
 };
 
-use rebound_conform::harness::{A, B, Harness};
+use rebound_conform::harness::{A, B, C, Harness};
 
 use crate::conformance::versions::{ALL, CAPABLE, FIXED};
 
@@ -235,4 +237,19 @@ fn reset_ends_transactions_and_subscriptions() {
     assert_eq!(harness.ask(client, Command::Reset), Some(Reply::Reset));
     assert_eq!(harness.ask(client, GET), Some(Reply::Nil));
     assert_eq!(harness.ask(other, Command::Publish(4)), Some(Reply::Int(0)));
+}
+
+#[test]
+fn the_bus_and_the_link_to_the_primary_count_towards_maxclients() {
+    let harness = Harness::cluster("8.0.1", &[None, Some(A), None, None], |_| {});
+    let config = Config {
+        maxclients: 10,
+        ..Config::default()
+    };
+    let room = |node| {
+        let mut server = harness.server(node).clone();
+        std::iter::from_fn(|| server.accept(HostId(100), &config)).count()
+    };
+    // The bus reserves two connections for each of the three peers.
+    assert_eq!((room(C), room(B)), (4, 3));
 }

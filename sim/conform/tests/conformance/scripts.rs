@@ -224,3 +224,18 @@ fn what_a_script_sets_reaches_the_replica_unless_replicas_are_missing() {
         assert_eq!(refused, Some(Reply::Error(ErrorKind::NoReplicas)));
     }
 }
+
+/// Seen with 8.0.1.
+#[test]
+fn a_script_cannot_write_while_the_cluster_only_allows_reads() {
+    let mut harness = Harness::cluster("8.0.1", &[None, None], |config| {
+        config.cluster_allow_reads_when_down = true
+    });
+    harness.kill(A);
+    harness.start(A);
+    let (client, key) = (harness.connect(A), harness.key_of(A));
+    let mut run = |script| harness.ask(client, Command::Script(script, key));
+    assert_eq!(run(Script::Get), Some(Reply::Nil));
+    let refused = Reply::Error(ErrorKind::ScriptClusterDown);
+    assert_eq!(run(Script::Set(WriteId(1))), Some(refused));
+}
