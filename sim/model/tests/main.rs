@@ -1,6 +1,7 @@
 //! Integration tests of the model: whole runs of scenarios.
 
 mod allocations;
+mod causes;
 mod defects;
 mod determinism;
 mod growth;

@@ -35,6 +35,8 @@ pub(super) enum RedirectLoopDiagnosis<'a> {
     HandOver(NodeId, NodeId),
     /// The two nodes were replicas of each other.
     MutualReplicas(NodeId, NodeId),
+    /// One node sent these consecutive redirects, of which there are at least two.
+    Repeated(&'a [TrackedRedirect]),
     /// Roles changed while the command was being redirected.
     RoleChanges(Vec<RoleLogEntry>),
     /// Every redirecting node was a replica.
@@ -57,6 +59,7 @@ impl RedirectLoopDiagnosis<'_> {
             RedirectLoopDiagnosis::OwnName(_) => Cause::OwnName,
             RedirectLoopDiagnosis::HandOver(..) => Cause::HandOver,
             RedirectLoopDiagnosis::MutualReplicas(..) => Cause::MutualReplicas,
+            RedirectLoopDiagnosis::Repeated(_) => Cause::RepeatedRedirect,
             RedirectLoopDiagnosis::RoleChanges(_) => Cause::RoleChanges,
             RedirectLoopDiagnosis::ReplicaChain => Cause::ReplicaChain,
             RedirectLoopDiagnosis::SlotMigration(..) => Cause::SlotMigration,
@@ -78,6 +81,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             Some(slot) => self.in_cluster(slot, pairs.next()),
             None => pairs
                 .find_map(|(one, other)| self.diagnose_pair(one, other))
+                .or_else(|| self.repeated().map(RedirectLoopDiagnosis::Repeated))
                 .unwrap_or_else(|| self.diagnose_role_changes()),
         }
     }
@@ -117,6 +121,7 @@ impl<'a> RedirectChainAnalysis<'a> {
                 self.name(*one),
                 self.name(*other)
             ),
+            RedirectLoopDiagnosis::Repeated(hops) => self.describe_repeated(hops),
             RedirectLoopDiagnosis::RoleChanges(entries) => {
                 let described: Vec<String> =
                     entries.iter().map(|entry| self.became(entry)).collect();
@@ -165,6 +170,26 @@ impl<'a> RedirectChainAnalysis<'a> {
         }
     }
 
+    fn describe_repeated(&self, hops: &[TrackedRedirect]) -> String {
+        let last = &hops[hops.len() - 1];
+        let down = self.target(last).and_then(|target| {
+            let entry = self
+                .state
+                .role_log
+                .of(target)
+                .rfind(|it| it.at <= last.at)?;
+            (entry.became == RoleTransition::Dead)
+                .then(|| format!(", which had been down since {}", entry.at))
+        });
+        format!(
+            "The client retried at {}, which sent {} consecutive redirects, the last one to {}{}.",
+            self.name(last.from),
+            hops.len(),
+            self.plan.names().listener(last.to),
+            down.unwrap_or_default()
+        )
+    }
+
     fn became(&self, entry: &RoleLogEntry) -> String {
         let name = self.name(entry.node);
         let became = match entry.became {
@@ -191,6 +216,13 @@ impl<'a> RedirectChainAnalysis<'a> {
             pair[0].from == pair[1].from && self.plan.dns_name_at(pair[0].to).is_some()
         });
         pair.map(|pair| &pair[0])
+    }
+
+    /// Finds the longest series of two or more redirects from one node.
+    fn repeated(&self) -> Option<&'a [TrackedRedirect]> {
+        let series = self.hops.chunk_by(|one, next| one.from == next.from);
+        let longest = series.max_by_key(|hops| hops.len())?;
+        (longest.len() > 1).then_some(longest)
     }
 
     /// Returns the consecutive hops in which two nodes redirected to each other.

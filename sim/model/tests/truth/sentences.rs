@@ -69,6 +69,22 @@ const SENTENCES: &[Sentence] = &[
             Some(c.sent(a, b, outside) && c.sent(b, a, outside))
         },
     ),
+    (
+        &[CheckId::Bounce],
+        r"The client retried at {a}, which sent {n} consecutive redirects, the last one to {b}(?:, which had been down since {t})?\.",
+        |c| {
+            let count = usize::try_from(c.number("n")?).ok().filter(|n| *n > 1)?;
+            let mut series = c.finding.chain.windows(count);
+            let series =
+                series.rfind(|hops| hops.iter().all(|hop| hop.what.node == c.text("a")))?;
+            let last = series.last()?;
+            let was_down = c.text("t").is_empty() || {
+                let (at, role) = c.seen.since(c.node("b")?, Time(last.at_ns))?;
+                role.is_none() && c.is_printed("t", at)
+            };
+            Some(was_down && c.host(&last.what.to) == c.host(c.text("b")))
+        },
+    ),
     (&[CheckId::Bounce], r"Meanwhile {*changes}\.", |c| {
         let parts = c.text("changes").replace(" and ", ", ");
         Some(

@@ -171,6 +171,9 @@ pub enum Cause {
 
     /// The replica answered `READONLY`.
     ReadonlyError,
+
+    /// The client asked the same node again after a redirect.
+    RepeatedRedirect,
 }
 
 impl Cause {
@@ -186,6 +189,7 @@ impl Cause {
             | Cause::MutualReplicas
             | Cause::RoleChanges
             | Cause::ReplicaChain
+            | Cause::RepeatedRedirect
             | Cause::OwnName
             | Cause::SlotMigration
             | Cause::OwnersDisagree
