@@ -226,6 +226,22 @@ fn a_clock_jump_tilts_a_sentinel() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
+    let workspace = Workspace::new();
+    let failover = command("1s", "sentinel/0", "SENTINEL FAILOVER mymaster COORDINATED");
+    pair(
+        &workspace,
+        json!({"clients": [], "sentinel": {}, "timeline": [failover]}),
+    );
+    let report = workspace.json("run s.json", &server("8.1.1"));
+    assert_eq!(
+        report["steps"][0]["reason"],
+        "sentinel/0 answered \"ERR wrong number of arguments for 'sentinel|failover' command\"."
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_snapshot_larger_than_every_buffer_arrives() {
     let workspace = Workspace::new();
     // A load this slow makes Rebound pad the data to 16 MiB. The replica does not load from its disk.

@@ -16,7 +16,7 @@ use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{Plan, no_such};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, LinkState, Message, Persistence};
+use rebound_sim::valkey::{LinkState, Message, Persistence};
 use rustix::io::Errno;
 
 use super::affinity::CpuPin;
@@ -232,11 +232,7 @@ impl RealServerDeployment {
             commands.push(words.map(str::to_owned).to_vec());
         }
         for words in commands {
-            self.operate(
-                index,
-                &words,
-                OperatorCommandSource::Modelled(CommandKind::Sentinel),
-            );
+            self.operate(index, &words, OperatorCommandSource::Sentinel(command));
         }
     }
 

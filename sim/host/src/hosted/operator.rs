@@ -8,7 +8,8 @@ use rebound_engine::Time;
 use rebound_sim::inspection::{RawCommandReply, WaitReply};
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::{is_unprintable, quoted, truncate};
-use rebound_sim::sentinel::InstanceId;
+use rebound_sim::sentinel::{InstanceId, SentinelCommand, SentinelEvent};
+use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, NodeId};
 
 use super::addresses;
@@ -19,8 +20,10 @@ use crate::reply::Resp;
 /// The part of a scenario that a command comes from.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum OperatorCommandSource {
-    /// A `command` step.
+    /// A `command` step on a node.
     Modelled(CommandKind),
+    /// A `command` step on a Sentinel.
+    Sentinel(SentinelCommand),
     /// A `send` step, with the command's index in the plan.
     Raw(u32),
 }
@@ -93,6 +96,20 @@ fn returns_wait(script: &str) -> bool {
             function,
             "redis.call" | "redis.pcall" | "server.call" | "server.pcall"
         ) && rest.find(')').is_some_and(|end| end + 1 == rest.len())
+    })
+}
+
+/// Returns the event for a Sentinel's error, if the model has one with the same first two words.
+fn sentinel_refusal(error: &str) -> Option<SentinelEvent> {
+    let refusals = [
+        SentinelEvent::RefusedInProgress,
+        SentinelEvent::RefusedNoGoodReplica,
+        SentinelEvent::RefusedDuplicate,
+        SentinelEvent::RefusedNoSuchName,
+    ];
+    refusals.into_iter().find(|refusal| {
+        let words = refusal.name()[1..].split(' ');
+        words.take(2).eq(error.split(' ').take(2))
     })
 }
 
@@ -196,6 +213,9 @@ impl RealServerDeployment {
             OperatorCommandSource::Modelled(kind) => {
                 self.operator_reply(index, kind, reply, context)
             }
+            OperatorCommandSource::Sentinel(sent) => {
+                self.sentinel_reply(index, sent, reply, context)
+            }
             OperatorCommandSource::Raw(number) => self.raw_reply(number, reply, context),
         }
         let server = &mut self.servers[index];
@@ -208,15 +228,45 @@ impl RealServerDeployment {
         }
     }
 
-    fn raw_reply(&self, number: u32, reply: &Resp, context: &mut Context<'_>) {
-        let printable = |text: &str| {
-            let line = addresses::with_names(&self.plan, text).replace(is_unprintable, " ");
-            truncate(&line, 400)
+    /// Records a Sentinel's reply if it is an error. The log shows the effects of other replies.
+    fn sentinel_reply(
+        &self,
+        index: usize,
+        command: SentinelCommand,
+        reply: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        let server = &self.servers[index];
+        let (InstanceId::Sentinel(by), Some(process), Resp::Error(error)) =
+            (server.party, &server.process, reply)
+        else {
+            return;
         };
+        let name = CommandKind::Sentinel.name();
+        let text = format!("(the reply to the operator's {name} is -{error})");
+        context.effects.push(Effect::Log { text, hashed: true });
+        context.effects.push(match sentinel_refusal(error) {
+            Some(what) => Effect::Record(Event::Sentinel {
+                by,
+                what,
+                about: server.party,
+                epoch: process.epoch,
+            }),
+            None => Effect::SentinelError(command, self.printable(error)),
+        });
+    }
+
+    /// Turns a server's text into one short line, with node names in place of addresses.
+    fn printable(&self, text: &str) -> String {
+        let line = addresses::with_names(&self.plan, text).replace(is_unprintable, " ");
+        truncate(&line, 400)
+    }
+
+    fn raw_reply(&self, number: u32, reply: &Resp, context: &mut Context<'_>) {
         let command = &self.plan.real.commands[number as usize];
         let text = format!(
             "(the reply to the operator's {command} is {})",
-            printable(&reply.json().to_string())
+            self.printable(&reply.json().to_string())
         );
         // Some replies, such as that of `INFO`, have figures of the real machine.
         context.effects.push(Effect::Log {
@@ -224,7 +274,7 @@ impl RealServerDeployment {
             hashed: false,
         });
         let error = if let Resp::Error(error) = reply {
-            Some(printable(error))
+            Some(self.printable(error))
         } else {
             None
         };

@@ -8,7 +8,7 @@
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, RealServerTrigger, Trigger};
-use rebound_sim::sentinel::{InstanceId, SentinelEvent};
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, LinkState, ProcessEvent, Reply, ServerEvent};
 
@@ -494,7 +494,7 @@ impl RealServerDeployment {
         Ok(())
     }
 
-    /// Records the reply to a command that the model knows.
+    /// Records a node's reply to a command that the model knows.
     pub(super) fn operator_reply(
         &mut self,
         index: usize,
@@ -503,7 +503,7 @@ impl RealServerDeployment {
         context: &mut Context<'_>,
     ) {
         let server = &self.servers[index];
-        let Some(process) = &server.process else {
+        let (InstanceId::Node(node), Some(process)) = (server.party, &server.process) else {
             return;
         };
         let reply = translate(
@@ -521,46 +521,15 @@ impl RealServerDeployment {
             );
             context.effects.push(Effect::Log { text, hashed: true });
         }
-        let event = match (server.party, frame) {
-            (InstanceId::Node(node), _) => {
-                let claim = process
-                    .monitor
-                    .status
-                    .as_ref()
-                    .and_then(|status| status.claim(node));
-                Some(Event::Node(
-                    node,
-                    ServerEvent::Operator {
-                        command,
-                        reply,
-                        claim,
-                    },
-                ))
-            }
-            (InstanceId::Sentinel(by), Resp::Error(error)) => {
-                let refusals = [
-                    SentinelEvent::RefusedInProgress,
-                    SentinelEvent::RefusedNoGoodReplica,
-                    SentinelEvent::RefusedDuplicate,
-                    SentinelEvent::RefusedNoSuchName,
-                ];
-                let same_code = |note: &SentinelEvent| {
-                    note.name()[1..]
-                        .split(' ')
-                        .take(2)
-                        .eq(error.split(' ').take(2))
-                };
-                let (about, epoch) = (InstanceId::Sentinel(by), process.epoch);
-                (refusals.into_iter().find(same_code)).map(|what| Event::Sentinel {
-                    by,
-                    what,
-                    about,
-                    epoch,
-                })
-            }
-            (InstanceId::Sentinel(_), _) => None,
+        let status = process.monitor.status.as_ref();
+        let event = ServerEvent::Operator {
+            command,
+            reply,
+            claim: status.and_then(|status| status.claim(node)),
         };
-        context.effects.extend(event.map(Effect::Record));
+        context
+            .effects
+            .push(Effect::Record(Event::Node(node, event)));
     }
 
     fn crashed(&self, index: usize, what: &str, report: Option<Vec<String>>) -> Effect {

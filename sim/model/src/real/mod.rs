@@ -242,6 +242,9 @@ pub enum Effect {
     Replied(RawCommandReply),
     /// Set or clear `TCP_NODELAY`. A new connection has it at both ends.
     NoDelay(SocketId, bool),
+    /// The Sentinel has answered an [`Input::SentinelCommand`] with this error, for which the trace
+    /// has no event.
+    SentinelError(SentinelCommand, String),
 }
 
 /// A node at the end of a run.

@@ -441,6 +441,12 @@ impl ActiveRun<'_> {
                     (self.state.recorder.checks.inspection(node).replies).push(reply);
                 }
             }
+            Effect::SentinelError(command, error) => {
+                if let InstanceId::Sentinel(sentinel) = process {
+                    let steps = &mut self.state.recorder.steps;
+                    steps.sentinel_error(sentinel, command, error);
+                }
+            }
             Effect::Exited(orderly) => match process {
                 InstanceId::Node(node) if orderly => self.exits(node, at, sched),
                 InstanceId::Node(node) => self.panicked(node, sched),

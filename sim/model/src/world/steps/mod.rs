@@ -32,7 +32,7 @@ pub(super) enum TimelineStepProblem {
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
     Rejected(NodeId, Command, Reply),
-    /// The reply to a raw command was the error at this index of the tracker's list.
+    /// A real server's reply was the error at this index of the tracker's list.
     RawError(InstanceId, usize),
     Refused(SentinelId, SentinelEvent),
     Unanswered(NodeId, Command),
@@ -316,6 +316,34 @@ impl TimelineStepTracker {
         }
     }
 
+    /// Records a real Sentinel's error reply to `command`, for the latest step that has sent it.
+    pub(super) fn sentinel_error(
+        &mut self,
+        sentinel: SentinelId,
+        command: SentinelCommand,
+        error: String,
+    ) {
+        let has_sent = |step: usize| {
+            matches!(
+                &self.plan.timeline[step].action,
+                TimelineAction::Sentinel(_, SentinelAction::Commands(commands))
+                    if commands.contains(&command)
+            )
+        };
+        let sent = self.sentinel_steps.iter().rfind(|&&(by, step)| {
+            by == sentinel && has_sent(step) && self.statuses[step].0 != StepOutcome::Rejected
+        });
+        // A command from `faults` belongs to no step.
+        let Some(&(_, step)) = sent else {
+            return;
+        };
+        self.operations.retain(|it| it.step != step);
+        let process = InstanceId::Sentinel(sentinel);
+        let problem = TimelineStepProblem::RawError(process, self.raw_errors.len());
+        self.raw_errors.push(error);
+        self.fail(step, StepOutcome::Rejected, problem);
+    }
+
     fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelEvent) {
         let process = InstanceId::Sentinel(sentinel);
         if note.is_process_event() || matches!(note, SentinelEvent::Reset | SentinelEvent::Removed)
@@ -435,5 +463,37 @@ fn operation_of(command: Command) -> Option<AdminOperationKind> {
         Some(AdminOperationKind::ClusterFailover)
     } else {
         matches!(command, Command::ClusterMigrateSlots(..)).then_some(AdminOperationKind::Migration)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_scenario::scenario::parse;
+    use rebound_server::sentinel::FailoverMode;
+
+    use super::*;
+
+    #[test]
+    fn a_sentinels_error_rejects_the_step_that_sent_the_command() {
+        let text = r#"{"name": "test", "behaviour": "9.1", "sentinel": {},
+            "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+            "timeline": [
+                {"at": "1s", "do": {"command": {"node": "sentinel/0", "run": ["SENTINEL FAILOVER mymaster COORDINATED"]}}},
+                {"at": "1s", "do": {"command": {"node": "sentinel/0", "run": ["SENTINEL RESET mymaster"]}}}]}"#;
+        let plan = Arc::new(parse(text, "test.json").expect("a valid scenario"));
+        let mut steps = TimelineStepTracker::new(&plan);
+        let sentinel = SentinelId(0);
+        steps.start(0, Some(sentinel), false);
+        steps.start(1, Some(sentinel), false);
+        let failover = SentinelCommand::Failover(FailoverMode::Coordinated);
+        steps.sentinel_error(sentinel, failover, "ERR syntax error".to_owned());
+        steps.end(std::iter::empty());
+        let report = steps.report();
+        assert_eq!(report[0].outcome, StepOutcome::Rejected);
+        assert_eq!(
+            report[0].reason.as_deref(),
+            Some("sentinel/0 answered \"ERR syntax error\".")
+        );
+        assert_eq!(report[1].outcome, StepOutcome::Applied);
     }
 }
