@@ -30,6 +30,19 @@ fn pair() -> Value {
     })
 }
 
+fn cluster() -> Value {
+    json!({
+        "name": "test",
+        "behaviour": "8.0.1",
+        "cluster": {},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+    })
+}
+
+fn command(at: &str, node: &str, run: &str) -> Value {
+    json!({"at": at, "do": {"command": {"node": node, "run": [run]}}})
+}
+
 #[test]
 fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
     let refuse = json!({"refuse": {"node": "old", "lasts": "1s"}});
@@ -53,4 +66,64 @@ fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
         );
         assert!(found.why.contains(&expected), "{}", found.why);
     }
+}
+
+/// `b` misses a failover, so a command for slot 1584 is redirected twice.
+#[test]
+fn only_a_setslot_of_the_redirected_slot_is_blamed() {
+    for (slot, cause) in [(0, "late-news"), (1584, "set-slot")] {
+        let fields = json!({
+            "clients": [{
+                "name": "app", "count": 8, "start": "b", "arrive": "2s",
+                "policy": "valkey-cli-cluster", "workload": {"commands": 1, "keys": 6},
+            }],
+            "timeline": [
+                command("100ms", "c", &format!("CLUSTER SETSLOT {slot} STABLE")),
+                {"at": "900ms", "do": {"clog": {"from": "bus", "to": "b@bus", "lasts": "2s"}}},
+                command("1s", "a2", "CLUSTER FAILOVER"),
+            ],
+            "phases": {"faults_until": "3s", "load_until": "3s"},
+        });
+        let found = first_finding(CheckId::Bounce, cluster(), fields);
+        assert_eq!(found.cause, cause);
+        assert!(found.why.contains("slot 1584"), "{}", found.why);
+    }
+}
+
+#[test]
+fn a_clusterdown_outage_keeps_its_cause_across_a_failover() {
+    let fields = json!({
+        "config": {"cluster-node-timeout": "1s"},
+        "timeline": [
+            {"at": "1s", "do": {"cut": {"from": "bus", "to": "bus", "lasts": "4s"}}},
+            command("4s", "a2", "CLUSTER FAILOVER TAKEOVER"),
+        ],
+        "checks": {"no-primary": {"allowed_for": "500ms"}},
+        "phases": {"faults_until": "5s", "load_until": "9s"},
+    });
+    let found = first_finding(CheckId::NoPrimary, cluster(), fields);
+    assert_eq!(found.cause, "cluster-down");
+    assert!(found.why.starts_with("The shard of a "), "{}", found.why);
+}
+
+/// Both primaries take one `INCR`, so they are at the same offset when `old` resyncs.
+#[test]
+fn a_lost_write_does_not_cite_an_unchanged_offset() {
+    let fields = json!({
+        "config": {"repl-diskless-sync-delay": "0s"},
+        "clients": [{
+            "name": "app", "count": 2, "start": ["old", "new"], "arrive": "200ms", "policy": "warm",
+            "workload": {"commands": 1, "keys": 1, "mix": {"incr": 1}},
+        }],
+        "timeline": [
+            command("100ms", "new", "REPLICAOF NO ONE"),
+            command("300ms", "old", "REPLICAOF new 6379"),
+        ],
+    });
+    let found = first_finding(CheckId::LostWrite, pair(), fields);
+    assert!(
+        found.why.contains("in a full resync from new."),
+        "{}",
+        found.why
+    );
 }

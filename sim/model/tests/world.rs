@@ -229,12 +229,22 @@ fn a_time_out_in_whole_seconds_may_end_early() {
 }
 
 #[test]
-fn faults_that_slow_a_process_multiply_without_end() {
-    let slow = r#"{"at": "1s", "do": {"slow": {"node": "old", "factor": 1000000, "lasts": "1s"}}}"#;
-    let (report, _) = run(&format!(
-        r#"{FEW}, "timeline": [{slow}, {slow}, {slow}, {slow}]"#
-    ));
-    assert!(report.commands.served > 0);
+fn overlapping_slow_faults_apply_the_largest_factor() {
+    let served = |factors: &[u32]| {
+        let slow = |factor: &u32| {
+            format!(
+                r#"{{"at": "1s", "do": {{"slow": {{"node": "old", "factor": {factor}, "lasts": "1s"}}}}}}"#
+            )
+        };
+        let steps: Vec<String> = factors.iter().map(slow).collect();
+        let (report, _) = run(&format!(r#"{FEW}, "timeline": [{}]"#, steps.join(", ")));
+        report.commands.served
+    };
+    let slowest = served(&[1_000]);
+    assert!(slowest < served(&[100]));
+    assert_eq!(served(&[100, 1_000]), slowest);
+    assert_eq!(served(&[1_000, 100]), slowest);
+    assert!(served(&[1_000_000; 4]) > 0);
 }
 
 #[test]
