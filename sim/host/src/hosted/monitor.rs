@@ -274,3 +274,52 @@ fn member_events(
     }
     events
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the kinds of the events of a node that changes its role as its cluster recovers.
+    fn recovery_events(before: Role, after: Role) -> Vec<&'static str> {
+        let text = r#"{"name": "c", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "c.json").unwrap();
+        let status = |role: Role, ok: bool| NodeStatus {
+            belief: ReplicationStatus {
+                role,
+                ..ReplicationStatus::default()
+            },
+            primary: (role == Role::Replica).then_some(Addr(1)),
+            cluster: Some(ClusterView {
+                ok,
+                ..ClusterView::default()
+            }),
+            ..NodeStatus::default()
+        };
+        let mut ids = ReplIdAndShardMap::new(&plan);
+        let mut monitor = NodeStateTracker::default();
+        monitor.update(&plan, NodeId(0), status(before, false), &mut ids);
+        let events = monitor.update(&plan, NodeId(0), status(after, true), &mut ids);
+        let kind = |event: &ServerEvent| {
+            if matches!(event, ServerEvent::Role { .. }) {
+                "role"
+            } else if matches!(event, ServerEvent::Cluster(ClusterEvent::State { .. })) {
+                "health"
+            } else {
+                "other"
+            }
+        };
+        events.iter().map(kind).collect()
+    }
+
+    #[test]
+    fn the_cluster_state_changes_after_a_demotion_and_before_a_promotion() {
+        assert_eq!(
+            recovery_events(Role::Primary, Role::Replica),
+            ["role", "health"]
+        );
+        assert_eq!(
+            recovery_events(Role::Replica, Role::Primary),
+            ["health", "role"]
+        );
+    }
+}
