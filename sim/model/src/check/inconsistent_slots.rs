@@ -314,4 +314,10 @@ mod tests {
             "{found:?}"
         );
     }
+
+    #[test]
+    fn a_slot_needs_no_owner_once_its_first_owner_is_forgotten() {
+        let forget_a = |view: &mut NodeSlotMapView| view.known.retain(|node| *node != NodeId(0));
+        assert!(judged([None, None], 20, forget_a).is_empty());
+    }
 }

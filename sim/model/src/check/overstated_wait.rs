@@ -97,6 +97,7 @@ impl OverstatedWaitCheck {
 #[cfg(test)]
 mod tests {
     use rebound_scenario::results::CheckId;
+    use rebound_scenario::scenario::parse;
 
     use super::*;
     use crate::check::Checks;
@@ -129,5 +130,20 @@ mod tests {
         );
         assert!(judged(&[1, 2, 4, 5], None).is_empty(), "other shards");
         assert!(judged(&[0, 3], None).is_empty(), "the key was overwritten");
+    }
+
+    #[test]
+    fn a_lagging_replica_is_allowed_if_enough_others_have_the_write() {
+        let text = r#"{"name": "test",
+            "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
+            "timeline": [{"at": "1s", "do": {"command": {"node": "a", "run": ["WAIT 1 0"]}}}]}"#;
+        let plan = Arc::new(parse(text, "test.json").expect("a valid scenario"));
+        for (replicas, findings) in [(1, 0), (2, 1)] {
+            let mut checks = Checks::new(&plan, |check| check == CheckId::OverstatedWait);
+            let mut wait = WaitReply::new(Time(20), replicas, "5".into(), Time(10));
+            wait.lacking.push(NodeId(2));
+            checks.inspection(NodeId(0)).waits.push(wait);
+            assert_eq!(findings_at(checks, Time(30)).len(), findings);
+        }
     }
 }
