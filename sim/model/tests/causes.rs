@@ -46,7 +46,7 @@ fn command(at: &str, node: &str, run: &str) -> Value {
 #[test]
 fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
     let refuse = json!({"refuse": {"node": "old", "lasts": "1s"}});
-    let crash = json!({"crash": {"node": "old", "restart_after": "1s"}});
+    let crash = json!({"crash": {"node": "old"}});
     for (fault, state) in [
         (refuse, ""),
         (crash, ", which had been down since 0.500000s"),
