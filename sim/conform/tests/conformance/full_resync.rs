@@ -31,6 +31,13 @@ fn write(harness: &mut Harness, count: u32, gap: Duration) {
     }
 }
 
+/// Makes `node` ask `A` for a full resync. A promotion gives it a replication ID that `A` lacks.
+fn diverge_and_follow(harness: &mut Harness, node: NodeId) {
+    let admin = harness.connect(node);
+    harness.ask(admin, Command::ReplicaOf(None));
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+}
+
 /// Returns servers with one key, of which `B` has just started a full resync.
 fn resyncing(version: &str, tune: impl Fn(&mut Config)) -> Harness {
     let mut harness = Harness::with(version, 2, |config| {
@@ -38,11 +45,8 @@ fn resyncing(version: &str, tune: impl Fn(&mut Config)) -> Harness {
         tune(config);
     });
     write(&mut harness, 1, Duration::millis(10));
-    // A promotion gives `B` a replication ID that `A` does not know.
-    let admin = harness.connect(B);
-    harness.ask(admin, Command::ReplicaOf(None));
     harness.events.clear();
-    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    diverge_and_follow(&mut harness, B);
     harness
 }
 
@@ -343,4 +347,33 @@ fn a_primary_frees_its_backlog_after_an_hour_without_replicas() {
         harness.advance(Duration::secs(1));
         assert_eq!(full_resyncs(&harness), resyncs, "after {away} s");
     }
+}
+
+#[test]
+fn a_soft_limit_expires_while_the_stream_is_idle() {
+    let mut harness = resyncing("8.0.1", |config| {
+        config.client_output_buffer_limit = "replica 0 128kb 2".parse().expect("a limit");
+        config.repl_ping_replica_period = 50;
+        config.snapshot_save = Duration::secs(6);
+        config.value_size = 20_000;
+    });
+    write(&mut harness, 12, Duration::millis(10));
+    harness.advance(Duration::secs(4));
+    assert_eq!(full_resyncs(&harness), 2);
+}
+
+#[test]
+fn a_replica_that_waits_for_its_snapshot_does_not_extend_the_backlog() {
+    let mut harness = Harness::with("8.0.1", 3, |config| {
+        config.persistence = Persistence::Everything;
+        config.repl_backlog_size = 16_384;
+        config.value_size = 20_000;
+    });
+    diverge_and_follow(&mut harness, B);
+    harness.kill(C);
+    write(&mut harness, 5, Duration::millis(10));
+    harness.events.clear();
+    harness.start(C);
+    harness.advance(Duration::secs(1));
+    assert_eq!(full_resyncs(&harness), 1);
 }

@@ -31,6 +31,10 @@ impl Server {
         if self.cluster.is_some() || turn.config.timeout.0 > 0 {
             self.clients_cron(turn);
         }
+        // `clientsCron` (8.0.1, server.c:1047) lets a soft limit expire while the stream is idle.
+        if !self.replicas.iter().all(|replica| replica.reads(turn.now)) {
+            self.limit_replica_buffers(turn);
+        }
         self.active_expire(turn);
         if self.cluster.is_some() {
             let every = Duration::millis(100);

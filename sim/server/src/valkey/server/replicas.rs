@@ -229,7 +229,11 @@ impl Server {
                 });
                 replica.sent = self.offset;
             }
-            least = least.min(replica.sent);
+            // `canFeedReplicaReplBuffer` (8.0.1, replication.c:287): a replica holds no part of the
+            // backlog until its snapshot starts.
+            if !matches!(replica.state, ReplicaState::WaitSave { .. }) {
+                least = least.min(replica.sent);
+            }
         }
         self.backlog.trim(turn.backlog_size(), least);
     }
