@@ -377,3 +377,46 @@ fn a_replica_that_waits_for_its_snapshot_does_not_extend_the_backlog() {
     harness.advance(Duration::secs(1));
     assert_eq!(full_resyncs(&harness), 1);
 }
+
+#[test]
+fn a_promotion_does_not_complete_the_rewrite_of_the_append_only_file() {
+    for (wait, keys) in [(1, 0), (4, 1)] {
+        let mut harness = Harness::with("8.0.1", 2, |config| {
+            config.repl_diskless_sync_delay = Duration::ZERO;
+            config.snapshot_save = Duration::secs(4);
+            config.appendonly = true;
+        });
+        let admin = harness.connect(B);
+        harness.ask(admin, Command::ReplicaOf(None));
+        write(&mut harness, 1, Duration::millis(10));
+        harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+        harness.advance(Duration::secs(5));
+        harness.ask(admin, Command::ReplicaOf(None));
+        harness.advance(Duration::secs(wait));
+        harness.kill(B);
+        harness.start(B);
+        let kept = harness.server(B).data().keys().count();
+        assert_eq!(kept, keys, "after {wait} s");
+    }
+}
+
+#[test]
+fn a_replica_that_rejects_a_snapshot_keeps_its_data_but_cannot_resync_partially() {
+    let mut harness = Harness::with("9.0", 3, |config| {
+        config.repl_diskless_sync_delay = Duration::ZERO;
+    });
+    write(&mut harness, 1, Duration::millis(10));
+    harness.install(C, "redis-7.4");
+    let admin = harness.connect(C);
+    harness.ask(admin, Command::ReplicaOf(None));
+    // `B` gets ahead of the point where `C` diverged.
+    write(&mut harness, 1, Duration::millis(10));
+
+    let admin = harness.connect(B);
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(C))));
+    harness.advance(Duration::secs(2));
+    assert_eq!(harness.server(B).data().keys().count(), 1);
+    harness.events.clear();
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    assert_eq!(full_resyncs(&harness), 1);
+}

@@ -67,7 +67,8 @@ impl Server {
 
     /// Abandons the resync and reconnects if the snapshot's format is unknown (`rdbLoadRio`).
     /// Returns whether it is. Before 9.0 the node has deleted its data by then, unless it
-    /// `keeps_data`.
+    /// `keeps_data`. Later versions lose only their replication history
+    /// (`replicaLoadPrimaryRDBFromDisk`, 9.1.2, replication.c).
     fn rejects(
         &mut self,
         snapshot: SnapshotId,
@@ -80,8 +81,13 @@ impl Server {
         }
         let event = ProcessEvent::SnapshotRejected { rdb_version };
         turn.effects.push(Effect::Note(ServerEvent::Process(event)));
-        if !keeps_data && !base.checks_rdb_version_first() {
-            self.flush_for_snapshot(turn);
+        if !keeps_data {
+            if base.checks_rdb_version_first() {
+                self.suspend_append_only_file(turn.config);
+                self.attach_to_new_primary();
+            } else {
+                self.flush_for_snapshot(turn);
+            }
         }
         // `cancelReplicationHandshake(1)`
         self.close_link(turn);
@@ -119,9 +125,14 @@ impl Server {
 
     /// Only at this point does the node drop its cached primary and disconnect its replicas
     /// (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
-    fn replace_data(&mut self, data: &Dataset, offset: u64, turn: &EventLoopTurn<'_>) {
+    fn attach_to_new_primary(&mut self) {
         self.cached = None;
         self.disconnect_replicas();
+        self.backlog.forget();
+    }
+
+    fn replace_data(&mut self, data: &Dataset, offset: u64, turn: &EventLoopTurn<'_>) {
+        self.attach_to_new_primary();
         if let Some(of) = self.primary {
             self.dropped.extend(DroppedWrites::between(
                 turn.now,

@@ -209,6 +209,14 @@ impl Server {
         }
     }
 
+    /// A promotion starts the rewrite that an interrupted resync owes, and does not shorten one that
+    /// is in progress (`replicationUnsetPrimary`, 8.0.1, replication.c:3810).
+    pub(super) fn rewrite_after_promotion(&mut self, turn: &EventLoopTurn<'_>) {
+        if self.saves.is_append_suspended && self.saves.rewrite_until.is_none() {
+            self.saves.rewrite_until = Some(turn.now + turn.config.snapshot_save);
+        }
+    }
+
     /// Completes a rewrite that is in progress. A real server refuses to shut down before that.
     pub(super) fn complete_rewrite(&mut self) {
         if self.saves.rewrite_until.is_some() {
@@ -304,8 +312,8 @@ impl Server {
         }
     }
 
-    /// Replaces a suspended file with the dataset, at the end of a rewrite or at a promotion.
-    pub(super) fn resume_append_only_file(&mut self) {
+    /// Replaces a suspended file with the dataset, at the end of a rewrite.
+    fn resume_append_only_file(&mut self) {
         self.saves.rewrite_until = None;
         if std::mem::take(&mut self.saves.is_append_suspended) {
             self.sync_append_only_file();

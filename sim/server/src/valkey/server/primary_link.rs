@@ -185,7 +185,7 @@ impl Server {
         self.disconnect_replicas();
         self.link.repl_state = ReplState::None;
         self.link.down_since = None;
-        self.resume_append_only_file();
+        self.rewrite_after_promotion(turn);
         self.trace_role(turn);
         self.stop_holding(turn);
     }
