@@ -420,3 +420,71 @@ fn a_replica_that_rejects_a_snapshot_keeps_its_data_but_cannot_resync_partially(
     harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
     assert_eq!(full_resyncs(&harness), 1);
 }
+
+#[test]
+fn replicas_of_different_rdb_versions_get_separate_snapshots() {
+    for (version, shares) in [("9.0", true), ("8.1.1", false)] {
+        let mut harness = Harness::with("9.1", 3, |config| {
+            config.repl_diskless_sync_delay = Duration::secs(2);
+            config.snapshot_save = Duration::secs(5);
+        });
+        harness.install(C, version);
+        diverge_and_follow(&mut harness, B);
+        diverge_and_follow(&mut harness, C);
+        harness.advance(Duration::secs(10));
+        assert_eq!(link(&harness, B), LinkState::Up, "{version}");
+        assert_eq!(link(&harness, C) == LinkState::Up, shares, "{version}");
+        harness.advance(Duration::secs(5));
+        assert_eq!(link(&harness, C), LinkState::Up, "{version}");
+    }
+}
+
+#[test]
+fn an_older_replica_rejects_a_snapshot_on_disk_only_if_it_joins_late() {
+    for (order, rejects) in [([C, B], false), ([B, C], true)] {
+        let mut harness = Harness::with("9.1", 3, |config| {
+            config.repl_diskless_sync = Some(false);
+            config.snapshot_save = Duration::secs(3);
+        });
+        harness.install(C, "8.1.1");
+        for node in order {
+            diverge_and_follow(&mut harness, node);
+        }
+        harness.advance(Duration::secs(9));
+        let is_rejection = |event| matches!(event, ProcessEvent::SnapshotRejected { .. });
+        assert_eq!(has(&harness, is_rejection), rejects, "{order:?}");
+        for node in order {
+            assert_eq!(link(&harness, node), LinkState::Up, "{order:?}");
+        }
+    }
+}
+
+#[test]
+fn a_primary_without_diskless_sync_ignores_the_dual_channel_capability() {
+    let mut harness = Harness::with("8.1.1", 2, |config| {
+        config.dual_channel_replication_enabled = true;
+        config.repl_diskless_sync = Some(false);
+    });
+    harness.hold(B, A, false);
+    write(&mut harness, 1, Duration::ZERO);
+    assert_eq!(harness.failover(true, Some(100)), Some(Reply::Ok));
+    harness.advance(Duration::secs(1));
+    assert!(harness.is_primary(B) && !harness.is_primary(A));
+}
+
+#[test]
+fn a_dual_channel_replica_is_online_only_after_its_load() {
+    for dual_channel in [false, true] {
+        let mut harness = resyncing("8.1.1", |config| {
+            config.dual_channel_replication_enabled = dual_channel;
+            config.min_replicas_to_write = 1;
+            config.snapshot_load = Duration::secs(4);
+        });
+        harness.advance(Duration::secs(2));
+        let client = harness.connect(A);
+        let set = harness.set();
+        assert_eq!(harness.ask(client, set) == Some(Reply::Ok), !dual_channel);
+        harness.advance(Duration::millis(2_050));
+        write(&mut harness, 1, Duration::ZERO);
+    }
+}

@@ -74,6 +74,8 @@ pub(super) struct ServerClient {
     pub(super) authenticated: bool,
     /// The client has sent `REPLCONF capa dual-channel`.
     pub(super) dual_channel: bool,
+    /// The client's `REPLCONF version` implies the RDB version of this server.
+    pub(super) has_same_rdb_version: bool,
     /// The client is a replica.
     pub(super) replica: bool,
     /// The address that a replica announces.

@@ -47,6 +47,7 @@ impl Server {
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
+            Command::ReplConfVersion => Some(self.replconf_version(slot, tag, turn)),
             Command::ReplNewline => return self.replica_sent_newline(slot, turn),
             Command::ClusterSyncSlots(subcommand) => {
                 self.sync_slots_command(slot, subcommand, turn)
@@ -88,7 +89,6 @@ impl Server {
             | Command::ReplicaOf(_)
             | Command::ReplConfAddress(_)
             | Command::ReplConfCapa
-            | Command::ReplConfVersion
             | Command::Asking
             | Command::ClusterSlots
             | Command::ClusterNodes

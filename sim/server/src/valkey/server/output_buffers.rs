@@ -70,9 +70,8 @@ impl Server {
             };
             // In a dual-channel resync the replica first buffers up to its own hard limit
             // (`bufferReplData`, 8.0.1, replication.c), which is taken to be the primary's.
-            let is_dual_channel = replica.state != ReplicaState::Online
-                && self.clients[replica.slot.0 as usize].dual_channel
-                && turn.config.dual_channel_replication_enabled;
+            let is_dual_channel =
+                replica.state != ReplicaState::Online && replica.format.is_dual_channel;
             let used = match (is_dual_channel, limit.hard) {
                 (true, 0) => 0,
                 (true, hard) => used.saturating_sub(hard),

@@ -2,11 +2,12 @@
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
 use super::blocked::RoleChange;
+use super::sync::version_tag;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
     Addr, Command, ErrorKind, FailoverEnd, FailoverState, HandOverDualChannelRule, InjectedDefect,
     LinkState, Message, PromotionRetryRule, RdbDownloadMode, ReplId, ReplOffset, ReplOp,
-    ReplStreamEntry, Reply, SnapshotId,
+    ReplStreamEntry, Reply, Request, SnapshotId,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -389,7 +390,12 @@ impl Server {
                 self.send_primary(capa, turn);
                 if turn.behaviour.replconf_version {
                     outstanding += 1;
-                    self.send_primary(Command::ReplConfVersion, turn);
+                    let request = Message::Request(Request {
+                        tag: version_tag(turn.behaviour.base),
+                        command: Command::ReplConfVersion,
+                    });
+                    turn.effects
+                        .push(Effect::LinkSend(self.link.number, request));
                 }
                 self.link.repl_state = ReplState::ReceiveCapa(outstanding);
             }

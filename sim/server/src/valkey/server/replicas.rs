@@ -44,11 +44,22 @@ pub(super) enum SnapshotTarget {
     SocketInParts,
 }
 
+/// The properties in which replicas must agree to share a snapshot.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct SnapshotFormat {
+    /// `replicaRdbVersion` (9.1.2, replication.c:219)
+    pub(super) rdb_version: u8,
+    /// `REPLICA_REQ_RDB_CHANNEL`
+    pub(super) is_dual_channel: bool,
+}
+
 /// A replica, as its primary sees it.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Replica {
     pub(super) slot: ConnSlot,
     pub(super) state: ReplicaState,
+    /// The format of its snapshot, if it needs one.
+    pub(super) format: SnapshotFormat,
     /// The announced address. A client that sends a bare PSYNC has none.
     pub(super) address: Option<Addr>,
     /// `repl_ack_off`
@@ -64,11 +75,13 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// `REPLICA_STATE_ONLINE`
+    /// `REPLICA_STATE_ONLINE`. In a dual-channel resync, a replica is in `REPLICA_STATE_BG_RDB_LOAD`
+    /// until its first acknowledgement (`replconfCommand`, 8.0.1, replication.c:1260).
     pub(super) fn is_online(&self) -> bool {
         match self.state {
             ReplicaState::WaitSave { .. } | ReplicaState::Saving { .. } => false,
-            ReplicaState::WaitAck | ReplicaState::Online => true,
+            ReplicaState::WaitAck => !self.format.is_dual_channel,
+            ReplicaState::Online => true,
         }
     }
 
@@ -172,6 +185,9 @@ impl Server {
             self.clients[slot.0 as usize].output = OutputBufferUsage::default();
             if replica.state == ReplicaState::WaitAck {
                 replica.state = ReplicaState::Online;
+                if replica.format.is_dual_channel {
+                    self.refresh_good_replicas(turn);
+                }
                 // `replicaStartCommandStream`
                 if self.offset == 0 && turn.behaviour.empty_stream == EmptyReplStreamRule::Ping {
                     self.propagate(ReplOp::Ping);

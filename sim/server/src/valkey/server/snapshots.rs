@@ -24,14 +24,18 @@ impl RdbSnapshotStore {
         self.memory
     }
 
-    /// Stores a snapshot that a server of version `by` has taken.
+    /// Stores a snapshot in the oldest format that a server of version `by` sends.
     pub(super) fn store(&mut self, data: &Dataset, by: BaseVersion) -> SnapshotId {
+        self.store_as(data, by.oldest_rdb_version_sent())
+    }
+
+    pub(super) fn store_as(&mut self, data: &Dataset, rdb_version: u8) -> SnapshotId {
         let index = self.rdb_versions.len();
         if index == self.datasets.len() {
             self.datasets.push(Dataset::default());
         }
         self.datasets[index].copy_from(data);
-        self.rdb_versions.push(by.oldest_rdb_version_sent());
+        self.rdb_versions.push(rdb_version);
         self.memory += data.memory();
         SnapshotId(index as u32)
     }

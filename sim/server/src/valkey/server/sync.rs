@@ -1,14 +1,49 @@
 //! The serving side of `PSYNC`, including the snapshot of a full resync.
 
 use super::loading::LOADED_BETWEEN_EVENTS;
-use super::replicas::{Replica, ReplicaState, SnapshotTarget};
+use super::replicas::{Replica, ReplicaState, SnapshotFormat, SnapshotTarget};
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message, PromotionCheck,
-    PromotionRetryRule, ReplId, Reply, RequestTag, Resync, ServerEvent,
+    BaseVersion, Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message,
+    PromotionCheck, PromotionRetryRule, ReplId, Reply, RequestTag, Resync, ServerEvent,
 };
 
+/// Returns the tag of `REPLCONF version`. The command has no argument in the model, so its tag
+/// carries the sender's RDB version.
+pub(super) fn version_tag(sender: BaseVersion) -> RequestTag {
+    RequestTag::own(u32::from(sender.rdb_version()))
+}
+
 impl Server {
+    /// `REPLCONF version`
+    pub(super) fn replconf_version(
+        &mut self,
+        slot: ConnSlot,
+        tag: RequestTag,
+        turn: &EventLoopTurn<'_>,
+    ) -> Reply {
+        let is_same = tag == version_tag(turn.behaviour.base);
+        self.clients[slot.0 as usize].has_same_rdb_version = is_same;
+        Reply::Ok
+    }
+
+    /// Returns the format of a replica's snapshot. Without `repl-diskless-sync`, a primary ignores
+    /// the dual-channel capability (`replconfCommand`, 8.0.1, replication.c:1310).
+    fn snapshot_format(&self, slot: ConnSlot, turn: &EventLoopTurn<'_>) -> SnapshotFormat {
+        let client = &self.clients[slot.0 as usize];
+        SnapshotFormat {
+            rdb_version: if client.has_same_rdb_version {
+                turn.behaviour.base.rdb_version()
+            } else {
+                turn.behaviour.base.oldest_rdb_version_sent()
+            },
+            is_dual_channel: client.dual_channel
+                && turn.behaviour.dual_channel
+                && turn.config.dual_channel_replication_enabled
+                && turn.diskless_sync(),
+        }
+    }
+
     /// `syncCommand` (8.0.1, replication.c:1034). Returns `None` if the reply has been sent or
     /// comes later.
     ///
@@ -62,12 +97,14 @@ impl Server {
         if self.primary.is_some() && self.link.state() != LinkState::Up {
             return Some(Reply::Error(ErrorKind::NoMasterLink));
         }
+        let format = self.snapshot_format(slot, turn);
         let client = &mut self.clients[slot.0 as usize];
         client.replica = true;
         let address = client.announced;
         let mut replica = Replica {
             slot,
             state: ReplicaState::Online,
+            format,
             address,
             acked: 0,
             acked_at: turn.now,
@@ -91,9 +128,7 @@ impl Server {
             }
             return None;
         }
-        if self.clients[slot.0 as usize].dual_channel
-            && turn.config.dual_channel_replication_enabled
-        {
+        if format.is_dual_channel {
             self.reply(slot, tag, Reply::DualChannelSync, turn);
         }
         if self.backlog.is_missing() {
@@ -106,13 +141,20 @@ impl Server {
         replica.state = ReplicaState::WaitSave { since: turn.now };
         replica.sent = self.offset;
         self.replicas.push(replica);
-        self.serve_waiting_replica(turn);
+        self.serve_waiting_replica(slot, format, turn);
         None
     }
 
     /// The end of `syncCommand` (8.0.1, replication.c:1165): a replica joins a snapshot that is
     /// being written to the disk for another replica. It waits for any other snapshot to end.
-    fn serve_waiting_replica(&mut self, turn: &mut EventLoopTurn<'_>) {
+    ///
+    /// 9.1 does not compare RDB versions here, so an older replica can join and then reject the file.
+    fn serve_waiting_replica(
+        &mut self,
+        slot: ConnSlot,
+        format: SnapshotFormat,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let on_disk = self.replicas.iter().find(|replica| {
             matches!(
                 replica.state,
@@ -124,25 +166,32 @@ impl Server {
         });
         let is_delayed = turn.diskless_sync() && turn.config.repl_diskless_sync_delay.0 > 0;
         if let Some(other) = on_disk {
-            self.announce_snapshot(other.state, other.sent, turn);
+            self.announce_snapshot(other.state, other.sent, |it| it.slot == slot, turn);
         } else if !is_delayed && !self.has_child() {
-            self.start_save(turn);
+            self.start_save(format, turn);
         }
     }
 
-    /// `replicationStartPendingFork` and `shouldStartChildReplication` (8.0.1, replication.c:4678)
+    /// `replicationStartPendingFork` and `shouldStartChildReplication` (8.0.1, replication.c:4678).
+    /// The first waiting replica decides the format, and only replicas of that format count.
     pub(super) fn start_pending_snapshot(&mut self, turn: &mut EventLoopTurn<'_>) {
         let (mut waiting, mut is_due) = (0, !turn.diskless_sync());
+        let mut first = None;
         for replica in &self.replicas {
-            if let ReplicaState::WaitSave { since } = replica.state {
+            if let ReplicaState::WaitSave { since } = replica.state
+                && *first.get_or_insert(replica.format) == replica.format
+            {
                 waiting += 1;
                 is_due |=
                     self.clock.seconds(since, turn.now) >= turn.config.repl_diskless_sync_delay;
             }
         }
         is_due |= (1..=waiting).contains(&turn.config.repl_diskless_sync_max_replicas);
-        if waiting > 0 && is_due && !self.has_child() {
-            self.start_save(turn);
+        if let Some(format) = first
+            && is_due
+            && !self.has_child()
+        {
+            self.start_save(format, turn);
         }
     }
 
@@ -173,9 +222,11 @@ impl Server {
         }
     }
 
-    /// `startBgsaveForReplication`: takes one snapshot for all waiting replicas.
-    fn start_save(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let target = if !turn.diskless_sync() {
+    /// `startBgsaveForReplication`: takes one snapshot for the replicas that wait for `format`. An
+    /// older RDB version is never written to the disk (9.1.2, replication.c:988).
+    fn start_save(&mut self, format: SnapshotFormat, turn: &mut EventLoopTurn<'_>) {
+        let is_current = format.rdb_version == turn.behaviour.base.rdb_version();
+        let target = if is_current && !turn.diskless_sync() {
             self.start_background_save(turn);
             SnapshotTarget::Disk
         } else if turn.config.snapshot_save < LOADED_BETWEEN_EVENTS {
@@ -185,18 +236,19 @@ impl Server {
         };
         let state = ReplicaState::Saving {
             until: turn.now + turn.config.snapshot_save,
-            snapshot: turn.snapshots.store(&self.data, turn.behaviour.base),
+            snapshot: turn.snapshots.store_as(&self.data, format.rdb_version),
             target,
         };
-        self.announce_snapshot(state, self.offset, turn);
+        self.announce_snapshot(state, self.offset, |it| it.format == format, turn);
     }
 
-    /// `replicationSetupReplicaForFullResync`: puts the waiting replicas into `state`, for a
-    /// snapshot at `offset`.
+    /// `replicationSetupReplicaForFullResync`: puts the waiting replicas that `is_served` selects
+    /// into `state`, for a snapshot at `offset`.
     fn announce_snapshot(
         &mut self,
         state: ReplicaState,
         offset: u64,
+        is_served: impl Fn(&Replica) -> bool,
         turn: &mut EventLoopTurn<'_>,
     ) {
         let reply = Message::Reply {
@@ -208,7 +260,7 @@ impl Server {
             },
         };
         for replica in &mut self.replicas {
-            if !matches!(replica.state, ReplicaState::WaitSave { .. }) {
+            if !matches!(replica.state, ReplicaState::WaitSave { .. }) || !is_served(replica) {
                 continue;
             }
             replica.state = state;

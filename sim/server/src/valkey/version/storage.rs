@@ -9,7 +9,7 @@ const FOREIGN_RDB_VERSIONS: Range<u8> = 12..80;
 
 impl BaseVersion {
     /// `RDB_VERSION` (rdb.h).
-    const fn rdb_version(self) -> u8 {
+    pub(crate) const fn rdb_version(self) -> u8 {
         match self {
             BaseVersion::V6_2_7 | BaseVersion::V6_2 => 9,
             BaseVersion::V7_0 => 10,
