@@ -488,3 +488,26 @@ fn a_dual_channel_replica_is_online_only_after_its_load() {
         write(&mut harness, 1, Duration::ZERO);
     }
 }
+
+#[test]
+fn from_9_0_on_five_silent_seconds_abort_a_snapshot_on_disk() {
+    // The last newline arrives up to a second before the process stops.
+    for (version, stopped, lasts, resyncs) in [
+        ("8.1.1", A, 7, 1),
+        ("9.0", A, 3, 1),
+        ("9.0", A, 7, 2),
+        ("9.0", B, 12, 1),
+    ] {
+        let mut harness = resyncing(version, |config| {
+            config.repl_diskless_sync = Some(false);
+            config.snapshot_save = Duration::secs(4);
+        });
+        harness.advance(Duration::secs(2));
+        harness.stop(stopped, true);
+        harness.advance(Duration::secs(lasts));
+        harness.stop(stopped, false);
+        harness.advance(Duration::secs(8));
+        assert_eq!(link(&harness, B), LinkState::Up, "{version} {lasts} s");
+        assert_eq!(full_resyncs(&harness), resyncs, "{version} {lasts} s");
+    }
+}

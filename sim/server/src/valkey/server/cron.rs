@@ -20,6 +20,7 @@ impl Server {
         }
         self.update_paused_actions(turn);
         self.save_cron(turn);
+        self.link.header_wait.expire(turn.now);
         let every = match self.failover.state {
             FailoverState::NoFailover => Duration::secs(1),
             FailoverState::WaitForSync | FailoverState::InProgress => Duration::millis(100),
@@ -50,7 +51,7 @@ impl Server {
         self.update_failover_status(turn);
         let timeout = turn.config.repl_timeout;
         let silent = self.clock.longer_than(timeout, self.link.last_io, turn.now);
-        if silent {
+        if silent || self.link.download_has_failed() {
             match self.link.state() {
                 LinkState::Up => {
                     // The primary has timed out: `freeClient`, then reconnect at once.

@@ -1,5 +1,6 @@
 //! The replica's side of a full resync (`readSyncBulkPayload`, 8.0.1, replication.c:2002).
 
+use super::download::HeaderWait;
 use super::primary_link::ReplState;
 use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::{
@@ -8,11 +9,24 @@ use crate::valkey::{
 };
 
 impl Server {
+    /// Handles a newline from a primary that is writing the snapshot to its disk.
+    pub(super) fn receive_newline(&mut self, turn: &EventLoopTurn<'_>) {
+        if turn.behaviour.snapshot_reader == RdbDownloadMode::Thread
+            && !self.uses_diskless_load(turn)
+        {
+            let next = HeaderWait::Reading { since: turn.now };
+            self.link.header_wait.receive(next);
+        }
+    }
+
     /// Handles the arrival of the snapshot, or of a part of it.
     pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut EventLoopTurn<'_>) {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
         };
+        if !self.link.header_wait.receive(HeaderWait::Idle) {
+            return;
+        }
         if !self.loads_from_socket() && self.uses_diskless_load(turn) {
             let keeps_data = turn.config.repl_diskless_load == DisklessLoad::Swapdb;
             if self.rejects(snapshot, keeps_data, turn) {

@@ -11,6 +11,7 @@ mod client_index;
 mod clock;
 mod cluster;
 mod cron;
+mod download;
 mod execute;
 mod failover;
 mod full_resync;
@@ -348,6 +349,7 @@ impl Server {
     /// timers before it reads any input. The next turn reads one socket after the other.
     pub fn turn_without_input(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
         interface::group_by_socket(&mut self.inbox);
+        self.link.header_wait.resume(turn.now);
         let before = self.stream_position();
         self.handled = 0;
         self.finish_turn(before, turn)

@@ -2,6 +2,7 @@
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
 use super::blocked::RoleChange;
+use super::download::HeaderWait;
 use super::sync::version_tag;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
@@ -66,6 +67,8 @@ pub(super) struct PrimaryLink {
     /// (`readSyncBulkPayload`, 8.0.1, replication.c:2392). After a partial resync, the first ACK
     /// would wait for the next `replicationCron`.
     pub(super) first_ack_due: bool,
+    /// It applies only in [`ReplState::Transfer`].
+    pub(super) header_wait: HeaderWait,
 }
 
 impl PrimaryLink {
@@ -76,6 +79,12 @@ impl PrimaryLink {
         self.last_io = Time::ZERO;
         self.down_since = None;
         self.first_ack_due = false;
+        self.header_wait = HeaderWait::Idle;
+    }
+
+    /// Returns whether the thread that downloads the snapshot has given up.
+    pub(super) fn download_has_failed(&self) -> bool {
+        matches!(self.repl_state, ReplState::Transfer(..)) && self.header_wait == HeaderWait::Failed
     }
 
     pub(super) fn state(&self) -> LinkState {
@@ -218,6 +227,7 @@ impl Server {
         };
         self.link.number.0 += 1;
         self.link.repl_state = ReplState::Connecting;
+        self.link.header_wait = HeaderWait::Idle;
         self.link.last_io = turn.now;
         turn.effects.push(Effect::Dial(self.link.number, primary));
     }
@@ -412,11 +422,11 @@ impl Server {
                 self.send_psync(turn);
             }
             ReplState::ReceivePsync => self.psync_reply(reply, turn),
+            ReplState::Transfer(..) => self.receive_newline(turn),
             ReplState::None
             | ReplState::Connect
             | ReplState::Connecting
             | ReplState::Ready
-            | ReplState::Transfer(..)
             | ReplState::Received { .. }
             | ReplState::Connected => {}
         }
