@@ -31,6 +31,13 @@ fn write(harness: &mut Harness, count: u32, gap: Duration) {
     }
 }
 
+/// Makes `node` ask `A` for a full resync. A promotion gives it a replication ID that `A` lacks.
+fn diverge_and_follow(harness: &mut Harness, node: NodeId) {
+    let admin = harness.connect(node);
+    harness.ask(admin, Command::ReplicaOf(None));
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+}
+
 /// Returns servers with one key, of which `B` has just started a full resync.
 fn resyncing(version: &str, tune: impl Fn(&mut Config)) -> Harness {
     let mut harness = Harness::with(version, 2, |config| {
@@ -38,11 +45,8 @@ fn resyncing(version: &str, tune: impl Fn(&mut Config)) -> Harness {
         tune(config);
     });
     write(&mut harness, 1, Duration::millis(10));
-    // A promotion gives `B` a replication ID that `A` does not know.
-    let admin = harness.connect(B);
-    harness.ask(admin, Command::ReplicaOf(None));
     harness.events.clear();
-    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    diverge_and_follow(&mut harness, B);
     harness
 }
 
@@ -342,5 +346,168 @@ fn a_primary_frees_its_backlog_after_an_hour_without_replicas() {
         harness.start(B);
         harness.advance(Duration::secs(1));
         assert_eq!(full_resyncs(&harness), resyncs, "after {away} s");
+    }
+}
+
+#[test]
+fn a_soft_limit_expires_while_the_stream_is_idle() {
+    let mut harness = resyncing("8.0.1", |config| {
+        config.client_output_buffer_limit = "replica 0 128kb 2".parse().expect("a limit");
+        config.repl_ping_replica_period = 50;
+        config.snapshot_save = Duration::secs(6);
+        config.value_size = 20_000;
+    });
+    write(&mut harness, 12, Duration::millis(10));
+    harness.advance(Duration::secs(4));
+    assert_eq!(full_resyncs(&harness), 2);
+}
+
+#[test]
+fn a_replica_that_waits_for_its_snapshot_does_not_extend_the_backlog() {
+    let mut harness = Harness::with("8.0.1", 3, |config| {
+        config.persistence = Persistence::Everything;
+        config.repl_backlog_size = 16_384;
+        config.value_size = 20_000;
+    });
+    diverge_and_follow(&mut harness, B);
+    harness.kill(C);
+    write(&mut harness, 5, Duration::millis(10));
+    harness.events.clear();
+    harness.start(C);
+    harness.advance(Duration::secs(1));
+    assert_eq!(full_resyncs(&harness), 1);
+}
+
+#[test]
+fn a_promotion_does_not_complete_the_rewrite_of_the_append_only_file() {
+    for (wait, keys) in [(1, 0), (4, 1)] {
+        let mut harness = Harness::with("8.0.1", 2, |config| {
+            config.repl_diskless_sync_delay = Duration::ZERO;
+            config.snapshot_save = Duration::secs(4);
+            config.appendonly = true;
+        });
+        let admin = harness.connect(B);
+        harness.ask(admin, Command::ReplicaOf(None));
+        write(&mut harness, 1, Duration::millis(10));
+        harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+        harness.advance(Duration::secs(5));
+        harness.ask(admin, Command::ReplicaOf(None));
+        harness.advance(Duration::secs(wait));
+        harness.kill(B);
+        harness.start(B);
+        let kept = harness.server(B).data().keys().count();
+        assert_eq!(kept, keys, "after {wait} s");
+    }
+}
+
+#[test]
+fn a_replica_that_rejects_a_snapshot_keeps_its_data_but_cannot_resync_partially() {
+    let mut harness = Harness::with("9.0", 3, |config| {
+        config.repl_diskless_sync_delay = Duration::ZERO;
+    });
+    write(&mut harness, 1, Duration::millis(10));
+    harness.install(C, "redis-7.4");
+    let admin = harness.connect(C);
+    harness.ask(admin, Command::ReplicaOf(None));
+    // `B` gets ahead of the point where `C` diverged.
+    write(&mut harness, 1, Duration::millis(10));
+
+    let admin = harness.connect(B);
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(C))));
+    harness.advance(Duration::secs(2));
+    assert_eq!(harness.server(B).data().keys().count(), 1);
+    harness.events.clear();
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    assert_eq!(full_resyncs(&harness), 1);
+}
+
+#[test]
+fn replicas_of_different_rdb_versions_get_separate_snapshots() {
+    for (version, shares) in [("9.0", true), ("8.1.1", false)] {
+        let mut harness = Harness::with("9.1", 3, |config| {
+            config.repl_diskless_sync_delay = Duration::secs(2);
+            config.snapshot_save = Duration::secs(5);
+        });
+        harness.install(C, version);
+        diverge_and_follow(&mut harness, B);
+        diverge_and_follow(&mut harness, C);
+        harness.advance(Duration::secs(10));
+        assert_eq!(link(&harness, B), LinkState::Up, "{version}");
+        assert_eq!(link(&harness, C) == LinkState::Up, shares, "{version}");
+        harness.advance(Duration::secs(5));
+        assert_eq!(link(&harness, C), LinkState::Up, "{version}");
+    }
+}
+
+#[test]
+fn an_older_replica_rejects_a_snapshot_on_disk_only_if_it_joins_late() {
+    for (order, rejects) in [([C, B], false), ([B, C], true)] {
+        let mut harness = Harness::with("9.1", 3, |config| {
+            config.repl_diskless_sync = Some(false);
+            config.snapshot_save = Duration::secs(3);
+        });
+        harness.install(C, "8.1.1");
+        for node in order {
+            diverge_and_follow(&mut harness, node);
+        }
+        harness.advance(Duration::secs(9));
+        let is_rejection = |event| matches!(event, ProcessEvent::SnapshotRejected { .. });
+        assert_eq!(has(&harness, is_rejection), rejects, "{order:?}");
+        for node in order {
+            assert_eq!(link(&harness, node), LinkState::Up, "{order:?}");
+        }
+    }
+}
+
+#[test]
+fn a_primary_without_diskless_sync_ignores_the_dual_channel_capability() {
+    let mut harness = Harness::with("8.1.1", 2, |config| {
+        config.dual_channel_replication_enabled = true;
+        config.repl_diskless_sync = Some(false);
+    });
+    harness.hold(B, A, false);
+    write(&mut harness, 1, Duration::ZERO);
+    assert_eq!(harness.failover(true, Some(100)), Some(Reply::Ok));
+    harness.advance(Duration::secs(1));
+    assert!(harness.is_primary(B) && !harness.is_primary(A));
+}
+
+#[test]
+fn a_dual_channel_replica_is_online_only_after_its_load() {
+    for dual_channel in [false, true] {
+        let mut harness = resyncing("8.1.1", |config| {
+            config.dual_channel_replication_enabled = dual_channel;
+            config.min_replicas_to_write = 1;
+            config.snapshot_load = Duration::secs(4);
+        });
+        harness.advance(Duration::secs(2));
+        let client = harness.connect(A);
+        let set = harness.set();
+        assert_eq!(harness.ask(client, set) == Some(Reply::Ok), !dual_channel);
+        harness.advance(Duration::millis(2_050));
+        write(&mut harness, 1, Duration::ZERO);
+    }
+}
+
+#[test]
+fn from_9_0_on_five_silent_seconds_abort_a_snapshot_on_disk() {
+    // The last newline arrives up to a second before the process stops.
+    for (version, stopped, lasts, resyncs) in [
+        ("8.1.1", A, 7, 1),
+        ("9.0", A, 3, 1),
+        ("9.0", A, 7, 2),
+        ("9.0", B, 12, 1),
+    ] {
+        let mut harness = resyncing(version, |config| {
+            config.repl_diskless_sync = Some(false);
+            config.snapshot_save = Duration::secs(4);
+        });
+        harness.advance(Duration::secs(2));
+        harness.stop(stopped, true);
+        harness.advance(Duration::secs(lasts));
+        harness.stop(stopped, false);
+        harness.advance(Duration::secs(8));
+        assert_eq!(link(&harness, B), LinkState::Up, "{version} {lasts} s");
+        assert_eq!(full_resyncs(&harness), resyncs, "{version} {lasts} s");
     }
 }

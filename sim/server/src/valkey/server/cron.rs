@@ -20,6 +20,7 @@ impl Server {
         }
         self.update_paused_actions(turn);
         self.save_cron(turn);
+        self.link.header_wait.expire(turn.now);
         let every = match self.failover.state {
             FailoverState::NoFailover => Duration::secs(1),
             FailoverState::WaitForSync | FailoverState::InProgress => Duration::millis(100),
@@ -30,6 +31,10 @@ impl Server {
         }
         if self.cluster.is_some() || turn.config.timeout.0 > 0 {
             self.clients_cron(turn);
+        }
+        // `clientsCron` (8.0.1, server.c:1047) lets a soft limit expire while the stream is idle.
+        if !self.replicas.iter().all(|replica| replica.reads(turn.now)) {
+            self.limit_replica_buffers(turn);
         }
         self.active_expire(turn);
         if self.cluster.is_some() {
@@ -46,7 +51,7 @@ impl Server {
         self.update_failover_status(turn);
         let timeout = turn.config.repl_timeout;
         let silent = self.clock.longer_than(timeout, self.link.last_io, turn.now);
-        if silent {
+        if silent || self.link.download_has_failed() {
             match self.link.state() {
                 LinkState::Up => {
                     // The primary has timed out: `freeClient`, then reconnect at once.

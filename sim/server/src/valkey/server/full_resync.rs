@@ -1,5 +1,6 @@
 //! The replica's side of a full resync (`readSyncBulkPayload`, 8.0.1, replication.c:2002).
 
+use super::download::HeaderWait;
 use super::primary_link::ReplState;
 use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::{
@@ -8,11 +9,24 @@ use crate::valkey::{
 };
 
 impl Server {
+    /// Handles a newline from a primary that is writing the snapshot to its disk.
+    pub(super) fn receive_newline(&mut self, turn: &EventLoopTurn<'_>) {
+        if turn.behaviour.snapshot_reader == RdbDownloadMode::Thread
+            && !self.uses_diskless_load(turn)
+        {
+            let next = HeaderWait::Reading { since: turn.now };
+            self.link.header_wait.receive(next);
+        }
+    }
+
     /// Handles the arrival of the snapshot, or of a part of it.
     pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut EventLoopTurn<'_>) {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
         };
+        if !self.link.header_wait.receive(HeaderWait::Idle) {
+            return;
+        }
         if !self.loads_from_socket() && self.uses_diskless_load(turn) {
             let keeps_data = turn.config.repl_diskless_load == DisklessLoad::Swapdb;
             if self.rejects(snapshot, keeps_data, turn) {
@@ -67,7 +81,8 @@ impl Server {
 
     /// Abandons the resync and reconnects if the snapshot's format is unknown (`rdbLoadRio`).
     /// Returns whether it is. Before 9.0 the node has deleted its data by then, unless it
-    /// `keeps_data`.
+    /// `keeps_data`. Later versions lose only their replication history
+    /// (`replicaLoadPrimaryRDBFromDisk`, 9.1.2, replication.c).
     fn rejects(
         &mut self,
         snapshot: SnapshotId,
@@ -80,8 +95,13 @@ impl Server {
         }
         let event = ProcessEvent::SnapshotRejected { rdb_version };
         turn.effects.push(Effect::Note(ServerEvent::Process(event)));
-        if !keeps_data && !base.checks_rdb_version_first() {
-            self.flush_for_snapshot(turn);
+        if !keeps_data {
+            if base.checks_rdb_version_first() {
+                self.suspend_append_only_file(turn.config);
+                self.attach_to_new_primary();
+            } else {
+                self.flush_for_snapshot(turn);
+            }
         }
         // `cancelReplicationHandshake(1)`
         self.close_link(turn);
@@ -119,9 +139,14 @@ impl Server {
 
     /// Only at this point does the node drop its cached primary and disconnect its replicas
     /// (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
-    fn replace_data(&mut self, data: &Dataset, offset: u64, turn: &EventLoopTurn<'_>) {
+    fn attach_to_new_primary(&mut self) {
         self.cached = None;
         self.disconnect_replicas();
+        self.backlog.forget();
+    }
+
+    fn replace_data(&mut self, data: &Dataset, offset: u64, turn: &EventLoopTurn<'_>) {
+        self.attach_to_new_primary();
         if let Some(of) = self.primary {
             self.dropped.extend(DroppedWrites::between(
                 turn.now,

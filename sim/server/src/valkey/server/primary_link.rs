@@ -2,11 +2,13 @@
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
 use super::blocked::RoleChange;
+use super::download::HeaderWait;
+use super::sync::version_tag;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
     Addr, Command, ErrorKind, FailoverEnd, FailoverState, HandOverDualChannelRule, InjectedDefect,
     LinkState, Message, PromotionRetryRule, RdbDownloadMode, ReplId, ReplOffset, ReplOp,
-    ReplStreamEntry, Reply, SnapshotId,
+    ReplStreamEntry, Reply, Request, SnapshotId,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -65,6 +67,8 @@ pub(super) struct PrimaryLink {
     /// (`readSyncBulkPayload`, 8.0.1, replication.c:2392). After a partial resync, the first ACK
     /// would wait for the next `replicationCron`.
     pub(super) first_ack_due: bool,
+    /// It applies only in [`ReplState::Transfer`].
+    pub(super) header_wait: HeaderWait,
 }
 
 impl PrimaryLink {
@@ -75,6 +79,12 @@ impl PrimaryLink {
         self.last_io = Time::ZERO;
         self.down_since = None;
         self.first_ack_due = false;
+        self.header_wait = HeaderWait::Idle;
+    }
+
+    /// Returns whether the thread that downloads the snapshot has given up.
+    pub(super) fn download_has_failed(&self) -> bool {
+        matches!(self.repl_state, ReplState::Transfer(..)) && self.header_wait == HeaderWait::Failed
     }
 
     pub(super) fn state(&self) -> LinkState {
@@ -185,7 +195,7 @@ impl Server {
         self.disconnect_replicas();
         self.link.repl_state = ReplState::None;
         self.link.down_since = None;
-        self.resume_append_only_file();
+        self.rewrite_after_promotion(turn);
         self.trace_role(turn);
         self.stop_holding(turn);
     }
@@ -217,6 +227,7 @@ impl Server {
         };
         self.link.number.0 += 1;
         self.link.repl_state = ReplState::Connecting;
+        self.link.header_wait = HeaderWait::Idle;
         self.link.last_io = turn.now;
         turn.effects.push(Effect::Dial(self.link.number, primary));
     }
@@ -389,7 +400,12 @@ impl Server {
                 self.send_primary(capa, turn);
                 if turn.behaviour.replconf_version {
                     outstanding += 1;
-                    self.send_primary(Command::ReplConfVersion, turn);
+                    let request = Message::Request(Request {
+                        tag: version_tag(turn.behaviour.base),
+                        command: Command::ReplConfVersion,
+                    });
+                    turn.effects
+                        .push(Effect::LinkSend(self.link.number, request));
                 }
                 self.link.repl_state = ReplState::ReceiveCapa(outstanding);
             }
@@ -406,11 +422,11 @@ impl Server {
                 self.send_psync(turn);
             }
             ReplState::ReceivePsync => self.psync_reply(reply, turn),
+            ReplState::Transfer(..) => self.receive_newline(turn),
             ReplState::None
             | ReplState::Connect
             | ReplState::Connecting
             | ReplState::Ready
-            | ReplState::Transfer(..)
             | ReplState::Received { .. }
             | ReplState::Connected => {}
         }
