@@ -10,7 +10,7 @@ use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
 
 use super::addresses::{self, bus_port};
 use super::binary::VerifiedServerBinary;
-use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, padding_bytes};
+use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
 use crate::config_files::{
     cluster_settings, monitor_settings, node_settings, nodes_conf, sentinel_id,
 };
@@ -110,7 +110,9 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     }
     if padding_bytes(plan).is_some() {
         lines.push("rdbcompression no".to_owned());
-        lines.push(format!("{LOAD_STEP_SETTING} {LOAD_STEP}"));
+        if has_load_step_setting(binary) {
+            lines.push(format!("{LOAD_STEP_SETTING} {LOAD_STEP}"));
+        }
     }
     if plan.cluster.is_some() {
         lines.push("cluster-enabled yes".to_owned());

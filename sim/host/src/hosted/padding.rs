@@ -7,6 +7,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Config, Persistence};
 
+use super::binary::VerifiedServerBinary;
 use crate::config_files::millis;
 
 /// From this duration on, a scenario expects a loading server to answer `-LOADING`.
@@ -22,6 +23,11 @@ pub(super) const LOAD_STEP_SETTING: &str = "loading-process-events-interval-byte
 /// The files that a server loads at startup, with and without `appendonly`. An append-only file may
 /// consist of a snapshot alone.
 pub(super) const PADDED_FILES: [&str; 2] = ["appendonly.aof", "dump.rdb"];
+
+/// Returns whether `binary` has [`LOAD_STEP_SETTING`]. Redis 6.2 has a fixed step of 2 MB.
+pub(super) fn has_load_step_setting(binary: &VerifiedServerBinary) -> bool {
+    binary.is_at_least(7, 0)
+}
 
 /// Returns the time that a restarted node takes to load its files.
 pub(super) fn startup_load(config: &Config) -> Duration {

@@ -23,8 +23,8 @@ use super::log::LogLine;
 use super::monitor::NodeStateTracker;
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{
-    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, padded_snapshot, padding_bytes,
-    startup_load,
+    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, has_load_step_setting, padded_snapshot,
+    padding_bytes, startup_load,
 };
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
@@ -224,9 +224,10 @@ impl RealServerInstance {
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
         let is_node = matches!(self.party, InstanceId::Node(_));
-        let is_padded = is_node && padding_bytes(plan).is_some();
+        let polls_while_loading =
+            is_node && padding_bytes(plan).is_some() && has_load_step_setting(&self.binary);
         // A server that polls for events while it loads also skips its first `replicationCron`.
-        let starts_at_once = is_padded && startup_load(&self.config) < SLOW_LOAD;
+        let starts_at_once = polls_while_loading && startup_load(&self.config) < SLOW_LOAD;
         let (option, never) = (format!("--{LOAD_STEP_SETTING}"), i32::MAX.to_string());
         let mut arguments = arguments.to_vec();
         if starts_at_once {
