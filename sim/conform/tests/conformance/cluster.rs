@@ -19,6 +19,8 @@ mod membership;
 mod migration;
 mod news;
 mod pubsub;
+mod role_changes;
+mod stray_keys;
 mod votes;
 
 const D: NodeId = NodeId(3);

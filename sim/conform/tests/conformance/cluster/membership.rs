@@ -63,6 +63,48 @@ fn a_forgotten_node_waits_for_the_handshake_timeout_before_it_sends_meet() {
     assert!(met(&harness, A, D) > before);
 }
 
+/// Seen with 8.0.1 and Redis 7.0.15.
+#[test]
+fn a_node_before_7_2_ignores_that_a_newer_peer_has_forgotten_a_node() {
+    let mut harness = cluster("8.0.1");
+    harness.install(C, "7.0");
+    harness.advance(PINGED);
+    let forget = Command::ClusterPeer(MembershipSubcommand::Forget, D);
+    assert_eq!(asked(&mut harness, A, forget), Some(Reply::Ok));
+    harness.advance(PINGED.times(2));
+    assert!(forgotten(&harness, B, D) > 0);
+    assert_eq!(forgotten(&harness, C, D), 0);
+}
+
+/// Seen with 9.0.3 among 8.0.1, and with 9.1.0 among 8.1.1.
+#[test]
+fn a_forgotten_9_x_node_sends_no_meet_to_peers_before_8_1() {
+    for (peers, rejoins) in [("8.0.1", false), ("8.1.1", true)] {
+        let mut harness = cluster(peers);
+        harness.install(D, "9.1");
+        harness.advance(PINGED);
+        let before = met(&harness, A, D);
+        let forget = Command::ClusterPeer(MembershipSubcommand::Forget, D);
+        assert_eq!(asked(&mut harness, A, forget), Some(Reply::Ok));
+        harness.advance(Duration::secs(10));
+        assert_eq!(met(&harness, A, D) > before, rejoins, "{peers}");
+    }
+}
+
+/// Seen with 8.0.1.
+#[test]
+fn a_forgotten_node_is_unknown_once_its_ban_has_expired() {
+    let mut harness = cluster("8.0.1");
+    harness.kill(B);
+    let forget = Command::ClusterPeer(MembershipSubcommand::Forget, B);
+    for _ in 0..2 {
+        assert_eq!(asked(&mut harness, A, forget), Some(Reply::Ok));
+        harness.advance(Duration::secs(32));
+    }
+    let unknown = Reply::Error(ErrorKind::UnknownNode);
+    assert_eq!(asked(&mut harness, A, forget), Some(unknown));
+}
+
 #[test]
 fn forget_and_replicate_reject_invalid_nodes() {
     let mut harness = cluster("8.0.1");
@@ -195,6 +237,26 @@ fn a_replica_moves_to_a_primary_that_has_lost_its_own() {
     assert!(joined(&harness, D) && !joined(&harness, E));
     harness.advance(Duration::secs(10));
     assert!(!joined(&harness, E));
+}
+
+/// Seen with 9.0.3 and 9.1.0. A primary ignores MFSTART unless it knows the sender as its replica.
+#[test]
+fn a_replica_broadcasts_its_migration_since_9_0() {
+    for version in ["9.0", "9.1"] {
+        let mut harness = with_an_orphan(version, |_| {});
+        let failed = |what| what == ClusterEvent::Failed { peer: B };
+        wait_until(&mut harness, Duration::millis(10), |harness| {
+            saw(harness, D, failed) > 0
+        });
+        harness.advance(Duration::millis(4_900));
+        wait_until(&mut harness, Duration::millis(10), |harness| {
+            joined(harness, D)
+        });
+        fail_over(&mut harness, D, ClusterFailover::Agreed);
+        harness.advance(Duration::millis(10));
+        let started = ClusterEvent::ManualFailoverStarted { replica: D };
+        assert_eq!(saw(&harness, A, |what| what == started), 1, "{version}");
+    }
 }
 
 #[test]

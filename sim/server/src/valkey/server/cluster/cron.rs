@@ -19,15 +19,7 @@ enum PeerTimeoutResult {
 
 impl Cluster {
     pub(super) fn cron(&mut self, turn: &mut EventLoopTurn<'_>) {
-        // At startup `clusterUpdateMyselfFlags` (8.0.1, cluster_legacy.c:955) sets the light-header
-        // flag, which `nodes.conf` lacks. The change makes `clusterBeforeSleep` update the state
-        // before the first cron, so a replica can already notice orphaned primaries in that cron.
-        if self.iteration == 0
-            && self.state == ClusterHealth::Starting
-            && turn.behaviour.cluster.light_publish_header
-        {
-            self.update_state(turn);
-        }
+        self.update_state_at_startup(turn);
         self.iteration += 1;
         self.pfail_nodes = 0;
         // `clusterUpdateMyselfFlags` (8.0.1, config.c:2628), which Valkey calls at `CONFIG SET`.

@@ -5,7 +5,9 @@ use super::node::{ClusterNode, NodeFailureFlag};
 use super::packet::Packet;
 use super::ping::{PongRecipients, seconds};
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply};
+use crate::valkey::{
+    BaseVersion, BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply,
+};
 use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A peer's status in the node table.
@@ -107,6 +109,12 @@ impl Cluster {
         self.trace(ClusterEvent::NodeMet { peer }, turn);
     }
 
+    /// `clusterBlacklistExists` (8.0.1, cluster_legacy.c:1983)
+    fn is_blacklisted(&self, node: NodeId, now: Time) -> bool {
+        let now = seconds(now);
+        (self.blacklist.iter()).any(|entry| entry.node == node && entry.until >= now)
+    }
+
     /// Adds an unknown node that a known peer gossips about, unless it is blacklisted.
     pub(super) fn add_gossiped_node(
         &mut self,
@@ -114,12 +122,7 @@ impl Cluster {
         health: NodeFailureFlag,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let now = seconds(turn.now);
-        if self
-            .blacklist
-            .iter()
-            .any(|entry| entry.node == unknown && entry.until >= now)
-        {
+        if self.is_blacklisted(unknown, turn.now) {
             return;
         }
         let node = self.node_mut(unknown);
@@ -150,12 +153,14 @@ impl Cluster {
     }
 
     /// Sends a MEET to a peer that has had no inbound link for a while, since it may not know this
-    /// node (PR 1307).
+    /// node (PR 1307). Since 9.0 peers before 8.1 get none (`nodeSupportsMultiMeet`, 9.1.2,
+    /// cluster_legacy.c:6093).
     fn resend_meet(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         let (now, handshake_timeout) = (turn.now, handshake_timeout(turn));
         let node = self.node(peer);
         let waits = |since: Time| now.since(since) > handshake_timeout;
         if turn.behaviour.cluster.greets_again
+            && (node.multi_meet || turn.behaviour.base < BaseVersion::V9_0)
             && self.is_connected(peer)
             && !node.has_inbound_link
             && waits(node.inbound_freed_at)
@@ -176,7 +181,7 @@ impl Cluster {
             return Err(ErrorKind::ForgetMyself);
         }
         if !self.knows(peer) {
-            let banned = self.blacklist.iter().any(|entry| entry.node == peer);
+            let banned = self.is_blacklisted(peer, turn.now);
             return if banned && turn.behaviour.cluster.forgotten_by_all {
                 Ok(Reply::Ok)
             } else {
@@ -232,12 +237,16 @@ impl Cluster {
             .collect()
     }
 
-    /// Forgets the nodes that a packet lists as forgotten, except this node's primary.
+    /// Forgets the nodes that a packet lists as forgotten, except this node's primary. Versions
+    /// before 7.2 do not know that extension (`clusterProcessPingExtensions`, Redis 7.0.15).
     pub(super) fn process_forgotten_nodes(
         &mut self,
         packet: &Packet,
         turn: &mut EventLoopTurn<'_>,
     ) {
+        if !turn.behaviour.cluster.forgotten_by_all {
+            return;
+        }
         for (peer, left) in &packet.forgotten {
             if *peer != self.me && self.knows(*peer) && self.myself().replicaof != Some(*peer) {
                 self.forget(*peer, seconds(turn.now) + left, turn);
@@ -245,7 +254,9 @@ impl Cluster {
         }
     }
 
-    /// `CLUSTER REPLICATE`
+    /// `CLUSTER REPLICATE` (`clusterCommandSpecial`, 8.0.1). Older versions and Redis reconnect
+    /// even to the current primary. Before Valkey 8.0 and Redis 8.6, the peers learn of the change
+    /// only with the next heartbeat (`clusterCommand`, 7.2.7, cluster.c:6381).
     pub(super) fn replicate_command(
         &mut self,
         primary: NodeId,
@@ -264,9 +275,12 @@ impl Cluster {
         if self.myself().is_primary() && (self.myself().slots > 0 || has_keys) {
             return Err(ErrorKind::ReplicateNotEmpty);
         }
-        if self.myself().replicaof != Some(primary) {
+        let base = turn.behaviour.base;
+        if self.myself().replicaof != Some(primary) || base < BaseVersion::V8_0_1 {
             self.set_primary(primary, true, true, turn);
-            self.broadcast_pong(PongRecipients::All, turn);
+            if base >= BaseVersion::Redis8_6 {
+                self.broadcast_pong(PongRecipients::All, turn);
+            }
             self.todo.update_state = true;
             self.todo.save_config = true;
         }

@@ -382,6 +382,7 @@ impl Server {
 
     /// `clusterCron`, ten times a second.
     pub(super) fn cluster_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
+        self.verify_cluster_config_with_data(turn);
         self.with_cluster(turn, Cluster::cron);
         self.slot_migration_cron(turn);
     }

@@ -55,6 +55,8 @@ pub(super) struct ClusterNode {
     pub(super) nofailover: bool,
     /// `CLUSTER_NODE_MY_PRIMARY_FAIL` (9.1): the node reports that its primary has failed.
     pub(super) primary_failed: bool,
+    /// `CLUSTER_NODE_MULTI_MEET_SUPPORTED`: the node accepts a repeated MEET.
+    pub(super) multi_meet: bool,
     /// `configEpoch`
     pub(super) config_epoch: u64,
     /// `numslots`. The slots themselves are in the slot table.
@@ -98,6 +100,7 @@ impl ClusterNode {
             failed_at: Time::ZERO,
             nofailover: false,
             primary_failed: false,
+            multi_meet: false,
             config_epoch: 0,
             slots: 0,
             slots_id: None,

@@ -50,6 +50,8 @@ pub(super) struct Packet {
     pub(super) nofailover: bool,
     /// `CLUSTER_NODE_MY_PRIMARY_FAIL` (9.1)
     pub(super) primary_failed: bool,
+    /// `CLUSTER_NODE_MULTI_MEET_SUPPORTED` (8.1)
+    pub(super) multi_meet: bool,
     /// `CLUSTERMSG_FLAG0_PAUSED`
     pub(super) paused: bool,
     /// `CLUSTERMSG_FLAG0_FORCEACK`
@@ -300,6 +302,7 @@ mod tests {
             replicaof: None,
             nofailover: false,
             primary_failed: false,
+            multi_meet: true,
             paused: false,
             force_ack: false,
             up: true,

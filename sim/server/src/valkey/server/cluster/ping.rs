@@ -51,6 +51,7 @@ impl Cluster {
             replicaof: myself.replicaof,
             nofailover: myself.nofailover,
             primary_failed: myself.primary_failed,
+            multi_meet: turn.behaviour.cluster.greets_again,
             paused: myself.is_primary() && self.manual.end.is_some(),
             force_ack: false,
             up: self.state == ClusterHealth::Ok,

@@ -4,8 +4,8 @@ use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
 use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId, RoleBroadcastTiming,
-    StalePacketRule,
+    BaseVersion, BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId,
+    RoleBroadcastTiming, StalePacketRule,
 };
 use rebound_engine::{Duration, Time};
 
@@ -157,6 +157,7 @@ impl Cluster {
         node.meet_pending = false;
         node.nofailover = packet.nofailover;
         node.primary_failed = packet.primary_failed;
+        node.multi_meet = packet.multi_meet;
         match packet.replicaof {
             None => self.set_node_as_primary(sender),
             Some(primary) if !self.knows(primary) && primary != self.me => {
@@ -207,7 +208,9 @@ impl Cluster {
         }
         if self.node(sender).replicaof != Some(primary) {
             self.set_replicaof(sender, Some(primary));
-            self.leave_sub_replica(turn);
+            if turn.behaviour.base >= BaseVersion::V8_0_0Rc1 {
+                self.leave_sub_replica(turn);
+            }
             self.node_mut(sender).shard = self.node(primary).shard;
             self.todo.save_config = true;
         }
@@ -266,7 +269,10 @@ impl Cluster {
     }
 
     /// Follows the primary's primary, because a cluster node must not replicate from a replica.
-    fn leave_sub_replica(&mut self, turn: &mut EventLoopTurn<'_>) {
+    /// Valkey 8.0 checks this when a peer changes primary (`clusterProcessPacket`). Older versions
+    /// and Redis check it only at a new slot claim (`clusterUpdateSlotsConfigWith`, 7.2.7,
+    /// cluster.c:2489), which may never come.
+    pub(super) fn leave_sub_replica(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(above) = self
             .myself()
             .replicaof

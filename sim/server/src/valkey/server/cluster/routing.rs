@@ -41,6 +41,9 @@ impl Server {
         flags: Flags,
         turn: &mut EventLoopTurn<'_>,
     ) -> bool {
+        if self.cluster.as_deref().is_some_and(Cluster::is_starting) && self.loading.is_none() {
+            self.with_cluster(turn, Cluster::update_state_at_startup);
+        }
         let Some(cluster) = &self.cluster else {
             return false;
         };

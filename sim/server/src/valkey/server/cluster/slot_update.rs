@@ -34,7 +34,7 @@ impl Cluster {
     /// slot changes owner if it has none, or one with a lower epoch.
     ///
     /// If this node or its primary loses its last slot, the node becomes a replica of the claimant,
-    /// unless that is in another shard and `cluster-allow-replica-migration` is off.
+    /// unless that is not its successor and `cluster-allow-replica-migration` is off.
     pub(super) fn update_slots_config_with(
         &mut self,
         sender: NodeId,
@@ -105,16 +105,35 @@ impl Cluster {
             && self.myself().slots == 0
             && self.node(my_primary).config_epoch < epoch
             && same_shard;
-        if (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0 {
-            if turn.config.cluster_allow_replica_migration || same_shard {
-                self.set_primary(sender, !same_shard, !same_shard, turn);
-                self.todo.broadcast |=
-                    turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
-                self.todo.save_config = true;
-                self.todo.update_state = true;
-            }
-        } else if !self.scratch.is_empty() {
-            // The node stays a primary, and deletes the keys of the lost slots.
+        let emptied = (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0;
+        // Up to 7.2 and in Redis, a successor is a node that claims exactly the lost slots (7.2.7,
+        // cluster.c:2470).
+        let is_successor = if turn.behaviour.base >= BaseVersion::V8_0_0Rc1 {
+            same_shard
+        } else {
+            claimed == moved_of_ours
+        };
+        if emptied && (turn.config.cluster_allow_replica_migration || is_successor) {
+            self.set_primary(sender, !same_shard, !same_shard, turn);
+            self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
+            self.todo.save_config = true;
+            self.todo.update_state = true;
+        } else {
+            self.stay_after_claim(emptied, turn);
+        }
+    }
+
+    /// Finishes a claim whose sender this node does not follow. A primary deletes the keys of the
+    /// slots that it has lost. Only 8.0 keeps them if they were its last (compare
+    /// `clusterUpdateSlotsConfigWith`, 8.1.1, cluster_legacy.c:2787).
+    fn stay_after_claim(&mut self, emptied: bool, turn: &mut EventLoopTurn<'_>) {
+        let base = turn.behaviour.base;
+        if base < BaseVersion::V8_0_0Rc1 {
+            self.leave_sub_replica(turn);
+        }
+        let is_8_0 = (BaseVersion::V8_0_0Rc1..BaseVersion::V8_1_1).contains(&base);
+        let keeps_keys = emptied && is_8_0;
+        if !keeps_keys && !self.scratch.is_empty() {
             let lost = Box::new(self.scratch.clone());
             self.actions.push(ClusterToServerAction::DeleteKeys(lost));
         }

@@ -12,8 +12,10 @@ use super::replica_migration::CachedReplicaCounts;
 use super::slot_table::SlotTable;
 use super::{Cluster, ClusterTodoFlags, ReplStateForCluster};
 use crate::valkey::server::boot::INITIAL_OFFSET;
+use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, ServerStartMode, SlotRange,
+    BaseVersion, ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, Server,
+    ServerStartMode, SlotRange,
 };
 use rebound_engine::{DefaultChoice, Duration};
 
@@ -253,6 +255,20 @@ impl Cluster {
         self.myself().replicaof
     }
 
+    /// Returns whether the node has restarted and awaits its first `clusterCron`.
+    pub(super) fn is_starting(&self) -> bool {
+        self.iteration == 0 && self.state == ClusterHealth::Starting
+    }
+
+    /// At startup `clusterUpdateMyselfFlags` (8.0.1, cluster_legacy.c:955) sets the light-header
+    /// flag, which `nodes.conf` lacks. The change makes `clusterBeforeSleep` update the state before
+    /// the first cron or command, so a replica can serve and notice orphaned primaries at once.
+    pub(super) fn update_state_at_startup(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if self.is_starting() && turn.behaviour.cluster.light_publish_header {
+            self.update_state(turn);
+        }
+    }
+
     /// Randomises the age of each peer's last PONG, for a cluster that was running before time
     /// zero. A node pings one peer each second, and any that is silent for half the node timeout.
     fn randomize_ping_ages(&mut self, turn: &mut EventLoopTurn<'_>) {
@@ -325,5 +341,30 @@ impl Cluster {
         self.disk.importing.clone_from(&self.importing);
         self.disk.current_epoch = self.current_epoch;
         self.disk.last_vote_epoch = self.last_vote_epoch;
+    }
+}
+
+impl Server {
+    /// `verifyClusterConfigWithData` (8.0.1, cluster_legacy.c:5396; measured with Redis 8.6.2): a
+    /// restarted primary deletes the keys of other nodes' slots, unless it is importing them.
+    pub(super) fn verify_cluster_config_with_data(&mut self, turn: &EventLoopTurn<'_>) {
+        let Some(cluster) = &self.cluster else { return };
+        if !cluster.is_starting()
+            || !cluster.myself().is_primary()
+            || turn.behaviour.base < BaseVersion::Redis8_6
+        {
+            return;
+        }
+        let mut foreign = SlotSet::default();
+        for key in self.data.keys() {
+            let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
+            let is_foreign = (cluster.owners.of(slot)).is_some_and(|owner| owner != cluster.me);
+            if is_foreign && cluster.importing_from(slot).is_none() {
+                foreign.insert_all(slot.into());
+            }
+        }
+        if !foreign.is_empty() {
+            self.delete_keys_in(&foreign, turn.now);
+        }
     }
 }

@@ -100,6 +100,7 @@ impl TestNode {
             replicaof,
             nofailover: false,
             primary_failed: false,
+            multi_meet: true,
             paused: false,
             force_ack: false,
             up: true,
