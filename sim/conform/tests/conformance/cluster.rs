@@ -21,6 +21,8 @@ mod news;
 mod pubsub;
 mod quorum;
 mod restarts;
+mod role_changes;
+mod stray_keys;
 mod votes;
 
 const D: NodeId = NodeId(3);
