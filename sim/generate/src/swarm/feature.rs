@@ -30,7 +30,7 @@ pub enum SwarmFaultKind {
     Takeover,
     /// A slot that clients use moves to another shard.
     Resharding,
-    /// `CLUSTER FORGET`, `MEET` or `REPLICATE`.
+    /// `CLUSTER FORGET`, `MEET` or `REPLICATE`, and on real servers `BUMPEPOCH`.
     Membership,
     /// `CLIENT PAUSE`.
     ClientPause,
@@ -50,6 +50,12 @@ pub enum SwarmFaultKind {
     KillAtWrite,
     /// The wall clock of a real server jumps.
     ClockJump,
+    /// The cluster bus between two real servers is held or cut, often in one direction only.
+    BusFault,
+    /// A real cluster node is killed, and restarts at another address.
+    NewAddress,
+    /// The operator sends a real server `SET` and `WAIT`, also in transactions and scripts.
+    OperatorWrite,
 }
 
 impl SwarmFaultKind {
@@ -83,6 +89,9 @@ impl SwarmFaultKind {
             SwarmFaultKind::SentinelReset => "sentinel-reset",
             SwarmFaultKind::KillAtWrite => "kill-at-write",
             SwarmFaultKind::ClockJump => "clock-jump",
+            SwarmFaultKind::BusFault => "bus-fault",
+            SwarmFaultKind::NewAddress => "new-address",
+            SwarmFaultKind::OperatorWrite => "operator-write",
         }
     }
 
@@ -98,11 +107,15 @@ impl SwarmFaultKind {
         )
     }
 
-    /// Returns whether the model cannot run the feature.
+    /// Returns whether only a search on real servers has the feature.
     pub(super) const fn needs_real_servers(self) -> bool {
         matches!(
             self,
-            SwarmFaultKind::KillAtWrite | SwarmFaultKind::ClockJump
+            SwarmFaultKind::KillAtWrite
+                | SwarmFaultKind::ClockJump
+                | SwarmFaultKind::BusFault
+                | SwarmFaultKind::NewAddress
+                | SwarmFaultKind::OperatorWrite
         )
     }
 
@@ -110,12 +123,17 @@ impl SwarmFaultKind {
     /// of the load for the rest. On real servers, commands end with the faults, because the checks
     /// of the final state need a quiet period.
     pub(super) fn end(self, plan: &Plan, real_servers: bool) -> u64 {
-        let is_fault = matches!(
-            self,
-            SwarmFaultKind::Fault(_) | SwarmFaultKind::Partition | SwarmFaultKind::SentinelFault
-        ) || self.needs_real_servers()
-            || (real_servers && self != SwarmFaultKind::Newcomers);
-        if is_fault {
+        let ends_with_faults = if real_servers {
+            self != SwarmFaultKind::Newcomers
+        } else {
+            matches!(
+                self,
+                SwarmFaultKind::Fault(_)
+                    | SwarmFaultKind::Partition
+                    | SwarmFaultKind::SentinelFault
+            )
+        };
+        if ends_with_faults {
             plan.limits.heal_at.nanos()
         } else {
             plan.limits.load_until.nanos()
@@ -132,15 +150,18 @@ impl SwarmFaultKind {
             | SwarmFaultKind::ConfigSet
             | SwarmFaultKind::KillAtWrite
             | SwarmFaultKind::ClockJump
+            | SwarmFaultKind::OperatorWrite
             | SwarmFaultKind::Shutdown => true,
             SwarmFaultKind::Newcomers => !plan.groups.is_empty(),
             SwarmFaultKind::Partition | SwarmFaultKind::Failover | SwarmFaultKind::Force => several,
             SwarmFaultKind::Abort | SwarmFaultKind::ReplicaOf | SwarmFaultKind::SwitchOver => {
                 several && !in_cluster
             }
-            SwarmFaultKind::Takeover | SwarmFaultKind::Resharding | SwarmFaultKind::Membership => {
-                several && in_cluster
-            }
+            SwarmFaultKind::Takeover
+            | SwarmFaultKind::Resharding
+            | SwarmFaultKind::Membership
+            | SwarmFaultKind::BusFault
+            | SwarmFaultKind::NewAddress => several && in_cluster,
             SwarmFaultKind::SentinelFault
             | SwarmFaultKind::SentinelFailover
             | SwarmFaultKind::SentinelReset => plan.sentinel.is_some(),

@@ -22,14 +22,26 @@ pub struct FaultInjection {
 /// One action of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct InjectedAction {
-    /// The delay after the injection's start.
+    /// The delay after the event that `timing` names.
     pub(super) later: u64,
     /// The action without its duration. For newcomers, their group without name and arrival.
     pub(super) what: Value,
     /// The duration in nanoseconds, unless the action is instantaneous.
     pub(super) lasts: Option<u64>,
-    /// A trigger for which the action waits from the injection's start on.
-    pub(super) when: Option<Value>,
+    timing: ActionTiming,
+}
+
+/// The event for which an action waits.
+#[derive(Clone, Debug, PartialEq)]
+enum ActionTiming {
+    /// The injection's start.
+    Start,
+    /// A trigger, from the injection's start on. The action has no delay.
+    Trigger(Value),
+    /// A trigger that only an earlier action of the injection can fire.
+    Signal(Value),
+    /// The previous action, and then the state in a `wait_for`, if there is one.
+    Previous(Option<Value>),
 }
 
 impl InjectedAction {
@@ -39,7 +51,7 @@ impl InjectedAction {
             later: 0,
             what,
             lasts: None,
-            when: None,
+            timing: ActionTiming::Start,
         }
     }
 
@@ -48,8 +60,26 @@ impl InjectedAction {
     }
 
     pub(super) fn on(self, trigger: Value) -> InjectedAction {
-        let when = Some(trigger);
-        InjectedAction { when, ..self }
+        let timing = ActionTiming::Trigger(trigger);
+        InjectedAction { timing, ..self }
+    }
+
+    /// Makes the action wait until an earlier action makes `node` log `text`.
+    pub(super) fn once_logged(self, node: &str, text: &str) -> InjectedAction {
+        let timing = ActionTiming::Signal(json!({"node": node, "logs": text}));
+        InjectedAction { timing, ..self }
+    }
+
+    /// Makes the action follow the previous one.
+    pub(super) fn in_sequence(self) -> InjectedAction {
+        let timing = ActionTiming::Previous(None);
+        InjectedAction { timing, ..self }
+    }
+
+    /// Makes the action follow the previous one, but not before `node` has exited.
+    pub(super) fn once_stopped(self, node: &str) -> InjectedAction {
+        let timing = ActionTiming::Previous(Some(json!({"node": node, "is": "stopped"})));
+        InjectedAction { timing, ..self }
     }
 
     pub(super) fn lasting(self, nanos: u64) -> InjectedAction {
@@ -71,18 +101,25 @@ impl FaultInjection {
         self.start.at <= time.nanos()
     }
 
-    /// Returns the timeline items. All start before `end`.
+    /// Returns the timeline items. All start before `end`, unless what they wait for comes late.
     pub(super) fn items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
-            let (mut item, at) = match &step.when {
-                None => self.start.item(step.later, end),
-                Some(when) => {
+            let delay = || format_duration(step.later.min((end - 1).saturating_sub(self.start.at)));
+            let (mut item, at) = match &step.timing {
+                ActionTiming::Start => self.start.item(step.later, end),
+                ActionTiming::Trigger(when) => {
                     let from = self.start.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
                     (
                         json!({"when": when, "not_before": format_duration(from)}),
                         None,
                     )
                 }
+                ActionTiming::Signal(when) => (json!({"when": when, "after": delay()}), None),
+                ActionTiming::Previous(None) => (json!({"then": true, "after": delay()}), None),
+                ActionTiming::Previous(Some(state)) => (
+                    json!({"then": true, "after": delay(), "wait_for": state}),
+                    None,
+                ),
             };
             item["do"] = step.what.clone();
             item["may_fail"] = Value::Bool(true);

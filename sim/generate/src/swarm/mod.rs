@@ -6,8 +6,12 @@
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
 
+mod cluster;
 mod feature;
 mod injection;
+mod operator_write;
+mod overlap;
+mod resharding;
 mod scene;
 mod site;
 mod start;
@@ -173,6 +177,7 @@ impl FaultInjectionGenerator {
 
     /// Returns injections that help `injection` to have a visible effect. Each is added at random:
     ///
+    /// - in a real cluster, two changes of the topology that overlap with a bus fault;
     /// - if the scene `outside_failover`, a failover on the same nodes within a second;
     /// - newcomers, because a fault that no client meets does no harm;
     /// - different settings, from the start of the run.
@@ -188,6 +193,9 @@ impl FaultInjectionGenerator {
             ..scene.clone()
         };
         let mut companions = Vec::new();
+        if self.features.contains(&SwarmFaultKind::BusFault) && draw.once_in(2) {
+            companions.extend(self.changes_under_bus_fault(injection.start.at, &scene, draw));
+        }
         let mut add = |feature, start: &FaultStartCondition, draw: &mut Draw| {
             if self.features.contains(&feature) {
                 let side = *draw.entry(&FaultTargetSelector::BOTH);

@@ -1,7 +1,7 @@
 //! Builds the scenario actions for each kind of fault or command that the fault search injects.
 
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId, Persistence};
+use rebound_sim::valkey::{AddressBook, NodeId, Persistence};
 use serde_json::{Value, json};
 
 use super::injection::InjectedAction;
@@ -58,6 +58,9 @@ impl FaultTargetContext<'_> {
             SwarmFaultKind::Takeover => self.takeover(draw),
             SwarmFaultKind::Resharding => self.resharding(draw),
             SwarmFaultKind::Membership => self.membership(draw),
+            SwarmFaultKind::BusFault => self.bus_fault(draw),
+            SwarmFaultKind::NewAddress => self.new_address(draw),
+            SwarmFaultKind::OperatorWrite => vec![self.operator_write(draw)],
             SwarmFaultKind::ClientPause => {
                 // The pause may outlast all faults, as when an operator forgets to lift it.
                 let ms = 2 * self.length(draw) / 1_000_000;
@@ -139,12 +142,12 @@ impl FaultTargetContext<'_> {
             .lasting(long_duration(draw))
     }
 
-    fn name(&self, node: NodeId) -> &str {
+    pub(super) fn name(&self, node: NodeId) -> &str {
         self.plan.node_name(node)
     }
 
     /// Returns the host and port as command arguments.
-    fn address(&self, node: NodeId) -> String {
+    pub(super) fn address(&self, node: NodeId) -> String {
         let entry = self.plan.addresses.entry(AddressBook::of(node));
         format!("{} {}", entry.host, entry.port)
     }
@@ -154,16 +157,20 @@ impl FaultTargetContext<'_> {
         format!("sentinel/{}", draw.between(0, count - 1))
     }
 
-    fn run(&self, node: NodeId, command: &str) -> InjectedAction {
+    pub(super) fn run(&self, node: NodeId, command: &str) -> InjectedAction {
         commands(self.name(node), &[command])
     }
 
-    fn run_at(&self, nodes: impl Iterator<Item = NodeId>, command: &str) -> Vec<InjectedAction> {
+    pub(super) fn run_at(
+        &self,
+        nodes: impl Iterator<Item = NodeId>,
+        command: &str,
+    ) -> Vec<InjectedAction> {
         nodes.map(|node| self.run(node, command)).collect()
     }
 
     /// Returns a primary and a replica that can take over from it.
-    fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
+    pub(super) fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
         if self.scene.root_primary(self.other) == Some(self.node) {
             return (self.node, self.other);
         }
@@ -173,7 +180,7 @@ impl FaultTargetContext<'_> {
 
     /// Returns a duration in nanoseconds. Half of them are on the scale of the scenario, so that
     /// they outlast its timeouts.
-    fn length(&self, draw: &mut Draw) -> u64 {
+    pub(super) fn length(&self, draw: &mut Draw) -> u64 {
         let tenths = self.plan.limits.heal_at.nanos() / 100_000_000;
         if tenths > 1 && draw.once_in(2) {
             draw.between(1, tenths * 2 / 3) * 100_000_000
@@ -287,76 +294,6 @@ impl FaultTargetContext<'_> {
         space_out(steps, draw)
     }
 
-    fn takeover(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let (_, new) = self.shard(draw);
-        let everywhere = draw.once_in(3);
-        let takes = |node: &NodeId| *node == new || everywhere && self.is_first_replica(*node);
-        self.run_at(
-            self.scene.nodes().filter(takes),
-            "CLUSTER FAILOVER TAKEOVER",
-        )
-    }
-
-    fn is_first_replica(&self, node: NodeId) -> bool {
-        let primary = self.scene.primary_of(node);
-        let mut nodes = self.scene.nodes();
-        primary.is_some() && nodes.find(|one| self.scene.primary_of(*one) == primary) == Some(node)
-    }
-
-    /// Moves a slot by `MIGRATESLOTS`, or by `SETSLOT` with its last two steps in either order.
-    fn resharding(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let Some(cluster) = &self.plan.cluster else {
-            return Vec::new();
-        };
-        let keys = self.plan.groups.iter().map(|group| group.workload.keys);
-        let key = draw.between(1, keys.min().unwrap_or(1).into()) - 1;
-        let mut slot = HashSlot::of_key(key as u32, cluster.keys_per_tag);
-        // A real server does not give away a slot that has keys, and a random slot rarely has any.
-        if self.real_servers && !draw.once_in(3) {
-            slot = HashSlot(draw.between(0, u64::from(HASH_SLOTS) - 1) as u16);
-        }
-        let had_it = |node: &NodeId| {
-            let mut ranges = cluster.slots[usize::from(node.0)].iter();
-            ranges.any(|(first, last)| (*first..=*last).contains(&slot))
-        };
-        let first_owner = self.scene.nodes().find(had_it).unwrap_or(self.node);
-        let source = self.scene.primary_of(first_owner).unwrap_or(first_owner);
-        let can_take = |node| node != source && self.scene.primary_of(node).is_none();
-        let target = self.scene.any(can_take, draw).unwrap_or(self.other);
-        let (slot, from, to) = (slot.0, self.name(source), self.name(target));
-        if draw.once_in(3) {
-            let command = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to}");
-            return vec![self.run(source, &command)];
-        }
-        let set = |node, how, name| self.run(node, &format!("CLUSTER SETSLOT {slot} {how} {name}"));
-        let mut steps = vec![
-            set(target, "IMPORTING", from),
-            set(source, "MIGRATING", to),
-            set(target, "NODE", to),
-            set(source, "NODE", to),
-        ];
-        if draw.once_in(2) {
-            steps.swap(2, 3);
-        }
-        space_out(steps, draw)
-    }
-
-    fn membership(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let is_primary = |node| node != self.node && self.scene.primary_of(node).is_none();
-        let command = match draw.between(0, 4) {
-            0 => format!("CLUSTER MEET {}", self.address(self.other)),
-            1 | 2 => {
-                let primary = self.scene.any(is_primary, draw).unwrap_or(self.other);
-                format!("CLUSTER REPLICATE {}", self.name(primary))
-            }
-            _ => {
-                let others = self.scene.nodes().filter(|node| *node != self.node);
-                return self.run_at(others, &format!("CLUSTER FORGET {}", self.name(self.node)));
-            }
-        };
-        vec![self.run(self.node, &command)]
-    }
-
     /// Changes one or two settings, usually on all nodes.
     fn config_set(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let settings = [(); 2].map(|()| format!("CONFIG SET {}", draw.one_of(&SETTINGS)));
@@ -375,20 +312,20 @@ impl FaultTargetContext<'_> {
         let run: Vec<&str> = rewrite.into_iter().chain([how]).collect();
         let mut steps = vec![commands(node, &run)];
         if !draw.once_in(4) {
-            steps.push(
-                InjectedAction::new(json!({"restart": {"node": node}})).after(long_duration(draw)),
-            );
+            // A primary waits for its replicas before it exits.
+            let restart = InjectedAction::new(json!({"restart": {"node": node}}));
+            steps.push(restart.once_stopped(node).after(long_duration(draw)));
         }
         steps
     }
 }
 
-fn commands(node: &str, run: &[&str]) -> InjectedAction {
+pub(super) fn commands(node: &str, run: &[&str]) -> InjectedAction {
     InjectedAction::new(json!({"command": {"node": node, "run": run}}))
 }
 
 /// Spaces the actions out, as fast as a script or as slowly as a person.
-fn space_out(mut steps: Vec<InjectedAction>, draw: &mut Draw) -> Vec<InjectedAction> {
+pub(super) fn space_out(mut steps: Vec<InjectedAction>, draw: &mut Draw) -> Vec<InjectedAction> {
     let mut later = 0;
     for step in &mut steps {
         step.later = later;

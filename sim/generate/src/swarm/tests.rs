@@ -136,7 +136,98 @@ fn only_real_servers_get_kills_at_writes_and_clock_jumps() {
     for feature in [SwarmFaultKind::KillAtWrite, SwarmFaultKind::ClockJump] {
         assert!(!model.features().contains(&feature) && real.features().contains(&feature));
         let scene = StableRoleInterval::opening(&own);
-        let scenario = with(&own, feature, &scene);
+        let what = (feature, FaultTargetSelector::First);
+        let scenario = real.scenario(&[real.aimed(what, &scene, &mut Draw::of(0, "test"))]);
         assert!(plan(&scenario).needs_real_servers().is_some(), "{scenario}");
     }
+}
+
+/// Returns a cluster of three shards, two of them with a replica.
+fn cluster() -> Arc<Plan> {
+    plan(&json!({
+        "name": "cluster",
+        "cluster": {},
+        "config": {"cluster-node-timeout": "1s"},
+        "nodes": [
+            {"name": "a"}, {"name": "b"}, {"name": "c"},
+            {"name": "a2", "replica_of": "a"}, {"name": "b2", "replica_of": "b"},
+        ],
+        "phases": {"faults_until": "4s", "load_until": "20s"},
+    }))
+}
+
+/// Returns 50 plans, each with one injection of `feature` for real servers.
+fn real_samples(own: &Arc<Plan>, feature: SwarmFaultKind) -> Vec<Arc<Plan>> {
+    let swarm = FaultInjectionGenerator::for_real_servers(own, 1);
+    let scene = StableRoleInterval::opening(own);
+    let what = (feature, FaultTargetSelector::First);
+    (0..50)
+        .map(|seed| swarm.aimed(what, &scene, &mut Draw::of(seed, "test")))
+        .map(|injection| plan(&swarm.scenario(&[injection])))
+        .collect()
+}
+
+#[test]
+fn commands_for_real_servers_start_before_the_quiet_period() {
+    let own = cluster();
+    for feature in [SwarmFaultKind::ClientPause, SwarmFaultKind::OperatorWrite] {
+        for sample in real_samples(&own, feature) {
+            let timing = sample.timeline[0].occasion;
+            assert!(matches!(timing, StepTiming::At(at) if at < own.limits.heal_at));
+        }
+    }
+    let load_until = own.limits.load_until.nanos();
+    assert_eq!(SwarmFaultKind::ClientPause.end(&own, false), load_until);
+    assert_eq!(SwarmFaultKind::Newcomers.end(&own, true), load_until);
+}
+
+#[test]
+fn a_restart_waits_for_the_exit() {
+    for feature in [SwarmFaultKind::Shutdown, SwarmFaultKind::NewAddress] {
+        let mut samples = real_samples(&cluster(), feature);
+        samples.retain(|sample| sample.timeline.len() > 1);
+        assert!(!samples.is_empty());
+        for sample in samples {
+            let restart = &sample.written["timeline"][1];
+            let node = &restart["do"]["restart"]["node"];
+            assert_eq!(restart["wait_for"], json!({"node": node, "is": "stopped"}));
+        }
+    }
+}
+
+#[test]
+fn on_real_servers_each_setslot_waits_for_the_previous_one() {
+    let mut samples = real_samples(&cluster(), SwarmFaultKind::Resharding);
+    samples.retain(|sample| sample.timeline.len() > 1);
+    assert!(!samples.is_empty());
+    for sample in samples {
+        let items = sample.written["timeline"].as_array().expect("a timeline");
+        for window in items.windows(3).step_by(2) {
+            let (node, confirm) = (&window[0]["do"]["command"]["node"], &window[1]);
+            assert_eq!(confirm["then"], true);
+            assert_eq!(&confirm["do"]["send"]["node"], node);
+            let trigger = &window[2]["when"];
+            assert_eq!(&trigger["node"], node);
+            let line = trigger["logs"].as_str().expect("a log line");
+            assert!(confirm.to_string().contains(line));
+        }
+    }
+}
+
+#[test]
+fn a_real_cluster_changes_during_bus_faults() {
+    let own = cluster();
+    let swarm = FaultInjectionGenerator::for_real_servers(&own, 6);
+    let scene = StableRoleInterval::opening(&own);
+    for seed in 0..100 {
+        let near = seed * 100_000_000;
+        let added = swarm.changes_under_bus_fault(near, &scene, &mut Draw::of(seed, "test"));
+        plan(&swarm.scenario(&added));
+        let [fault, first, second] = &added;
+        let healed = fault.start.at + fault.steps[0].lasts.expect("a duration");
+        assert!((fault.start.at..=healed).contains(&first.start.at));
+        assert!((first.start.at..=own.limits.heal_at.nanos()).contains(&second.start.at));
+    }
+    let model = FaultInjectionGenerator::new(&own, 6);
+    assert!(!model.features().contains(&SwarmFaultKind::BusFault));
 }

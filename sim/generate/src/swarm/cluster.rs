@@ -1,0 +1,92 @@
+//! Builds the injections that change a cluster's members or disturb its bus.
+
+use rebound_sim::valkey::NodeId;
+use serde_json::json;
+
+use super::injection::InjectedAction;
+use super::site::{FaultTargetContext, commands};
+use super::start::long_duration;
+use crate::draw::Draw;
+
+/// The commands with which tools and clients read the topology.
+const LISTINGS: [&str; 3] = ["CLUSTER NODES", "CLUSTER SHARDS", "CLUSTER SLOTS"];
+
+impl FaultTargetContext<'_> {
+    pub(super) fn takeover(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let (_, new) = self.shard(draw);
+        let everywhere = draw.once_in(3);
+        let takes = |node: &NodeId| *node == new || everywhere && self.is_first_replica(*node);
+        self.run_at(
+            self.scene.nodes().filter(takes),
+            "CLUSTER FAILOVER TAKEOVER",
+        )
+    }
+
+    fn is_first_replica(&self, node: NodeId) -> bool {
+        let primary = self.scene.primary_of(node);
+        let mut nodes = self.scene.nodes();
+        primary.is_some() && nodes.find(|one| self.scene.primary_of(*one) == primary) == Some(node)
+    }
+
+    pub(super) fn membership(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let is_primary = |node| node != self.node && self.scene.primary_of(node).is_none();
+        let command = match draw.between(0, 4 + u64::from(self.real_servers)) {
+            0 => format!("CLUSTER MEET {}", self.address(self.other)),
+            1 | 2 => {
+                let primary = self.scene.any(is_primary, draw).unwrap_or(self.other);
+                format!("CLUSTER REPLICATE {}", self.name(primary))
+            }
+            3 | 4 => {
+                let others = self.scene.nodes().filter(|node| *node != self.node);
+                return self.run_at(others, &format!("CLUSTER FORGET {}", self.name(self.node)));
+            }
+            _ => "CLUSTER BUMPEPOCH".to_owned(),
+        };
+        let mut run = vec![command.as_str()];
+        if self.real_servers {
+            // A tool checks its change at once, and so reads a node table that is in transition.
+            run.extend(LISTINGS);
+        }
+        vec![commands(self.name(self.node), &run)]
+    }
+
+    /// Holds or cuts the bus between the node and one peer. Each of the two opens a connection to
+    /// the other, so a fault of only one connection lets newer packets overtake older ones.
+    pub(super) fn bus_fault(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let is_peer = |node| node != self.node;
+        let any = self.scene.any(is_peer, draw).unwrap_or(self.other);
+        let mut ends = [self.node, *draw.entry(&[self.other, any])];
+        if draw.once_in(2) {
+            ends.reverse();
+        }
+        let [from, to] = ends.map(|node| format!("{}@bus", self.name(node)));
+        let (kind, lasts) = (draw.one_of(&["clog", "clog", "cut"]), self.length(draw));
+        // The packets that `from` sends on its own connection, and on that of `to`.
+        let requests = json!({"from": from, "to": to, "direction": "forward"});
+        let replies = json!({"from": to, "to": from, "direction": "backward"});
+        let paths = match draw.between(0, 3) {
+            0 => vec![requests],
+            1 => vec![replies],
+            2 => vec![requests, replies],
+            _ => vec![json!({"from": from, "to": to, "both_ways": true})],
+        };
+        (paths.into_iter())
+            .map(|path| InjectedAction::new(json!({kind: path})).lasting(lasts))
+            .collect()
+    }
+
+    /// Replaces the node's process with one at another address, as Kubernetes does with a pod.
+    pub(super) fn new_address(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let node = self.name(self.node);
+        let address = format!("moved-{}-{}", self.node.0, draw.between(0, 999));
+        let mut restart = json!({"restart": {"node": node, "address": address}});
+        if draw.once_in(2) {
+            restart["restart"]["old_address"] = json!("refuses");
+        }
+        let restart = InjectedAction::new(restart).once_stopped(node);
+        vec![
+            InjectedAction::new(json!({"crash": {"node": node}})),
+            restart.after(long_duration(draw)),
+        ]
+    }
+}

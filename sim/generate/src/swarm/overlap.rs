@@ -1,0 +1,73 @@
+//! Overlaps changes of a cluster's topology with a fault of its bus.
+//!
+//! Gossip goes wrong when a node hears of changes late or out of order. That takes a bus fault and
+//! one or two changes within a node timeout, which independent injections rarely give.
+
+use rebound_sim::valkey::NodeId;
+
+use super::start::FaultStartCondition;
+use super::{
+    FaultInjection, FaultInjectionGenerator, FaultTargetSelector, StableRoleInterval,
+    SwarmFaultKind,
+};
+use crate::draw::Draw;
+
+/// The features that change what the nodes tell each other.
+const TOPOLOGY_CHANGES: [SwarmFaultKind; 6] = [
+    SwarmFaultKind::Failover,
+    SwarmFaultKind::Force,
+    SwarmFaultKind::Takeover,
+    SwarmFaultKind::Resharding,
+    SwarmFaultKind::Membership,
+    SwarmFaultKind::NewAddress,
+];
+
+/// A millisecond in nanoseconds.
+const MILLISECOND: u64 = 1_000_000;
+
+impl FaultInjectionGenerator {
+    /// Returns a bus fault at one shard, a change of that shard during the fault and close to
+    /// `near` nanoseconds, and a change anywhere, during the fault or just after it.
+    pub(super) fn changes_under_bus_fault(
+        &self,
+        near: u64,
+        scene: &StableRoleInterval,
+        draw: &mut Draw,
+    ) -> [FaultInjection; 3] {
+        // Times are in milliseconds. The unit is the node timeout, if four of them fit.
+        let end = self.plan.limits.heal_at.nanos() / MILLISECOND;
+        let timeout = self.plan.nodes[0].config.cluster_node_timeout.as_nanos() / MILLISECOND;
+        let unit = timeout.min(end / 4);
+        let (lead, tail, aftermath) = (draw.between(0, unit), draw.between(0, 2 * unit), unit / 4);
+        let first = (near / MILLISECOND).clamp(lead, end - tail - aftermath);
+        let second = if draw.once_in(2) {
+            first + draw.between(0, tail)
+        } else {
+            first + tail + draw.between(0, aftermath)
+        };
+
+        let any = scene.any(|_| true, draw).unwrap_or(NodeId(0));
+        let shard = scene.shard(any, draw);
+        let shard = shard.map_or([None; 2], |(primary, replica)| {
+            [Some(primary), Some(replica)]
+        });
+        let inject = |feature, about, at: u64, draw: &mut Draw| {
+            let scene = StableRoleInterval {
+                about,
+                ..scene.clone()
+            };
+            let side = *draw.entry(&FaultTargetSelector::BOTH);
+            let start = FaultStartCondition::at(at * MILLISECOND);
+            self.inject((feature, side), &scene, start, draw)
+        };
+        let mut fault = inject(SwarmFaultKind::BusFault, shard, first - lead, draw);
+        for step in &mut fault.steps {
+            step.lasts = Some((lead + tail).max(1) * MILLISECOND);
+        }
+        [
+            fault,
+            inject(*draw.entry(&TOPOLOGY_CHANGES), shard, first, draw),
+            inject(*draw.entry(&TOPOLOGY_CHANGES), [None; 2], second, draw),
+        ]
+    }
+}
