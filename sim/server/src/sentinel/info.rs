@@ -68,6 +68,9 @@ impl Sentinel {
         // Only a reply advances `info_refresh` (`sentinelRefreshInstanceInfo`, 8.0.1), so the INFO
         // of the first phase stays due until it is answered.
         instance.phases.info = instance.phases.info.filter(|at| *at > now);
+        // A link that was never up (-1) does not count, because every run starts with one.
+        instance.phases.info_superseded |=
+            self.objectively_down || self.failover.is_in_progress() || link_down_seconds > 0;
         if belief.role != instance.role {
             instance.role = belief.role;
             instance.role_since = now;

@@ -46,6 +46,9 @@ pub(super) enum ReplicaReconfState {
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct FirstPeriodicSendTimes {
     pub(super) info: Option<Time>,
+    /// An INFO of the one-second period has been answered. A real Sentinel counts from that reply,
+    /// so the INFO at `info` is not repeated if it gets none.
+    pub(super) info_superseded: bool,
     pub(super) ping: Option<Time>,
     pub(super) hello: Option<Time>,
 }

@@ -269,6 +269,7 @@ impl Sentinel {
         };
         let phases = FirstPeriodicSendTimes {
             info: first("info", self.config.timers.info_period),
+            info_superseded: false,
             hello: first("hello", self.config.timers.publish_period),
             ping: first("ping", self.ping_period()),
         };

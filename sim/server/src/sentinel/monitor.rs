@@ -162,9 +162,13 @@ impl Sentinel {
         let instance = &mut self.instances[index];
         let due = |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
         let reached = |phase: &mut Option<Time>| phase.take_if(|at| *at <= now).is_some();
-        let info_due = !instance.is_sentinel()
-            && (instance.phases.info.is_some_and(|at| at <= now)
-                || due(instance.info_at, info_period));
+        let first_info_due = if instance.phases.info_superseded {
+            reached(&mut instance.phases.info)
+        } else {
+            instance.phases.info.is_some_and(|at| at <= now)
+        };
+        let info_due =
+            !instance.is_sentinel() && (first_info_due || due(instance.info_at, info_period));
         let ping_due = reached(&mut instance.phases.ping)
             || (elapsed_exceeds(now, instance.pong_at, ping_period)
                 && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period));

@@ -42,6 +42,8 @@ pub(super) struct Harness {
     pub(super) nodes: Vec<Node>,
     pub(super) inputs: VecDeque<(SentinelId, Input)>,
     pub(super) commands: Vec<(Time, NodeId, Command)>,
+    /// The recipient of each INFO, including those that were lost.
+    pub(super) infos: Vec<NodeId>,
     pub(super) events: Vec<(Time, SentinelId, SentinelEvent, InstanceId)>,
 }
 
@@ -88,6 +90,7 @@ impl Harness {
             nodes: (0..nodes).map(node).collect(),
             inputs: VecDeque::new(),
             commands: Vec::new(),
+            infos: Vec::new(),
             events: Vec::new(),
         };
         for id in (0..sentinels).map(SentinelId) {
@@ -232,6 +235,9 @@ impl Harness {
 
     pub(super) fn answer(&mut self, node: NodeId, command: Command) -> Option<Reply> {
         let now = self.now;
+        if command == Command::Info {
+            self.infos.push(node);
+        }
         if !self.node(node).alive {
             return None;
         }
@@ -295,6 +301,20 @@ impl Harness {
             let instance = InstanceId::Node(node);
             self.input(id, Input::Disconnected(ConnSlot::commands(instance)));
             self.input(id, Input::Disconnected(ConnSlot::subscription(instance)));
+        }
+    }
+
+    /// Runs for `span` and returns the number of INFO requests to `node` in that time.
+    pub(super) fn count_infos(&mut self, node: NodeId, span: Duration) -> usize {
+        self.infos.clear();
+        self.run(span);
+        self.infos.iter().filter(|to| **to == node).count()
+    }
+
+    /// Sets the INFO phase that the first Sentinel would have if it had run before time zero.
+    pub(super) fn set_info_phase(&mut self, phase: Duration) {
+        for instance in &mut self.watcher(SentinelId(0)).sentinel.instances {
+            instance.phases.info = Some(Time::ZERO + phase);
         }
     }
 

@@ -410,3 +410,32 @@ fn some_releases_die_when_the_old_primary_is_gone_after_a_coordinated_failover()
         assert_eq!(harness.watcher(SentinelId(0)).alive, !dies, "{release:?}");
     }
 }
+
+#[test]
+fn a_lost_first_info_is_repeated_until_it_is_answered() {
+    let mut harness = Harness::new(SentinelConfig::default(), 2);
+    harness.run(Duration::secs(1));
+    harness.set_info_phase(Duration::secs(4));
+    harness.node(A).alive = false;
+    assert_eq!(harness.count_infos(A, Duration::millis(2_900)), 0);
+    let repeated = harness.count_infos(A, Duration::secs(1));
+    assert!(repeated >= 8, "{repeated}");
+    harness.node(A).alive = true;
+    harness.node(A).run_id = 1;
+    assert_eq!(harness.count_infos(A, Duration::secs(9)), 1);
+    assert!(harness.logged(SentinelEvent::Reboot, A));
+}
+
+/// The replica has answered at about 2 s, so a real Sentinel repeats no INFO before 12 s.
+#[test]
+fn a_lost_first_info_is_not_repeated_after_a_recent_reply() {
+    let mut harness = Harness::new(SentinelConfig::default(), 2);
+    harness.node(B).link_down_seconds = 3;
+    harness.run(Duration::millis(500));
+    harness.set_info_phase(Duration::secs(6));
+    harness.run(Duration::millis(1_500));
+    harness.node(B).link_down_seconds = 0;
+    harness.run(Duration::secs(3));
+    harness.node(B).alive = false;
+    assert_eq!(harness.count_infos(B, Duration::secs(5)), 1);
+}
