@@ -342,7 +342,8 @@ impl Sentinel {
     }
 
     /// `sentinelFailoverDetectEnd`: the failover ends when all reachable replicas are reconfigured,
-    /// or after `failover-timeout`. The remaining replicas then get a best-effort `REPLICAOF`.
+    /// or after `failover-timeout`. The remaining replicas are then sent a best-effort `REPLICAOF`,
+    /// which the switch in the same tick discards.
     fn detect_end(&mut self, promoted: NodeId, ctx: &mut Context<'_>) {
         let promoted_down = self.index_of(InstanceId::Node(promoted));
         if promoted_down.is_some_and(|index| self.instances[index].down) {

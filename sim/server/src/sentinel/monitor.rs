@@ -29,6 +29,7 @@ impl Sentinel {
     /// `sentinelTimer`: handles the primary, its replicas and the other Sentinels in that order,
     /// then completes a finished failover.
     pub(super) fn tick(&mut self, ctx: &mut Context<'_>) {
+        let first_effect = ctx.effects.len();
         self.check_tilt(ctx);
         let primary = self.primary_index();
         if self.monitors {
@@ -43,6 +44,7 @@ impl Sentinel {
             }
         }
         if self.failover.is_ready_to_switch() {
+            discard_reconfigurations(ctx.effects, first_effect);
             self.switch_to_promoted(ctx);
         }
         let hz = HZ + ctx.chooser.below(ctx.tick_stream, "hz", HZ);
@@ -289,4 +291,14 @@ impl Sentinel {
             }
         }
     }
+}
+
+/// Removes the `REPLICAOF` transactions from `effects[first..]`. Sentinel buffers commands until
+/// its timer returns, and the switch frees the connections before that (`sentinelResetPrimary`,
+/// 8.0.1). A replica therefore never receives the command behind `+slave-reconf-sent-be`.
+fn discard_reconfigurations(effects: &mut Vec<Effect>, first: usize) {
+    let tag = SentinelRequestKind::Untracked.tag();
+    let reconfigures =
+        |effect: &mut Effect| matches!(*effect, Effect::Send(_, request) if request.tag == tag);
+    effects.extract_if(first.., reconfigures).for_each(drop);
 }

@@ -245,6 +245,10 @@ fn replicas_are_pointed_to_the_new_primary_one_at_a_time() {
     );
     harness.run(Duration::secs(4));
     assert!(harness.logged(SentinelEvent::FailoverEndTimeout, A));
+    assert!(harness.logged(SentinelEvent::ReconfSentBestEffort, NodeId(3)));
+    assert_eq!(harness.commands_to(NodeId(3)), [], "the switch discards it");
+    harness.run(Duration::secs(12));
+    assert!(harness.logged(SentinelEvent::FixReplica, NodeId(3)));
     assert_eq!(harness.commands_to(NodeId(3)), replica_of(Some(B)));
 }
 
