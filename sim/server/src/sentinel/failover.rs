@@ -321,13 +321,14 @@ impl Sentinel {
             let index = self.order[position];
             let instance = &self.instances[index];
             let (id, reconf) = (instance.id, instance.reconf);
-            if !self.needs_reconf(instance) || reconf == ReplicaReconfState::Done {
+            if !self.needs_reconf(instance) || instance.is_reconf_done() {
                 continue;
             }
             if let ReplicaReconfState::Sent(at) = reconf
                 && elapsed_exceeds(ctx.now, at, self.config.timers.replica_reconf_timeout)
             {
                 self.instances[index].reconf = ReplicaReconfState::Done;
+                self.instances[index].reconf_timed_out = true;
                 self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);
             }
             let instance = &self.instances[index];
@@ -350,7 +351,7 @@ impl Sentinel {
             return;
         }
         let mut others = self.instances.iter().filter(|each| self.needs_reconf(each));
-        let missing = others.any(|each| !each.down && each.reconf != ReplicaReconfState::Done);
+        let missing = others.any(|each| !each.down && !each.is_reconf_done());
         let late = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
         let primary = InstanceId::Node(self.primary);
         if late {
@@ -365,10 +366,8 @@ impl Sentinel {
             for index in 0..self.instances.len() {
                 let instance = &self.instances[index];
                 let id = instance.id;
-                let sent = matches!(
-                    instance.reconf,
-                    ReplicaReconfState::Sent(_) | ReplicaReconfState::Done
-                );
+                let sent = matches!(instance.reconf, ReplicaReconfState::Sent(_))
+                    || instance.is_reconf_done();
                 let due = self.needs_reconf(instance) && !sent && instance.is_connected();
                 if due && self.send_replica_of(index, Some(promoted), ctx) {
                     self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);

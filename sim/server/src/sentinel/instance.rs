@@ -106,6 +106,9 @@ pub(super) struct MonitoredInstance {
     pub(super) down: bool,
     pub(super) down_at: Option<Time>,
     pub(super) reconf: ReplicaReconfState,
+    /// The timeout has set `SRI_RECONF_DONE`, which stays set when `REPLICAOF` is sent again
+    /// (`sentinelFailoverReconfNextReplica`, 8.0.1).
+    pub(super) reconf_timed_out: bool,
     /// A peer's vote and its report on the primary.
     pub(super) vote_state: SentinelVoteState,
 }
@@ -141,6 +144,7 @@ impl MonitoredInstance {
             down: false,
             down_at: None,
             reconf: ReplicaReconfState::No,
+            reconf_timed_out: false,
             vote_state: SentinelVoteState::default(),
         }
     }
@@ -173,6 +177,11 @@ impl MonitoredInstance {
     pub(super) fn is_connected(&self) -> bool {
         self.commands != InstanceLinkState::Closed
             && (self.is_sentinel() || self.subscription != InstanceLinkState::Closed)
+    }
+
+    /// `SRI_RECONF_DONE`: the failover no longer waits for this replica.
+    pub(super) fn is_reconf_done(&self) -> bool {
+        self.reconf == ReplicaReconfState::Done || self.reconf_timed_out
     }
 
     /// Marks a connection closed and drops its pending requests.

@@ -83,7 +83,7 @@ impl Sentinel {
             ("promoted", self.failover.has_selected(instance.id)),
             ("reconf_sent", matches!(reconf, ReplicaReconfState::Sent(_))),
             ("reconf_inprog", reconf == ReplicaReconfState::InProgress),
-            ("reconf_done", reconf == ReplicaReconfState::Done),
+            ("reconf_done", instance.is_reconf_done()),
         ];
         let set = flags.into_iter().filter(|(_, set)| *set);
         MonitoredInstanceInfo {

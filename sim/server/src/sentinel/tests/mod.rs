@@ -252,6 +252,24 @@ fn replicas_are_pointed_to_the_new_primary_one_at_a_time() {
     assert_eq!(harness.commands_to(NodeId(3)), replica_of(Some(B)));
 }
 
+/// Sentinel checks the timeout only while fewer than `parallel-syncs` replicas are in progress.
+#[test]
+fn a_failover_waits_ten_seconds_for_a_replica_that_ignores_replicaof() {
+    let config = SentinelConfig {
+        parallel_syncs: 2,
+        ..SentinelConfig::default()
+    };
+    let mut harness = Harness::new(config, 3);
+    harness.run(Duration::secs(5));
+    harness.node(C).obeys = false;
+    harness.command(SentinelCommand::Failover(FailoverMode::Classic));
+    harness.run(Duration::secs(30));
+    let timeouts = harness.each(SentinelEvent::ReconfSentTimeout);
+    assert_eq!(timeouts.len(), 1);
+    assert_eq!(harness.each(SentinelEvent::SwitchPrimary), timeouts);
+    assert_eq!(harness.commands_to(C), replica_of(Some(B)));
+}
+
 #[test]
 fn a_conn_slot_identifies_its_instance() {
     let sentinels = [0, 14].map(|id| InstanceId::Sentinel(SentinelId(id)));
