@@ -245,7 +245,29 @@ fn replicas_are_pointed_to_the_new_primary_one_at_a_time() {
     );
     harness.run(Duration::secs(4));
     assert!(harness.logged(SentinelEvent::FailoverEndTimeout, A));
+    assert!(harness.logged(SentinelEvent::ReconfSentBestEffort, NodeId(3)));
+    assert_eq!(harness.commands_to(NodeId(3)), [], "the switch discards it");
+    harness.run(Duration::secs(12));
+    assert!(harness.logged(SentinelEvent::FixReplica, NodeId(3)));
     assert_eq!(harness.commands_to(NodeId(3)), replica_of(Some(B)));
+}
+
+/// Sentinel checks the timeout only while fewer than `parallel-syncs` replicas are in progress.
+#[test]
+fn a_failover_waits_ten_seconds_for_a_replica_that_ignores_replicaof() {
+    let config = SentinelConfig {
+        parallel_syncs: 2,
+        ..SentinelConfig::default()
+    };
+    let mut harness = Harness::new(config, 3);
+    harness.run(Duration::secs(5));
+    harness.node(C).obeys = false;
+    harness.command(SentinelCommand::Failover(FailoverMode::Classic));
+    harness.run(Duration::secs(30));
+    let timeouts = harness.each(SentinelEvent::ReconfSentTimeout);
+    assert_eq!(timeouts.len(), 1);
+    assert_eq!(harness.each(SentinelEvent::SwitchPrimary), timeouts);
+    assert_eq!(harness.commands_to(C), replica_of(Some(B)));
 }
 
 #[test]
@@ -409,4 +431,33 @@ fn some_releases_die_when_the_old_primary_is_gone_after_a_coordinated_failover()
         harness.run(Duration::secs(2));
         assert_eq!(harness.watcher(SentinelId(0)).alive, !dies, "{release:?}");
     }
+}
+
+#[test]
+fn a_lost_first_info_is_repeated_until_it_is_answered() {
+    let mut harness = Harness::new(SentinelConfig::default(), 2);
+    harness.run(Duration::secs(1));
+    harness.set_info_phase(Duration::secs(4));
+    harness.node(A).alive = false;
+    assert_eq!(harness.count_infos(A, Duration::millis(2_900)), 0);
+    let repeated = harness.count_infos(A, Duration::secs(1));
+    assert!(repeated >= 8, "{repeated}");
+    harness.node(A).alive = true;
+    harness.node(A).run_id = 1;
+    assert_eq!(harness.count_infos(A, Duration::secs(9)), 1);
+    assert!(harness.logged(SentinelEvent::Reboot, A));
+}
+
+/// The replica has answered at about 2 s, so a real Sentinel repeats no INFO before 12 s.
+#[test]
+fn a_lost_first_info_is_not_repeated_after_a_recent_reply() {
+    let mut harness = Harness::new(SentinelConfig::default(), 2);
+    harness.node(B).link_down_seconds = 3;
+    harness.run(Duration::millis(500));
+    harness.set_info_phase(Duration::secs(6));
+    harness.run(Duration::millis(1_500));
+    harness.node(B).link_down_seconds = 0;
+    harness.run(Duration::secs(3));
+    harness.node(B).alive = false;
+    assert_eq!(harness.count_infos(B, Duration::secs(5)), 1);
 }
