@@ -145,3 +145,26 @@ fn only_9_1_counts_the_reports_of_an_earlier_outage() {
         );
     }
 }
+
+/// The Sentinel connects to the old primary while it writes its vote, and then switches, which
+/// closes that connection before its establishment is handled.
+#[test]
+fn a_resumed_sentinel_ignores_the_events_of_connections_that_it_has_closed() {
+    let text = r#"{"name": "test",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
+        "sentinel": {"down_after": "1500ms", "failover_timeout": "5s", "config_write": "60ms"},
+        "timeline": [
+            {"at": "1s", "do": {"crash": {"node": "a", "restart_after": "6s"}}},
+            {"at": "1500ms", "do": {"pause": {"node": "sentinel/2", "lasts": "7s"}}}],
+        "phases": {"faults_until": "9s", "load_until": "11s"}}"#;
+    let plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
+    let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
+    let switches = (1..=20).filter(|seed| {
+        let mut trace = Vec::new();
+        runner.run(*seed, &mut trace);
+        let switched = said(&trace, SentinelEvent::SwitchPrimary);
+        switched.iter().any(|(by, _)| *by == SentinelId(2))
+    });
+    assert!(switches.count() > 0);
+}

@@ -249,6 +249,19 @@ fn a_max_lag_of_zero_turns_min_replicas_off() {
 }
 
 #[test]
+fn a_replica_that_loads_a_snapshot_reports_offset_one() {
+    let mut harness = resyncing("8.0.1", |config| config.snapshot_load = Duration::secs(12));
+    harness.advance(Duration::secs(5));
+    assert_eq!(link(&harness, B), LinkState::Sync);
+    let admin = harness.connect(B);
+    let info = harness.ask(admin, Command::Info);
+    assert!(
+        matches!(info, Some(Reply::Info { offset, .. }) if offset.bytes() == 1),
+        "{info:?}"
+    );
+}
+
+#[test]
 fn a_promotion_forgets_when_the_link_went_down() {
     let mut harness = Harness::new("8.0.1", 2);
     harness.kill(A);

@@ -106,6 +106,18 @@ impl SimulatedSentinel {
         !self.alive && self.down == 0
     }
 
+    /// Discards the queued inputs of a connection that Sentinel has closed
+    /// (`instanceLinkCloseConnection`, 8.0.1). They would otherwise reach the slot's next one.
+    fn discard_inputs(&mut self, closed: ConnSlot) {
+        self.inbox.retain(|input| {
+            !matches!(
+                *input,
+                Input::Connected(slot) | Input::Disconnected(slot) | Input::Reply(slot, ..)
+                    if slot == closed
+            )
+        });
+    }
+
     fn forget_process(&mut self) {
         let SimulatedSentinel {
             sentinel: _,
@@ -252,6 +264,7 @@ impl ActiveRun<'_> {
                 Effect::Dial(slot) => self.sentinel_dials(id, slot, end, sched),
                 Effect::Send(slot, request) => self.sentinel_sends(id, slot, request, end, sched),
                 Effect::Close(slot) => {
+                    self.port(id).discard_inputs(slot);
                     let conn = self.port(id).slots.get_mut(slot.0 as usize);
                     if let Some(conn) = conn.and_then(Option::take) {
                         self.state

@@ -63,6 +63,15 @@ impl Server {
         }
     }
 
+    /// Returns a primary's offset, or a replica's `slave_repl_offset`, by which Sentinel ranks it.
+    /// That is 1 without a link or a cached primary, as while it loads a snapshot.
+    fn reported_offset(&self) -> u64 {
+        match self.replication_status().link {
+            LinkState::None | LinkState::Up => self.offset,
+            LinkState::Down | LinkState::Sync => self.cached.map_or(1, |(_, offset)| offset),
+        }
+    }
+
     pub(super) fn replication_info(&self, turn: &EventLoopTurn<'_>) -> ReplicationInfo {
         let belief = self.replication_status();
         let replicas = self.replicas.iter().filter_map(|replica| {
@@ -109,7 +118,7 @@ impl Server {
         Reply::Info {
             belief: self.replication_status(),
             primary: self.primary,
-            offset: self.offset.into(),
+            offset: self.reported_offset().into(),
             link_down_seconds: self.link_down_seconds(turn),
             particulars: turn.particulars.intern(StableInfoFields {
                 run_id: self.run_id.0,
