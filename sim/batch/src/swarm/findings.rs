@@ -41,6 +41,10 @@ pub struct MinimalFaultSet {
     /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
     /// base scenario has the finding.
     pub needs: Vec<String>,
+    /// The seed of the search at which this set was found, as a decimal string. Older reports
+    /// lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_seed: Option<String>,
     /// The seed with which `scenario` reproduces the finding, as a decimal string.
     pub run_seed: String,
     /// The scenario with the injections.
@@ -101,7 +105,8 @@ pub(super) struct FaultSearchFindings(BTreeMap<FindingSignature, FindingFaultSet
 struct FindingFaultSets {
     first_seed: u64,
     runs: u64,
-    ways: BTreeMap<FaultKindSet, FaultSearchTrial>,
+    /// For each trigger set, the seed of the search that found it, and its minimal trial.
+    ways: BTreeMap<FaultKindSet, (u64, FaultSearchTrial)>,
 }
 
 impl FindingFaultSets {
@@ -191,7 +196,7 @@ impl FaultSearchFindings {
             let needs = needs(&trial);
             if known.lacks(&needs) {
                 known.ways.retain(|way, _| !needs.is_subset(way));
-                known.ways.insert(needs, trial);
+                known.ways.insert(needs, (seed, trial));
             }
         }
     }
@@ -204,11 +209,15 @@ impl FaultSearchFindings {
         let mut all: Vec<_> = self.0.iter().collect();
         all.sort_by_key(|(_, known)| known.first_seed);
         let finds = all.into_iter().map(|(same, known)| {
-            let ways = known.ways.iter().map(|(needs, trial)| MinimalFaultSet {
-                needs: needs.iter().map(|name| (*name).to_owned()).collect(),
-                run_seed: trial.seed.to_string(),
-                scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
-            });
+            let ways = known
+                .ways
+                .iter()
+                .map(|(needs, (seed, trial))| MinimalFaultSet {
+                    needs: needs.iter().map(|name| (*name).to_owned()).collect(),
+                    first_seed: Some(seed.to_string()),
+                    run_seed: trial.seed.to_string(),
+                    scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
+                });
             let mut ways: Vec<MinimalFaultSet> = ways.collect();
             ways.sort_by_key(|way| way.needs.len());
             FaultSearchFinding {
