@@ -55,8 +55,15 @@ fn each_trigger_set_reproduces_its_finding() {
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");
     assert!(finds.iter().any(|find| find.ways.len() > 1));
+    let first_seeds = |find: &FaultSearchFinding| -> Vec<u64> {
+        let seeds = find.ways.iter().map(|way| way.first_seed.as_deref());
+        (seeds.map(|seed| seed.expect("a seed").parse().expect("a number"))).collect()
+    };
+    assert!((finds.iter().map(first_seeds)).any(|seeds| seeds.iter().any(|one| *one != seeds[0])));
     for find in finds {
         assert!(!find.ways.is_empty(), "{}", find.same);
+        let possible = find.first_seed.parse().expect("a seed")..60;
+        assert!(first_seeds(&find).iter().all(|one| possible.contains(one)));
         for way in &find.ways {
             let plan = parse(&way.text(), "way.json").expect("a scenario");
             let seed = way.run_seed.parse().expect("a seed");
