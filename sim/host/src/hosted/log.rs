@@ -59,6 +59,8 @@ pub(super) enum ParsedServerLogEvent {
     SyncRequested(NodeId),
     /// The decision about that request.
     Resync(Resync),
+    /// This replica has been told where its dual-channel snapshot ends.
+    SnapshotOffsetSent(NodeId),
     /// A replica is behind while the server shuts down.
     LaggingReplica,
     /// The server cannot load a snapshot of this RDB version.
@@ -133,6 +135,13 @@ pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<ParsedSe
             .addresses
             .node(address()?)
             .map(ParsedServerLogEvent::SyncRequested);
+    }
+    // `sendCurrentOffsetToReplica` (8.0.1, replication.c:2581).
+    if let Some((_, rest)) = text.split_once("Sending to replica ")
+        && rest.contains(" RDB end offset ")
+    {
+        let replica = addresses::lookup(plan, rest.split_once(':')?.0)?;
+        return (plan.addresses.node(replica)).map(ParsedServerLogEvent::SnapshotOffsetSent);
     }
     // `rdbLoadRioWithLoadingCtx` (8.0.1, rdb.c:3011 and 3016). Before 8.1 it does not know the
     // `VALKEY` signature, and logs no version for such a snapshot.

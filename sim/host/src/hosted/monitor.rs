@@ -1,11 +1,12 @@
 //! Derives a node's trace events from its successive [`NodeStatus`]es and from its log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
     Addr, ClusterEvent, ClusterHealth, DatasetOrigin, FailoverEnd, FailoverState,
-    ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Role, ServerEvent,
+    ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Resync, Role,
+    ServerEvent,
 };
 
 use super::log::ParsedServerLogEvent;
@@ -54,6 +55,8 @@ pub(super) struct NodeStateTracker {
     failover_reason: Option<FailoverEnd>,
     in_manual_failover: bool,
     syncing_replica: Option<NodeId>,
+    /// The replicas in a dual-channel resync that have yet to send `PSYNC` on the main channel.
+    dual_channel_replicas: BTreeSet<NodeId>,
     pub(super) lagging_replicas: u32,
 }
 
@@ -82,7 +85,12 @@ impl NodeStateTracker {
                 return Some(ServerEvent::Cluster(event));
             }
             ParsedServerLogEvent::Resync(how) => {
-                let peer = plan.node_host(self.syncing_replica.take()?);
+                let replica = self.syncing_replica.take()?;
+                // The main channel is logged as a partial resync, but belongs to the full one.
+                if self.dual_channel_replicas.remove(&replica) && how == Resync::Partial {
+                    return None;
+                }
+                let peer = plan.node_host(replica);
                 return Some(ServerEvent::Resync { peer, how });
             }
             ParsedServerLogEvent::SnapshotRejected(rdb_version) => {
@@ -95,6 +103,9 @@ impl NodeStateTracker {
             }
             ParsedServerLogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
             ParsedServerLogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            ParsedServerLogEvent::SnapshotOffsetSent(replica) => {
+                self.dual_channel_replicas.insert(replica);
+            }
             ParsedServerLogEvent::LaggingReplica => self.lagging_replicas += 1,
         }
         None
@@ -278,6 +289,37 @@ fn member_events(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::hosted::log::node_event;
+
+    #[test]
+    fn a_dual_channel_resync_counts_once() {
+        let text = r#"{"name": "d", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "d.json").unwrap();
+        let asks = "Replica 192.0.2.2:6379 asks for synchronization";
+        let full = "Full resync requested by replica 192.0.2.2:6379";
+        let offset = "Sending to replica 192.0.2.2:6379 RDB end offset 0 and client-id 6";
+        let partial = "Partial resynchronization request from 192.0.2.2:6379 accepted.";
+        let mut monitor = NodeStateTracker::default();
+        let mut events = |lines: &[&str]| -> Vec<ServerEvent> {
+            (lines.iter())
+                .filter_map(|line| monitor.read(&plan, node_event(&plan, NodeId(0), line)?))
+                .collect()
+        };
+        let resync = |how| ServerEvent::Resync {
+            peer: plan.node_host(NodeId(1)),
+            how,
+        };
+        assert_eq!(
+            events(&[asks, full, asks, offset, asks, partial]),
+            [resync(Resync::NoHistory)]
+        );
+        assert_eq!(events(&[asks, partial]), [resync(Resync::Partial)]);
+        // The replica starts over without having used the main channel.
+        assert_eq!(
+            events(&[asks, offset, asks, full]),
+            [resync(Resync::NoHistory)]
+        );
+    }
 
     /// Returns the kinds of the events of a node that changes its role as its cluster recovers.
     fn recovery_events(before: Role, after: Role) -> Vec<&'static str> {
