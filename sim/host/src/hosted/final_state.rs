@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
 use rebound_sim::real::{Context, FinalNodeState, ServerError};
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
 
@@ -68,21 +69,25 @@ impl ClientSetCommandTracker {
     }
 }
 
+/// Returns whether the operator may overwrite or remove keys, which the ledger does not see.
+pub(super) fn operator_changes_keys(plan: &Plan) -> bool {
+    let removes = [
+        CommandKind::Del,
+        CommandKind::FlushAll,
+        CommandKind::PExpire,
+        CommandKind::Set,
+    ];
+    !plan.real.commands.is_empty()
+        || (plan.operators_commands()).any(|command| removes.contains(&command.kind()))
+}
+
 impl RealServerDeployment {
     /// Returns each node's final state.
     pub(super) fn inspect(
         &mut self,
         context: &mut Context<'_>,
     ) -> Result<Vec<FinalNodeState>, ServerError> {
-        let removes = [
-            CommandKind::Del,
-            CommandKind::FlushAll,
-            CommandKind::PExpire,
-            CommandKind::Set,
-        ];
-        let readable = self.plan.checks.lost_write.enabled
-            && self.plan.real.commands.is_empty()
-            && !(self.plan.operators_commands()).any(|command| removes.contains(&command.kind()));
+        let readable = self.plan.checks.lost_write.enabled && !operator_changes_keys(&self.plan);
         let keys: BTreeSet<u32> = (self.writes.keys.iter())
             .filter_map(|(key, only_set)| (readable && *only_set).then_some(*key))
             .collect();

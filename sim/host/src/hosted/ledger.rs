@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::valkey::{
-    AddressBook, Dataset, DroppedWrites, LinkState, NodeId, ReplOp, Role, WriteDuplicateStatus,
-    WriteLossCause,
+    AddressBook, Dataset, DroppedWrites, HashSlot, LinkState, NodeId, ReplOp, Role,
+    WriteDuplicateStatus, WriteId, WriteLossCause,
 };
 
-use super::status::NodeStatus;
+use super::status::{ClusterNodesLine, NodeStatus};
 
 #[derive(Copy, Clone, Debug)]
 struct WriteAtReplOffset {
@@ -46,6 +46,8 @@ struct NodeReplPosition {
     restarting: bool,
     /// True if the files of the process that died last have survived it.
     keeps_files: bool,
+    /// Its own line of `CLUSTER NODES` in the last status.
+    myself: ClusterNodesLine,
     dropped: Vec<DroppedWrites>,
 }
 
@@ -83,7 +85,17 @@ impl ReplicatedWriteTracker {
     fn data_of(&self, node: NodeId, keep: impl Fn(ReplOp) -> bool) -> Dataset {
         let account = &self.accounts[usize::from(node.0)];
         let prefix = &self.histories[account.position.history][..account.position.len];
-        let replicated = prefix.iter().map(|entry| entry.op);
+        // As in the model, a `DEL` that is no client's write deletes a key with its slot.
+        let mut deleted_at = BTreeMap::new();
+        for (index, entry) in prefix.iter().enumerate() {
+            if let ReplOp::Del(key, WriteId::NONE) = entry.op {
+                deleted_at.insert(key, index);
+            }
+        }
+        let replicated = prefix.iter().enumerate().filter_map(|(index, entry)| {
+            let deleted = entry.op.key().and_then(|key| deleted_at.get(&key));
+            deleted.is_none_or(|at| index > *at).then_some(entry.op)
+        });
         let mut data = Dataset::default();
         for op in replicated.chain(account.local_writes.iter().copied()) {
             if keep(op) {
@@ -161,6 +173,54 @@ impl ReplicatedWriteTracker {
         (account.restarting, account.keeps_files) = (true, keeps_files);
     }
 
+    /// Deletes a primary's keys in the slots that another node has taken over since its last status
+    /// (`clusterUpdateSlotsConfigWith`, 8.0.1, cluster_legacy.c:2693). Call this before `observe`.
+    pub(super) fn observe_slots(
+        &mut self,
+        at: Time,
+        node: NodeId,
+        status: &NodeStatus,
+        keys_per_tag: u32,
+    ) {
+        let Some(view) = &status.cluster else { return };
+        let Some(myself) = view.members.get(&node) else {
+            return;
+        };
+        let account = self.account(node);
+        let earlier = std::mem::replace(&mut account.myself, myself.clone());
+        // 8.0 keeps the keys of its last slots.
+        let deletes = status.belief.role == Role::Primary
+            && !account.restarting
+            && earlier.slots != myself.slots
+            && (!myself.slots.is_empty() || status.keys == 0);
+        let Some(old) = account.own_data.take_if(|_| deletes) else {
+            return;
+        };
+        let is_lost = |key: &u32| {
+            let slot = HashSlot::of_key(*key, keys_per_tag);
+            earlier.has_slot(slot)
+                && !myself.has_slot(slot)
+                && view.members.values().any(|member| member.has_slot(slot))
+        };
+        let index = account.position.history;
+        let history = &mut self.histories[index];
+        // The status follows the deletions, so no replica is presumed to have them too early.
+        let offset = history.last().map_or(0, |last| last.offset);
+        let offset = offset.max(status.offset);
+        history.extend(old.keys().filter(is_lost).map(|key| WriteAtReplOffset {
+            offset,
+            op: ReplOp::Del(key, WriteId::NONE),
+        }));
+        let len = history.len();
+        self.account(node).position.len = len;
+        let new = self.data_of(node, |_| true);
+        let how = WriteLossCause::WithSlots;
+        let dropped = DroppedWrites::between(at, how, (offset, &old), (offset, &new));
+        let account = self.account(node);
+        account.dropped.extend(dropped);
+        account.own_data = Some(new);
+    }
+
     /// Places a node by a status, which must not be of a loading server.
     pub(super) fn observe(&mut self, at: Time, node: NodeId, status: &NodeStatus) {
         let account = &self.accounts[usize::from(node.0)];
@@ -233,7 +293,7 @@ impl ReplicatedWriteTracker {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rebound_sim::valkey::WriteId;
+    use crate::hosted::status::ClusterView;
 
     const OLD: NodeId = NodeId(0);
     const NEW: NodeId = NodeId(1);
@@ -368,6 +428,59 @@ mod tests {
             LinkState::Up
         ]));
         assert!(!has_own_write(&[LinkState::Sync, LinkState::Up]));
+    }
+
+    /// The slot of key 0 and another one.
+    fn two_slots() -> [u32; 2] {
+        [0, 1].map(|key| HashSlot::of_key(key, 1).0.into())
+    }
+
+    /// Returns the ledger after `OLD`, which had `two_slots`, reports these slots for itself and for
+    /// another shard.
+    fn resharded(role: Role, own: &[u32], other: &[u32]) -> ReplicatedWriteTracker {
+        let mut ledger = replicating();
+        let line = |slots: &[u32]| ClusterNodesLine {
+            slots: slots.iter().map(|slot| (*slot, *slot)).collect(),
+            ..ClusterNodesLine::default()
+        };
+        for (own, other) in [(line(&two_slots()), line(&[])), (line(own), line(other))] {
+            let mut status = status(role, "a", 400, None);
+            status.cluster = Some(ClusterView {
+                members: [(OLD, own), (NodeId(2), other)].into(),
+                ..ClusterView::default()
+            });
+            ledger.observe_slots(Time(1), OLD, &status, 1);
+        }
+        ledger
+    }
+
+    #[test]
+    fn a_lost_slot_takes_its_writes_with_it() {
+        let [written, unused] = two_slots();
+        let mut ledger = resharded(Role::Primary, &[unused], &[written]);
+        let (kept, dropped) = writes(&mut ledger, OLD);
+        assert!(kept.is_empty() && dropped[0].has(WriteId(1)));
+        assert_eq!(dropped[0].how, WriteLossCause::WithSlots);
+        for (offset, kept) in [(399, vec![1, 2, 3]), (400, vec![])] {
+            ledger.observe(Time(2), NEW, &status(Role::Replica, "a", offset, None));
+            assert_eq!(writes(&mut ledger, NEW).0, kept);
+        }
+        // The slot may come back.
+        ledger.execute(OLD, ReplOp::Incr(0, WriteId(3)));
+        assert_eq!(writes(&mut ledger, OLD).0, [3]);
+    }
+
+    #[test]
+    fn writes_stay_unless_a_primary_deletes_their_keys() {
+        let [written, unused] = two_slots();
+        for mut ledger in [
+            resharded(Role::Primary, &[written], &[unused]),
+            resharded(Role::Primary, &[unused], &[]),
+            resharded(Role::Primary, &[], &[written, unused]),
+            resharded(Role::Replica, &[], &[written, unused]),
+        ] {
+            assert_eq!(writes(&mut ledger, OLD).0, [1, 2, 3]);
+        }
     }
 
     #[test]

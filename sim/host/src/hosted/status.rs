@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, NodeId, ReplicationStatus,
+    Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, HashSlot, NodeId, ReplicationStatus,
 };
 
 use super::addresses;
@@ -88,6 +88,10 @@ impl ClusterNodesLine {
             .iter()
             .map(|(first, last)| last + 1 - first)
             .sum()
+    }
+
+    pub(super) fn has_slot(&self, slot: HashSlot) -> bool {
+        (self.slots.iter()).any(|(first, last)| (*first..=*last).contains(&u32::from(slot.0)))
     }
 
     /// Returns how many of its slots `earlier` did not have.

@@ -16,6 +16,7 @@ use super::addresses;
 use super::clients::{DecodedReplyBatch, translate};
 
 use super::deployment::RealServerDeployment;
+use super::final_state::operator_changes_keys;
 use super::log::{self, LogLine};
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
@@ -57,6 +58,14 @@ fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerDiskOrLogEv
         }
         _ => false,
     }
+}
+
+/// Returns whether a primary that loses a slot loses its writes too. The ledger does not see keys
+/// that the operator migrates or removes first.
+fn lost_slots_lose_writes(plan: &Plan) -> bool {
+    let mut commands = plan.operators_commands();
+    !operator_changes_keys(plan)
+        && commands.all(|command| command.kind() != CommandKind::ClusterMigrateSlots)
 }
 
 impl RealServerDeployment {
@@ -438,6 +447,12 @@ impl RealServerDeployment {
     ) {
         if let InstanceId::Node(node) = self.servers[index].party {
             for status in turn.statuses.drain(..) {
+                if let Some(cluster) = &self.plan.cluster
+                    && lost_slots_lose_writes(&self.plan)
+                {
+                    self.ledger
+                        .observe_slots(context.now, node, &status, cluster.keys_per_tag);
+                }
                 self.ledger.observe(context.now, node, &status);
             }
         }
