@@ -123,8 +123,11 @@ impl<'a> RunMetricsTraceSink<'a> {
         change(&mut self.nodes[index]);
         let (name, states) = (self.nodes[index].name(), &mut self.states[index]);
         let at = at.max(self.begins);
-        // A real server is observed only between two iterations of its event loop.
-        if states.last().is_some_and(|(since, _)| *since == at) {
+        // A real server is observed only between two iterations of its event loop. It always shows
+        // the role in which it restarts, because it accepts the waiting bus connections in one
+        // iteration and reads them in the next. The model does both in the turn that ends the load.
+        let has_just_restarted = matches!(states[..], [.., (_, NOT_RUNNING), _]);
+        if !has_just_restarted && states.last().is_some_and(|(since, _)| *since == at) {
             states.pop();
         }
         if states.last().is_none_or(|(_, last)| *last != name) {

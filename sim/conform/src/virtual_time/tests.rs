@@ -171,3 +171,21 @@ fn settings_that_the_model_ignores_are_refused() {
     let why = ModelVsRealPlan::new(&plan, "9.0.3").expect_err("an obstacle");
     assert!(why.contains("maxmemory"), "{why}");
 }
+
+/// Valkey 8.0.1 and 9.1.0 are primaries for one event-loop iteration after such a load.
+#[test]
+fn a_node_that_is_demoted_as_its_load_ends_has_restarted_as_a_primary() {
+    let text = r#"{"name": "reload", "cluster": {},
+        "config": {"cluster-node-timeout": "500ms", "dataset-load": "3s"},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+        "timeline": [{"at": "1s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}}],
+        "phases": {"faults_until": "2s", "load_until": "5s"}}"#;
+    let plan = parse(text, "reload.json").expect("a scenario");
+    let plan = ModelVsRealPlan::new(&plan, "9.0.3").expect("a comparable scenario");
+    let behaviour = Behaviour::named("9.0").expect("a behaviour");
+    let run = plan.measure(&mut ScenarioRunner::new(plan.plan().clone(), behaviour), 1);
+    let has = |kind: &str| (run.values.keys()).any(|key| key.subject == "a" && key.kind == kind);
+    assert!(has("not running > primary"));
+    assert!(has("primary > replica, link down"));
+    assert!(!has("not running > replica, link down"));
+}
