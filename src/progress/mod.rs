@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use indicatif::ProgressBar;
 use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
 use rebound_batch::compare::{CompareProgress, CompareResult};
-use rebound_batch::swarm::FaultSearchResult;
+use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_until_failure};
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
     ProgressListener, RegressionCheckOptions, ShrinkOptions, ShrinkProgress, ShrinkReport,
@@ -34,11 +34,14 @@ pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failur
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
-pub fn swarm(options: &FaultSearchOptions, out: &Output) -> Result<FaultSearchResult, Failure> {
+pub fn swarm(
+    options: &FaultSearchOptions,
+    out: &Output,
+) -> Result<(FaultSearchResult, Option<FaultSearchFailure>), Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(rebound_batch::swarm(options, &mut observer)?)
+    Ok(swarm_until_failure(options, &mut observer))
 }
 
 /// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::swarm::{
-    CoverageReport, FaultSearchFinding, FaultSearchReport, FaultSearchStrategy, MinimalFaultSet,
+    CoverageReport, FaultSearchFailure, FaultSearchFinding, FaultSearchReport, FaultSearchStrategy,
+    MinimalFaultSet,
 };
 use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
 use rebound_sim::scenario::{scenario_arguments, shell_path};
@@ -15,7 +16,7 @@ use super::Arguments;
 use super::finished::FinishedSweep;
 use super::text::summary;
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::text::format::server_options;
 use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
@@ -59,7 +60,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
         max_time: arguments.max_time,
     };
-    let result = progress::swarm(&options, out)?;
+    let (result, failure) = progress::swarm(&options, out)?;
     let report = &result.report;
     if let Some(folder) = &swarm.keep {
         save_finds(&report.finds, folder)?;
@@ -72,9 +73,39 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
     let finished = FinishedSweep::new(&sweep, &report.sweep, Some(&result.progress), &earlier);
-    out.report(report, |out| text(out, arguments, &finished, report))?;
-    out.flush()?;
-    Ok(finished.exit(&arguments.since))
+    let printed = if failure.is_some() && report.sweep.seeds.done == 0 {
+        Ok(())
+    } else {
+        out.report(report, |out| text(out, arguments, &finished, report))
+            .and_then(|()| out.flush())
+    };
+    match failure {
+        Some(failure) => Err(save_failure(failure, swarm.keep.as_deref(), &finished)),
+        None => printed.map(|()| finished.exit(&arguments.since)),
+    }
+}
+
+/// Saves the scenario of a failed run in `folder`, prints the command that repeats the run, and
+/// returns its error.
+fn save_failure(
+    run: FaultSearchFailure,
+    folder: Option<&Path>,
+    finished: &FinishedSweep<'_>,
+) -> Failure {
+    let seed = run.run_seed;
+    let hint = match folder.map(|folder| folder.join("failed-run.json")) {
+        None => format!("a run with seed {seed} failed; --keep saves its scenario"),
+        Some(path) => match files::write(&path, run.scenario.as_bytes()) {
+            Ok(()) => format!(
+                "a run failed; repeat it with: rebound run {} --seed {seed}{}",
+                shell_path(&path.to_string_lossy()),
+                server_options(finished.behaviour)
+            ),
+            Err(error) => format!("a run with seed {seed} failed and was not saved: {error}"),
+        },
+    };
+    print_message(&hint);
+    run.error.into()
 }
 
 fn save_finds(finds: &[FaultSearchFinding], folder: &Path) -> Result<(), Failure> {

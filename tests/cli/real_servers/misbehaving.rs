@@ -90,6 +90,25 @@ fn a_server_that_spins_is_stopped() {
 }
 
 #[test]
+fn a_search_keeps_the_scenario_of_a_failed_run() {
+    let workspace = Workspace::new();
+    let server = fake(&workspace, "exit", "-rdynamic");
+    let search = "sweep handover-slow --swarm --seeds 7..9 --keep finds";
+    for (command, expected) in [
+        (search, "rebound run finds/failed-run.json --seed 7"),
+        ("run finds/failed-run.json --seed 7", "exited with code 3"),
+    ] {
+        let output = workspace.run(command, &server);
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(
+            stderr.contains("moon phase") && stderr.contains(expected),
+            "{stderr}"
+        );
+    }
+}
+
+#[test]
 fn a_call_that_is_not_simulated_is_named() {
     assert!(refusal_of("exec", "-rdynamic").contains("system call execve"));
 }

@@ -4,6 +4,7 @@
 //! promotes a replica causes two primaries, but so does one broken connection.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::path::PathBuf;
 
 use rebound_sim::results::FindingSignature;
@@ -82,6 +83,33 @@ impl MinimalFaultSet {
     /// Returns the scenario as the text of a file.
     pub fn text(&self) -> String {
         shrink::text(&self.scenario)
+    }
+}
+
+/// A run that ended a search with an error, for example because a real server hung.
+#[derive(Debug)]
+pub struct FaultSearchFailure {
+    /// The run's error.
+    pub error: Error,
+    /// The seed with which `scenario` repeats the run.
+    pub run_seed: u64,
+    /// The scenario with all of the run's injections, as the text of a file.
+    pub scenario: String,
+}
+
+impl FaultSearchFailure {
+    pub(super) fn new(
+        error: Error,
+        trial: &FaultSearchTrial,
+        options: &FaultSearchOptions,
+        fuzzer: &Fuzzer,
+    ) -> FaultSearchFailure {
+        let scenario = annotate(fuzzer.scenario(trial), "an error", trial.seed, options);
+        FaultSearchFailure {
+            error,
+            run_seed: trial.seed,
+            scenario: shrink::text(&scenario),
+        }
     }
 }
 
@@ -234,12 +262,12 @@ impl FaultSearchFindings {
 /// Adds the search's behaviour, a description and the source to a scenario.
 fn annotate(
     mut scenario: Value,
-    same: &FindingSignature,
+    outcome: impl Display,
     seed: u64,
     options: &FaultSearchOptions,
 ) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
-    scenario["description"] = json!(format!("With --seed {seed} it shows {same}."));
+    scenario["description"] = json!(format!("With --seed {seed} it shows {outcome}."));
     scenario["source"] = json!(format!(
         "Found by rebound sweep --swarm in {origin}, under {behaviour}."
     ));

@@ -21,7 +21,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use coverage::{CoverageReport, UncoveredEvents};
-pub use findings::{FaultSearchFinding, MinimalFaultSet};
+pub use findings::{FaultSearchFailure, FaultSearchFinding, MinimalFaultSet};
 pub use fuzzer::FaultSearchStrategy;
 
 use crate::error::Error;
@@ -99,11 +99,20 @@ pub struct FaultSearchResult {
 /// Runs a fault search. The first run with each kind of finding is repeated in a fresh world.
 ///
 /// # Errors
-/// If a run is not deterministic, or the model panics.
+/// If a run is not deterministic, the model panics, or a real server cannot continue.
 pub fn swarm(
     options: &FaultSearchOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<FaultSearchResult, Error> {
+    let (result, failure) = swarm_until_failure(options, observer);
+    failure.map_or(Ok(result), |failure| Err(failure.error))
+}
+
+/// Like [`swarm`], but if a run fails, returns that run with the result of the seeds before it.
+pub fn swarm_until_failure(
+    options: &FaultSearchOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> (FaultSearchResult, Option<FaultSearchFailure>) {
     let mut fuzzer = Fuzzer::new(
         &options.plan,
         options.behaviour,
@@ -123,6 +132,7 @@ pub fn swarm(
         stopped: false,
     };
     let mut finds = FaultSearchFindings::default();
+    let mut failure = None;
     while !collector.stopped
         && !collector.is_covered(options)
         && let Some(round) = fuzzer.round()
@@ -133,7 +143,12 @@ pub fn swarm(
             Ok::<_, Error>((finds.examine(&fuzzer, *seed, &executed, stop)?, executed))
         };
         let work = |(): &mut (), job, stop: &_| run(job, stop).into();
-        pool.run(&round, || (), work, &mut collector)?;
+        if let Err(error) = pool.run(&round, || (), work, &mut collector) {
+            // The pool has delivered exactly the results before the first job that failed.
+            let (_, trial) = &round[collector.round.len()];
+            failure = Some(FaultSearchFailure::new(error, trial, options, &fuzzer));
+            collector.stopped = true;
+        }
         for ((seed, _), (examined, executed)) in
             round.iter().zip(std::mem::take(&mut collector.round))
         {
@@ -143,11 +158,12 @@ pub fn swarm(
             }
         }
     }
-    Ok(FaultSearchResult {
+    let result = FaultSearchResult {
         report: collector.report(options, &fuzzer, &finds),
         progress: collector.progress,
         complete: !collector.stopped,
-    })
+    };
+    (result, failure)
 }
 
 /// The collector of a running search.
