@@ -171,3 +171,17 @@ fn settings_that_the_model_ignores_are_refused() {
     let why = ModelVsRealPlan::new(&plan, "9.0.3").expect_err("an obstacle");
     assert!(why.contains("maxmemory"), "{why}");
 }
+
+#[test]
+fn the_monitor_event_is_not_measured() {
+    let text = r#"{"name": "s", "nodes": [{"name": "a"}], "sentinel": {"count": 1},
+        "timeline": [{"at": "1s", "do": {"command": {"node": "sentinel/0",
+            "run": ["SENTINEL REMOVE mymaster", "SENTINEL MONITOR mymaster a 6379 1"]}}}],
+        "phases": {"load_until": "2s"}}"#;
+    let plan = parse(text, "s.json").expect("a scenario");
+    let plan = ModelVsRealPlan::new(&plan, "9.0.3").expect("a comparable scenario");
+    let behaviour = Behaviour::named("9.1").expect("a behaviour");
+    let run = plan.measure(&mut ScenarioRunner::new(plan.plan().clone(), behaviour), 1);
+    let has = |kind: &str| run.values.keys().any(|key| key.kind == kind);
+    assert!(has("-monitor") && !has("+monitor"));
+}
