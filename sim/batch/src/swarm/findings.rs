@@ -88,6 +88,7 @@ impl MinimalFaultSet {
 
 /// A run that ended a search with an error, for example because a real server hung.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct FaultSearchFailure {
     /// The run's error.
     pub error: Error,
