@@ -107,7 +107,7 @@ impl SimulatedSentinel {
     }
 
     /// Discards the queued inputs of a connection that Sentinel has closed
-    /// (`instanceLinkCloseConnection`, 8.0.1). They would otherwise reach the slot's next one.
+    /// (`instanceLinkCloseConnection`, 8.0.1). The next connection in its slot would get them.
     fn discard_inputs(&mut self, closed: ConnSlot) {
         self.inbox.retain(|input| {
             !matches!(
