@@ -186,6 +186,7 @@ fn is_handshake(command: Command) -> bool {
             | Command::ReplConfAddress(_)
             | Command::ReplConfCapa
             | Command::ReplConfVersion
+            | Command::ReplConfRdbVersion(_)
             | Command::ReplConfCapaDualChannel
             | Command::ReplNewline
     )

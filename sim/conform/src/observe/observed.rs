@@ -268,7 +268,7 @@ fn handshake_step(command: Command) -> Option<&'static str> {
         Some("REPLCONF address")
     } else if command == Command::ReplConfCapa {
         Some("REPLCONF capa")
-    } else if command == Command::ReplConfVersion {
+    } else if let Command::ReplConfVersion | Command::ReplConfRdbVersion(_) = command {
         Some("REPLCONF version")
     } else if let Command::Psync { failover, .. } = command {
         Some(if failover { "PSYNC FAILOVER" } else { "PSYNC" })

@@ -61,7 +61,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
             format!("REPLCONF listening-port {port}")
         }
         Command::ReplConfCapa => "REPLCONF capa eof capa psync2".to_owned(),
-        Command::ReplConfVersion => "REPLCONF version".to_owned(),
+        Command::ReplConfVersion | Command::ReplConfRdbVersion(_) => "REPLCONF version".to_owned(),
         Command::ReplConfCapaDualChannel => {
             "REPLCONF capa eof capa psync2 capa dual-channel".to_owned()
         }

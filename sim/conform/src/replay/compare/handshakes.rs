@@ -177,7 +177,7 @@ fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String>
     }
     let text = if command == Command::ReplConfCapa {
         "REPLCONF capa eof capa psync2"
-    } else if command == Command::ReplConfVersion {
+    } else if let Command::ReplConfVersion | Command::ReplConfRdbVersion(_) = command {
         "REPLCONF version"
     } else {
         command.kind().name()

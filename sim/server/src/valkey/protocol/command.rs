@@ -95,7 +95,8 @@ pub enum Command {
     ReplConfAddress(Addr),
     /// `REPLCONF capa eof capa psync2`
     ReplConfCapa,
-    /// `REPLCONF version` (8.0 and later)
+    /// `REPLCONF version` with a version that the primary does not recognize. Replicas send
+    /// [`Command::ReplConfRdbVersion`].
     ReplConfVersion,
     /// `REPLCONF ACK offset`; never answered.
     ReplConfAck(ReplOffset),
@@ -193,6 +194,9 @@ pub enum Command {
     Module(CommandKind, ExternalRequestId),
     /// The empty line with which a loading replica keeps its link alive.
     ReplNewline,
+    /// `REPLCONF version version` (8.0 and later). The argument is the RDB version of the sender's
+    /// release, which is all that a primary derives from it.
+    ReplConfRdbVersion(u8),
 }
 
 hashed!(enum Command {
@@ -266,6 +270,7 @@ hashed!(enum Command {
     Sentinel(query),
     Module(kind, call),
     ReplNewline,
+    ReplConfRdbVersion(version),
 });
 
 /// The kind, keys and write of a command, in a form common to all variants.
@@ -352,6 +357,7 @@ impl Command {
             | Command::ReplConfCapa
             | Command::ReplConfCapaDualChannel
             | Command::ReplConfVersion
+            | Command::ReplConfRdbVersion(_)
             | Command::ReplNewline
             | Command::ReplConfAck(_) => CommandParts::of(Kind::ReplConf),
             Command::Psync { .. } => CommandParts::of(Kind::Psync),

@@ -47,7 +47,6 @@ impl Server {
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
-            Command::ReplConfVersion => Some(self.replconf_version(slot, tag, turn)),
             Command::ReplNewline => return self.replica_sent_newline(slot, turn),
             Command::ClusterSyncSlots(subcommand) => {
                 self.sync_slots_command(slot, subcommand, turn)
@@ -89,6 +88,8 @@ impl Server {
             | Command::ReplicaOf(_)
             | Command::ReplConfAddress(_)
             | Command::ReplConfCapa
+            | Command::ReplConfVersion
+            | Command::ReplConfRdbVersion(_)
             | Command::Asking
             | Command::ClusterSlots
             | Command::ClusterNodes
@@ -269,6 +270,11 @@ impl Server {
             }
             Command::ReplConfCapaDualChannel => {
                 self.clients[slot.0 as usize].dual_channel = true;
+                Reply::Ok
+            }
+            Command::ReplConfRdbVersion(version) => {
+                self.clients[slot.0 as usize].has_same_rdb_version =
+                    version == turn.behaviour.base.rdb_version();
                 Reply::Ok
             }
             // `authCommand` (8.0.1, acl.c)

@@ -3,12 +3,11 @@
 
 use super::blocked::RoleChange;
 use super::download::HeaderWait;
-use super::sync::version_tag;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
     Addr, Command, ErrorKind, FailoverEnd, FailoverState, HandOverDualChannelRule, InjectedDefect,
     LinkState, Message, PromotionRetryRule, RdbDownloadMode, ReplId, ReplOffset, ReplOp,
-    ReplStreamEntry, Reply, Request, SnapshotId,
+    ReplStreamEntry, Reply, SnapshotId,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -400,12 +399,8 @@ impl Server {
                 self.send_primary(capa, turn);
                 if turn.behaviour.replconf_version {
                     outstanding += 1;
-                    let request = Message::Request(Request {
-                        tag: version_tag(turn.behaviour.base),
-                        command: Command::ReplConfVersion,
-                    });
-                    turn.effects
-                        .push(Effect::LinkSend(self.link.number, request));
+                    let version = turn.behaviour.base.rdb_version();
+                    self.send_primary(Command::ReplConfRdbVersion(version), turn);
                 }
                 self.link.repl_state = ReplState::ReceiveCapa(outstanding);
             }

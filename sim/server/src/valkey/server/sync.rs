@@ -4,29 +4,11 @@ use super::loading::LOADED_BETWEEN_EVENTS;
 use super::replicas::{Replica, ReplicaState, SnapshotFormat, SnapshotTarget};
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    BaseVersion, Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message,
-    PromotionCheck, PromotionRetryRule, ReplId, Reply, RequestTag, Resync, ServerEvent,
+    Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message, PromotionCheck,
+    PromotionRetryRule, ReplId, Reply, RequestTag, Resync, ServerEvent,
 };
 
-/// Returns the tag of `REPLCONF version`. The command has no argument in the model, so its tag
-/// carries the sender's RDB version.
-pub(super) fn version_tag(sender: BaseVersion) -> RequestTag {
-    RequestTag::own(u32::from(sender.rdb_version()))
-}
-
 impl Server {
-    /// `REPLCONF version`
-    pub(super) fn replconf_version(
-        &mut self,
-        slot: ConnSlot,
-        tag: RequestTag,
-        turn: &EventLoopTurn<'_>,
-    ) -> Reply {
-        let is_same = tag == version_tag(turn.behaviour.base);
-        self.clients[slot.0 as usize].has_same_rdb_version = is_same;
-        Reply::Ok
-    }
-
     /// Returns the format of a replica's snapshot. Without `repl-diskless-sync`, a primary ignores
     /// the dual-channel capability (`replconfCommand`, 8.0.1, replication.c:1310).
     fn snapshot_format(&self, slot: ConnSlot, turn: &EventLoopTurn<'_>) -> SnapshotFormat {

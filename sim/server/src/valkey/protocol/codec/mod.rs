@@ -762,6 +762,7 @@ pub fn print(
         | Command::ReplConfAddress(_)
         | Command::ReplConfCapa
         | Command::ReplConfVersion
+        | Command::ReplConfRdbVersion(_)
         | Command::ReplConfAck(_)
         | Command::ReplNewline
         | Command::ClusterSyncSlots(_)
