@@ -258,8 +258,7 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     /// Records an event for all Sentinels together, because their leader is random.
     fn sentinel_event(&mut self, at: Time, what: SentinelEvent, about: InstanceId) {
-        // The host skips `+monitor`, because a real Sentinel also logs it at every start.
-        if what.is_process_event() || what == SentinelEvent::Monitor {
+        if !what.is_observable() {
             return;
         }
         let has_subject = !what.is_refusal() && what != SentinelEvent::NewEpoch;

@@ -107,12 +107,15 @@ impl SentinelEvent {
         self as u8 >= SentinelEvent::Stopped as u8 && self as u8 <= SentinelEvent::HostUp as u8
     }
 
-    /// Returns the events that Sentinel logs and publishes, except for `+monitor`, which a real
-    /// Sentinel also logs at every start.
+    /// Returns whether Rebound reads this event from a real Sentinel's output or replies. It skips
+    /// `+monitor`, which a real Sentinel also logs at every start.
+    pub const fn is_observable(self) -> bool {
+        !self.is_process_event() && !matches!(self, SentinelEvent::Monitor)
+    }
+
+    /// Returns the [observable](Self::is_observable) events that Sentinel logs and publishes.
     pub fn events() -> impl Iterator<Item = SentinelEvent> {
-        let logged = |event: &SentinelEvent| {
-            !event.is_refusal() && !event.is_process_event() && *event != SentinelEvent::Monitor
-        };
+        let logged = |event: &SentinelEvent| event.is_observable() && !event.is_refusal();
         SentinelEvent::ALL.iter().copied().filter(logged)
     }
 }
