@@ -32,8 +32,8 @@ pub(super) enum TimelineStepProblem {
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
     Rejected(NodeId, Command, Reply),
-    /// A real server's reply was the error at this index of the tracker's list.
-    RawError(InstanceId, usize),
+    /// A real server or Sentinel replied with the error at this index of `error_replies`.
+    ErrorReply(InstanceId, usize),
     Refused(SentinelId, SentinelEvent),
     Unanswered(NodeId, Command),
     Died(InstanceId),
@@ -90,7 +90,7 @@ pub(super) struct TimelineStepTracker {
     /// By node. A dead node has no role.
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
-    raw_errors: Vec<String>,
+    error_replies: Vec<String>,
     /// The steps that have sent commands to Sentinels, in order.
     sentinel_steps: Vec<(SentinelId, usize)>,
 }
@@ -106,7 +106,7 @@ impl TimelineStepTracker {
             operations: Vec::new(),
             roles: vec![None; plan.nodes.len()],
             dead_sentinels: Vec::new(),
-            raw_errors: Vec::new(),
+            error_replies: Vec::new(),
             sentinel_steps: Vec::new(),
         }
     }
@@ -117,7 +117,7 @@ impl TimelineStepTracker {
         self.operations.clear();
         self.roles.fill(None);
         self.dead_sentinels.clear();
-        self.raw_errors.clear();
+        self.error_replies.clear();
         self.sentinel_steps.clear();
     }
 
@@ -309,8 +309,8 @@ impl TimelineStepTracker {
             if let TimelineAction::Send(by, commands) = &item.action
                 && commands.contains(&reply.command)
             {
-                let problem = TimelineStepProblem::RawError(*by, self.raw_errors.len());
-                self.raw_errors.push(error.clone());
+                let problem = TimelineStepProblem::ErrorReply(*by, self.error_replies.len());
+                self.error_replies.push(error.clone());
                 self.fail(step, StepOutcome::Rejected, problem);
             }
         }
@@ -339,8 +339,8 @@ impl TimelineStepTracker {
         };
         self.operations.retain(|it| it.step != step);
         let process = InstanceId::Sentinel(sentinel);
-        let problem = TimelineStepProblem::RawError(process, self.raw_errors.len());
-        self.raw_errors.push(error);
+        let problem = TimelineStepProblem::ErrorReply(process, self.error_replies.len());
+        self.error_replies.push(error);
         self.fail(step, StepOutcome::Rejected, problem);
     }
 
@@ -429,8 +429,8 @@ impl TimelineStepTracker {
         let report = |(index, (outcome, problem)): (usize, &TimelineStepStatus)| {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
             report.may_fail = self.plan.timeline[index].may_fail;
-            report.reason =
-                problem.map(|problem| text::problem(&self.plan, index, problem, &self.raw_errors));
+            report.reason = problem
+                .map(|problem| text::problem(&self.plan, index, problem, &self.error_replies));
             report
         };
         self.statuses.iter().enumerate().map(report).collect()

@@ -145,18 +145,18 @@ fn command(plan: &Plan, command: Command) -> String {
 
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
 ///
-/// `raw_errors` holds the texts that [`TimelineStepProblem::RawError`] refers to.
+/// `error_replies` holds the texts that [`TimelineStepProblem::ErrorReply`] refers to.
 pub(super) fn problem(
     plan: &Plan,
     index: usize,
     problem: TimelineStepProblem,
-    raw_errors: &[String],
+    error_replies: &[String],
 ) -> String {
     let names = plan.names();
     let process = |process| names.party(process);
     match problem {
-        TimelineStepProblem::RawError(by, error) => {
-            let error = raw_errors[error].trim_end_matches('.');
+        TimelineStepProblem::ErrorReply(by, error) => {
+            let error = error_replies[error].trim_end_matches('.');
             format!("{} answered \"{error}\".", process(by))
         }
         TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
