@@ -328,6 +328,42 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     rule("SETSLOT postponed", "pause postpones SETSLOT", |b| {
         yes_or_no(b.cluster.replicates_setslot)
     }),
+    rule("new shard saved", "new shard saves nodes.conf", |b| {
+        yes_or_no(b.cluster.saves_new_shard)
+    }),
+    rule("sub-replica moves", "sub-replica moves", |b| {
+        either(
+            b.cluster.sub_replica_waits_for_claim,
+            "at a claim",
+            "at once",
+        )
+    }),
+    rule("successor", "successor recognized", |b| {
+        either(b.cluster.successor_by_shard, "by shard", "by slots")
+    }),
+    rule("last slots: keys", "keys of last slots", |b| {
+        either(b.cluster.keeps_keys_of_last_slots, "kept", "deleted")
+    }),
+    rule("restarted: foreign keys", "foreign keys on restart", |b| {
+        either(b.cluster.deletes_foreign_keys_at_startup, "deleted", "kept")
+    }),
+    rule("REPLICATE reconnects", "REPLICATE always reconnects", |b| {
+        yes_or_no(b.cluster.replicate_always_reconnects)
+    }),
+    rule("REPLICATE broadcast", "REPLICATE is broadcast", |b| {
+        yes_or_no(b.cluster.broadcasts_replicate)
+    }),
+    rule(
+        "replica migration broadcast",
+        "replica migration broadcast",
+        |b| yes_or_no(b.cluster.broadcasts_replica_migration),
+    ),
+    rule("MEET checks support", "MEET checks peer's support", |b| {
+        yes_or_no(b.cluster.checks_multi_meet)
+    }),
+    rule("SHUTDOWN FAILOVER", "SHUTDOWN FAILOVER", |b| {
+        yes_or_no(b.cluster.shutdown_failover)
+    }),
 ];
 
 /// The footnotes of [`CLUSTER`].

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::command::Shutdown;
-use crate::valkey::{BaseVersion, Behaviour};
+use crate::valkey::Behaviour;
 
 impl Shutdown {
     /// The names of the options, in the order of [`flags`](Self::flags).
@@ -45,7 +45,7 @@ impl Shutdown {
     /// and `FAILOVER` and `SAFE` in 9.0 (`shutdown_on_sig_enum`, 9.1.2, config.c:104).
     pub(crate) fn exists_in(self, behaviour: &Behaviour) -> bool {
         (behaviour.redis.shutdown_waits || !(self.now || self.force))
-            && (behaviour.base >= BaseVersion::V9_0 || !(self.failover || self.safe))
+            && (behaviour.cluster.shutdown_failover || !(self.failover || self.safe))
     }
 }
 

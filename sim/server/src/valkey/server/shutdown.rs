@@ -8,7 +8,7 @@ use super::replicas::Replica;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    BaseVersion, ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply, RequestTag,
+    ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply, RequestTag,
     RoleChangeUnblockRule, ServerEvent, Shutdown,
 };
 use rebound_engine::Time;
@@ -203,28 +203,8 @@ impl Server {
         replica: NodeId,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        if replica == self.node && has_failover(turn.behaviour.base) {
+        if replica == self.node && turn.behaviour.cluster.shutdown_failover {
             self.cluster_failover_command(ClusterFailover::Force, turn);
         }
-    }
-}
-
-/// `SHUTDOWN FAILOVER` is new in 9.0 (PR 1091, PR 2292).
-fn has_failover(base: BaseVersion) -> bool {
-    match base {
-        BaseVersion::V6_2_7
-        | BaseVersion::V6_2
-        | BaseVersion::V7_0
-        | BaseVersion::V7_2_7
-        | BaseVersion::V8_0_0Rc1
-        | BaseVersion::V8_0_1
-        | BaseVersion::V8_0_9
-        | BaseVersion::V8_1_1
-        | BaseVersion::V8_1
-        | BaseVersion::Redis7_4
-        | BaseVersion::Redis8_0
-        | BaseVersion::Redis8_6
-        | BaseVersion::Redis8_8 => false,
-        BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2 => true,
     }
 }

@@ -1,6 +1,6 @@
 //! Version differences in cluster mode, as data.
 //!
-//! All of them are in `cluster_legacy.c`. Each field names the pull request that introduced it.
+//! Most of them are in `cluster_legacy.c`. Each field names its pull request or its source.
 
 /// The delay between the failure of a primary and its replica's request for votes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -204,6 +204,38 @@ pub struct ClusterRules {
     /// `CLUSTER SETSLOT` has the flag `MAY_REPLICATE`, so a write pause postpones it
     /// (`processCommand`, 8.0.1; commands/cluster-setslot.json).
     pub replicates_setslot: bool,
+    /// A node saves `nodes.conf` when it joins another shard. Versions before 7.2 have no shard IDs
+    /// (`updateShardId`, 7.2.7, cluster.c:960).
+    pub saves_new_shard: bool,
+    /// A replica of a replica changes primary only at a new slot claim
+    /// (`clusterUpdateSlotsConfigWith`, 7.2.7, cluster.c:2489). Valkey 8.0 does so as soon as a
+    /// peer changes primary (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3380).
+    pub sub_replica_waits_for_claim: bool,
+    /// The successor of a primary that loses its last slots is a node of its shard. Before Valkey
+    /// 8.0, it is a node that claims exactly those slots (`clusterUpdateSlotsConfigWith`, 7.2.7,
+    /// cluster.c:2470).
+    pub successor_by_shard: bool,
+    /// A primary that loses its last slots and remains a primary keeps their keys (8.0 only;
+    /// compare `clusterUpdateSlotsConfigWith`, 8.1.1, cluster_legacy.c:2787).
+    pub keeps_keys_of_last_slots: bool,
+    /// A restarted primary deletes the keys of other nodes' slots (`verifyClusterConfigWithData`,
+    /// 8.0.1, cluster_legacy.c:5396; measured with Redis 8.6.2).
+    pub deletes_foreign_keys_at_startup: bool,
+    /// `CLUSTER REPLICATE` reconnects even to the current primary (compare `clusterCommandSpecial`,
+    /// 8.0.1, cluster_legacy.c:6656).
+    pub replicate_always_reconnects: bool,
+    /// A node broadcasts its new primary after `CLUSTER REPLICATE` (`clusterCommandSpecial`, 8.0.1,
+    /// cluster_legacy.c:6666; measured with Redis 8.6.2).
+    pub broadcasts_replicate: bool,
+    /// A replica broadcasts its migration to an orphaned primary (`clusterHandleReplicaMigration`,
+    /// 9.1.2, cluster_legacy.c:5951).
+    pub broadcasts_replica_migration: bool,
+    /// A node repeats a MEET only to peers that announce support for that (`nodeSupportsMultiMeet`,
+    /// 9.1.2, cluster_legacy.c:6093).
+    pub checks_multi_meet: bool,
+    /// `SHUTDOWN` accepts `FAILOVER` and `SAFE`, and a replica obeys the takeover request of a
+    /// primary that shuts down (PR 1091, PR 2292).
+    pub shutdown_failover: bool,
 }
 
 impl ClusterRules {
@@ -218,6 +250,7 @@ impl ClusterRules {
         forgotten_by_all: false,
         empty_primaries_report: true,
         sole_primary_marks_fail: false,
+        saves_new_shard: false,
         ..ClusterRules::V7_2
     };
 
@@ -230,6 +263,11 @@ impl ClusterRules {
         unsubscribes_on_leaving_shard: false,
         empty_shards_fail_over: false,
         replicates_setslot: false,
+        sub_replica_waits_for_claim: true,
+        successor_by_shard: false,
+        keeps_keys_of_last_slots: false,
+        deletes_foreign_keys_at_startup: false,
+        broadcasts_replicate: false,
         ..ClusterRules::V8_0_RC1
     };
 
@@ -245,12 +283,15 @@ impl ClusterRules {
     /// Redis 8.6 and later (measured with 8.6.2 and 8.8.0).
     pub(crate) const REDIS_8_6: ClusterRules = ClusterRules {
         news: RoleBroadcastTiming::AtOnce,
+        deletes_foreign_keys_at_startup: true,
+        broadcasts_replicate: true,
         ..ClusterRules::REDIS_7_4
     };
 
     /// 8.0.0-rc1.
     pub(crate) const V8_0_RC1: ClusterRules = ClusterRules {
         keeps_old_place: true,
+        replicate_always_reconnects: true,
         ..ClusterRules::V8_0_1
     };
 
@@ -301,6 +342,16 @@ impl ClusterRules {
         empty_primaries_report: false,
         sole_primary_marks_fail: true,
         replicates_setslot: true,
+        saves_new_shard: true,
+        sub_replica_waits_for_claim: false,
+        successor_by_shard: true,
+        keeps_keys_of_last_slots: true,
+        deletes_foreign_keys_at_startup: true,
+        replicate_always_reconnects: false,
+        broadcasts_replicate: true,
+        broadcasts_replica_migration: false,
+        checks_multi_meet: false,
+        shutdown_failover: false,
     };
 
     /// 8.0.5 and later.
@@ -323,6 +374,7 @@ impl ClusterRules {
         fail_checked_at_pfail: true,
         failure_reports: FailureReportCountRule::OfVoters,
         news: RoleBroadcastTiming::AtOnce,
+        keeps_keys_of_last_slots: false,
         ..ClusterRules::V8_0_9
     };
 
@@ -344,6 +396,9 @@ impl ClusterRules {
         news: RoleBroadcastTiming::AlsoOfSubReplicas,
         slots_by_old_primary: true,
         atomic_slot_migration: true,
+        broadcasts_replica_migration: true,
+        checks_multi_meet: true,
+        shutdown_failover: true,
         ..ClusterRules::V8_1
     };
 

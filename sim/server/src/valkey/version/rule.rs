@@ -99,6 +99,16 @@ rules! {
     cluster.empty_primaries_report;
     cluster.sole_primary_marks_fail;
     cluster.replicates_setslot;
+    cluster.saves_new_shard;
+    cluster.sub_replica_waits_for_claim;
+    cluster.successor_by_shard;
+    cluster.keeps_keys_of_last_slots;
+    cluster.deletes_foreign_keys_at_startup;
+    cluster.replicate_always_reconnects;
+    cluster.broadcasts_replicate;
+    cluster.broadcasts_replica_migration;
+    cluster.checks_multi_meet;
+    cluster.shutdown_failover;
 }
 
 impl BehaviourRuleAccessor {

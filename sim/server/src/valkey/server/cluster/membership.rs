@@ -5,9 +5,7 @@ use super::node::{ClusterNode, NodeFailureFlag};
 use super::packet::Packet;
 use super::ping::{PongRecipients, seconds};
 use super::{BusDirection, Cluster};
-use crate::valkey::{
-    BaseVersion, BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply,
-};
+use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply};
 use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A peer's status in the node table.
@@ -160,7 +158,7 @@ impl Cluster {
         let node = self.node(peer);
         let waits = |since: Time| now.since(since) > handshake_timeout;
         if turn.behaviour.cluster.greets_again
-            && (node.multi_meet || turn.behaviour.base < BaseVersion::V9_0)
+            && (node.multi_meet || !turn.behaviour.cluster.checks_multi_meet)
             && self.is_connected(peer)
             && !node.has_inbound_link
             && waits(node.inbound_freed_at)
@@ -275,10 +273,10 @@ impl Cluster {
         if self.myself().is_primary() && (self.myself().slots > 0 || has_keys) {
             return Err(ErrorKind::ReplicateNotEmpty);
         }
-        let base = turn.behaviour.base;
-        if self.myself().replicaof != Some(primary) || base < BaseVersion::V8_0_1 {
+        let rules = &turn.behaviour.cluster;
+        if self.myself().replicaof != Some(primary) || rules.replicate_always_reconnects {
             self.set_primary(primary, true, true, turn);
-            if base >= BaseVersion::Redis8_6 {
+            if rules.broadcasts_replicate {
                 self.broadcast_pong(PongRecipients::All, turn);
             }
             self.todo.update_state = true;

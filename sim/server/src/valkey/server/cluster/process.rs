@@ -4,8 +4,8 @@ use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
 use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BaseVersion, BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId,
-    RoleBroadcastTiming, StalePacketRule,
+    BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId, RoleBroadcastTiming,
+    StalePacketRule,
 };
 use rebound_engine::{Duration, Time};
 
@@ -208,7 +208,7 @@ impl Cluster {
         }
         if self.node(sender).replicaof != Some(primary) {
             self.set_replicaof(sender, Some(primary));
-            if turn.behaviour.base >= BaseVersion::V8_0_0Rc1 {
+            if !turn.behaviour.cluster.sub_replica_waits_for_claim {
                 self.leave_sub_replica(turn);
             }
             self.node_mut(sender).shard = self.node(primary).shard;

@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use super::node::NodeFailureFlag;
-use crate::valkey::{BaseVersion, ClusterHealth, EventLoopTurn, NodeId, ServerStartMode};
+use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId, ServerStartMode};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
@@ -183,8 +183,7 @@ impl Cluster {
             && turn.now.since(since) > MIGRATION_DELAY
         {
             self.set_primary(target, true, true, turn);
-            // `clusterHandleReplicaMigration` (9.1.2, cluster_legacy.c:5951)
-            self.todo.broadcast |= turn.behaviour.base >= BaseVersion::V9_0;
+            self.todo.broadcast |= turn.behaviour.cluster.broadcasts_replica_migration;
         }
     }
 }

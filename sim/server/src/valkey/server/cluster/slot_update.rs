@@ -5,8 +5,8 @@ use super::packet::SlotBitmapId;
 use super::slot_table::{SlotAssignment, set_partner};
 use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BaseVersion, ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId,
-    RoleBroadcastTiming, SlotRange,
+    ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId, RoleBroadcastTiming,
+    SlotRange,
 };
 
 impl Cluster {
@@ -106,9 +106,7 @@ impl Cluster {
             && self.node(my_primary).config_epoch < epoch
             && same_shard;
         let emptied = (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0;
-        // Up to 7.2 and in Redis, a successor is a node that claims exactly the lost slots (7.2.7,
-        // cluster.c:2470).
-        let is_successor = if turn.behaviour.base >= BaseVersion::V8_0_0Rc1 {
+        let is_successor = if turn.behaviour.cluster.successor_by_shard {
             same_shard
         } else {
             claimed == moved_of_ours
@@ -127,12 +125,11 @@ impl Cluster {
     /// slots that it has lost. Only 8.0 keeps them if they were its last (compare
     /// `clusterUpdateSlotsConfigWith`, 8.1.1, cluster_legacy.c:2787).
     fn stay_after_claim(&mut self, emptied: bool, turn: &mut EventLoopTurn<'_>) {
-        let base = turn.behaviour.base;
-        if base < BaseVersion::V8_0_0Rc1 {
+        let rules = &turn.behaviour.cluster;
+        if rules.sub_replica_waits_for_claim {
             self.leave_sub_replica(turn);
         }
-        let is_8_0 = (BaseVersion::V8_0_0Rc1..BaseVersion::V8_1_1).contains(&base);
-        let keeps_keys = emptied && is_8_0;
+        let keeps_keys = emptied && rules.keeps_keys_of_last_slots;
         if !keeps_keys && !self.scratch.is_empty() {
             let lost = Box::new(self.scratch.clone());
             self.actions.push(ClusterToServerAction::DeleteKeys(lost));
@@ -238,8 +235,7 @@ impl Cluster {
         if shard != self.myself().shard {
             let formed_by = shard;
             self.trace(ClusterEvent::ShardJoined { formed_by }, turn);
-            // `updateShardId` (7.2.7, cluster.c). Earlier versions have no shard IDs.
-            self.todo.save_config |= turn.behaviour.base > BaseVersion::V7_0;
+            self.todo.save_config |= turn.behaviour.cluster.saves_new_shard;
         }
         let me = self.me;
         self.set_replicaof(me, Some(primary));

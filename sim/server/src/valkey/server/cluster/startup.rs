@@ -14,8 +14,8 @@ use super::{Cluster, ClusterTodoFlags, ReplStateForCluster};
 use crate::valkey::server::boot::INITIAL_OFFSET;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    BaseVersion, ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, Server,
-    ServerStartMode, SlotRange,
+    ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, Server, ServerStartMode,
+    SlotRange,
 };
 use rebound_engine::{DefaultChoice, Duration};
 
@@ -351,7 +351,7 @@ impl Server {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.is_starting()
             || !cluster.myself().is_primary()
-            || turn.behaviour.base < BaseVersion::Redis8_6
+            || !turn.behaviour.cluster.deletes_foreign_keys_at_startup
         {
             return;
         }

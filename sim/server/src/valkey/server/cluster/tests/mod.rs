@@ -3,7 +3,9 @@
 use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{GossipEntry, Packet, PacketBody};
 use super::*;
-use crate::valkey::{Behaviour, BusKind, Config, MessagePayloadStore, RandomSource};
+use crate::valkey::{
+    Behaviour, BehaviourRuleAccessor, BusKind, Config, MessagePayloadStore, RandomSource,
+};
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId};
 
 mod votes;
@@ -409,5 +411,21 @@ fn a_sub_replica_broadcasts_its_new_primary_since_9_0() {
         node.effects.clear();
         node.turn(Cluster::before_sleep);
         assert_eq!(node.sent(BusKind::Pong).len(), told, "{version}");
+    }
+}
+
+/// `bisect` swaps single rules, so the rule must decide, whatever the version.
+#[test]
+fn a_swapped_rule_overrides_the_version() {
+    for (version, donor, pongs) in [("7.0", "8.0.1", 3), ("8.0.1", "7.0", 0)] {
+        let mut node = TestNode::new(version, B, 4, Duration::secs(2));
+        let donor = Behaviour::named(donor).expect("a version");
+        let rule = BehaviourRuleAccessor::between(node.behaviour, donor)
+            .find(|rule| rule.name == "cluster.broadcasts_replicate")
+            .expect("a rule in which the versions differ");
+        node.behaviour = rule.swap_in(node.behaviour, donor);
+        let reply = node.turn(|cluster, turn| cluster.replicate_command(C, false, turn));
+        assert!(reply.is_ok(), "{version}");
+        assert_eq!(node.sent(BusKind::Pong).len(), pongs, "{version}");
     }
 }
