@@ -364,6 +364,9 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     rule("SHUTDOWN FAILOVER", "SHUTDOWN FAILOVER", |b| {
         yes_or_no(b.cluster.shutdown_failover)
     }),
+    rule("MEET reopens link", "MEET reopens outbound link", |b| {
+        yes_or_no(b.cluster.meet_reopens_link)
+    }),
 ];
 
 /// The footnotes of [`CLUSTER`].

@@ -236,6 +236,9 @@ pub struct ClusterRules {
     /// `SHUTDOWN` accepts `FAILOVER` and `SAFE`, and a replica obeys the takeover request of a
     /// primary that shuts down (PR 1091, PR 2292).
     pub shutdown_failover: bool,
+    /// A MEET from a peer that has been known for longer than the handshake timeout closes the
+    /// outbound link to it (`clusterProcessPacket`, 8.1.1, cluster_legacy.c:3393).
+    pub meet_reopens_link: bool,
 }
 
 impl ClusterRules {
@@ -352,6 +355,7 @@ impl ClusterRules {
         broadcasts_replica_migration: false,
         checks_multi_meet: false,
         shutdown_failover: false,
+        meet_reopens_link: false,
     };
 
     /// 8.0.5 and later.
@@ -375,6 +379,7 @@ impl ClusterRules {
         failure_reports: FailureReportCountRule::OfVoters,
         news: RoleBroadcastTiming::AtOnce,
         keeps_keys_of_last_slots: false,
+        meet_reopens_link: true,
         ..ClusterRules::V8_0_9
     };
 

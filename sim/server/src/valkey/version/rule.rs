@@ -109,6 +109,7 @@ rules! {
     cluster.broadcasts_replica_migration;
     cluster.checks_multi_meet;
     cluster.shutdown_failover;
+    cluster.meet_reopens_link;
 }
 
 impl BehaviourRuleAccessor {

@@ -13,8 +13,8 @@ use rebound_engine::{DefaultChoice, Duration, Time};
 pub(super) enum PeerHandshakeStatus {
     /// Not in the table.
     Unknown,
-    /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
-    Handshake { since: Time },
+    /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`).
+    Handshake,
     /// Known by its ID.
     Known,
 }
@@ -75,8 +75,10 @@ impl Cluster {
         Reply::Ok
     }
 
-    fn begin_handshake(&mut self, peer: NodeId, since: Time) {
-        self.node_mut(peer).membership = PeerHandshakeStatus::Handshake { since };
+    fn begin_handshake(&mut self, peer: NodeId, now: Time) {
+        let node = self.node_mut(peer);
+        node.membership = PeerHandshakeStatus::Handshake;
+        node.added_at = now;
         self.list_nodes();
         self.todo.save_config = true;
     }
@@ -86,6 +88,23 @@ impl Cluster {
         if self.node(sender).is_unknown() {
             self.begin_handshake(sender, turn.now);
         }
+    }
+
+    /// Handles a MEET from a known peer, which lacks an inbound link from this node. Closing the
+    /// outbound link makes the next `clusterCron` open a new one (`clusterProcessPacket`, 8.1.1,
+    /// cluster_legacy.c:3393). A recently added peer may still be in its own handshake.
+    pub(super) fn process_repeated_meet(&mut self, sender: NodeId, turn: &mut EventLoopTurn<'_>) {
+        if turn.behaviour.cluster.meet_reopens_link
+            && self.has_link(sender)
+            && self.exceeds_handshake_timeout(sender, turn)
+        {
+            self.free_link(sender, turn);
+        }
+    }
+
+    /// `nodeExceedsHandshakeTimeout` (8.1.1, cluster_legacy.c:5219)
+    fn exceeds_handshake_timeout(&self, peer: NodeId, turn: &EventLoopTurn<'_>) -> bool {
+        turn.now.since(self.node(peer).added_at) > handshake_timeout(turn)
     }
 
     /// Completes a handshake with the PONG that reveals the peer's ID. The rest of the peer's state
@@ -125,6 +144,7 @@ impl Cluster {
         }
         let node = self.node_mut(unknown);
         node.membership = PeerHandshakeStatus::Known;
+        node.added_at = turn.now;
         node.health = health;
         node.failed_at = turn.now;
         self.list_nodes();
@@ -140,13 +160,11 @@ impl Cluster {
                 self.resend_meet(peer, turn);
                 true
             }
-            PeerHandshakeStatus::Handshake { since }
-                if turn.now.since(since) > handshake_timeout(turn) =>
-            {
+            PeerHandshakeStatus::Handshake if self.exceeds_handshake_timeout(peer, turn) => {
                 self.del_node(peer, turn);
                 false
             }
-            PeerHandshakeStatus::Handshake { .. } => true,
+            PeerHandshakeStatus::Handshake => true,
         }
     }
 

@@ -76,6 +76,8 @@ pub(super) struct ClusterNode {
     /// `fail_reports`: each reporter with the time of its latest report.
     reports: Vec<(NodeId, Time)>,
     pub(super) membership: PeerHandshakeStatus,
+    /// `ctime`: the time at which the node entered the table.
+    pub(super) added_at: Time,
     /// `CLUSTER_NODE_MEET`: new links send MEET until the peer replies.
     pub(super) meet_pending: bool,
     /// `meet_sent`
@@ -112,6 +114,7 @@ impl ClusterNode {
             voted_at: None,
             reports: Vec::new(),
             membership: PeerHandshakeStatus::Known,
+            added_at: Time::ZERO,
             meet_pending: false,
             meet_sent: Time::ZERO,
             inbound_freed_at: Time::ZERO,

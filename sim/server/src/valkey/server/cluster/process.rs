@@ -39,6 +39,9 @@ impl Cluster {
         }
         match (message.kind, &packet.body) {
             (BusKind::Ping | BusKind::Meet, _) => {
+                if message.kind == BusKind::Meet {
+                    self.process_repeated_meet(sender, turn);
+                }
                 self.send_ping(sender, direction, BusKind::Pong, turn);
                 self.read_heartbeat(message.packet, &packet, turn);
             }

@@ -305,6 +305,7 @@ impl Cluster {
             node.health = line.health;
             node.failed_at = now;
             // `createClusterNode` (8.1.1, cluster_legacy.c:1581)
+            node.added_at = now;
             node.inbound_freed_at = now;
             node.config_epoch = match line.replicaof {
                 Some(_) if loaded && !rules.replicas_keep_epochs => 0,

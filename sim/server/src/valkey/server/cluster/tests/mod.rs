@@ -429,3 +429,24 @@ fn a_swapped_rule_overrides_the_version() {
         assert_eq!(node.sent(BusKind::Pong).len(), pongs, "{version}");
     }
 }
+
+/// Seen with 8.0.1, 8.1.1, 9.0.3 and 9.1.0, after a `CLUSTER MEET` between members.
+#[test]
+fn a_meet_from_a_known_node_closes_the_outbound_link_since_8_1() {
+    for (version, kind, known_for, closes) in [
+        ("8.0.1", BusKind::Meet, 3, false),
+        ("8.1.1", BusKind::Meet, 3, true),
+        ("9.1", BusKind::Meet, 3, true),
+        ("9.1", BusKind::Meet, 2, false),
+        ("9.1", BusKind::Ping, 3, false),
+    ] {
+        let mut node = TestNode::new(version, C, 4, Duration::secs(2));
+        node.cluster.node_mut(A).added_at = node.now;
+        node.now += Duration::secs(known_for);
+        let packet = node.packet_from(A, PacketBody::Nothing);
+        node.receive_as(kind, packet);
+        let case = format!("{version}, {kind:?}, {known_for} s");
+        assert_eq!(node.cluster.has_link(A), !closes, "{case}");
+        assert_eq!(node.sent(BusKind::Pong).len(), 1, "{case}");
+    }
+}
