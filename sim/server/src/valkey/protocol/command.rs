@@ -194,7 +194,7 @@ pub enum Command {
     Module(CommandKind, ExternalRequestId),
     /// The empty line with which a loading replica keeps its link alive.
     ReplNewline,
-    /// `REPLCONF version version` (8.0 and later). The argument is the RDB version of the sender's
+    /// `REPLCONF version x.y.z` (8.0 and later). The argument is the RDB version of the sender's
     /// release, which is all that a primary derives from it.
     ReplConfRdbVersion(u8),
 }
