@@ -4,7 +4,7 @@ use rebound_conform::harness::{A, B, C, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AddressBook, Command, Config, DisklessLoad, ErrorKind, LinkState, NodeId, Persistence,
-    ProcessEvent, Reply, Resync, ServerEvent, WriteId,
+    ProcessEvent, Reply, Resync, ServerEvent, Shutdown, WriteId,
 };
 
 fn link(harness: &Harness, node: NodeId) -> LinkState {
@@ -36,6 +36,12 @@ fn diverge_and_follow(harness: &mut Harness, node: NodeId) {
     let admin = harness.connect(node);
     harness.ask(admin, Command::ReplicaOf(None));
     harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+}
+
+/// Stops a replica with `SHUTDOWN`, which saves its replication ID and offset.
+fn shut_down(harness: &mut Harness, node: NodeId) {
+    let admin = harness.connect(node);
+    harness.ask(admin, Command::Shutdown(Shutdown::default()));
 }
 
 /// Returns servers with one key, of which `B` has just started a full resync.
@@ -350,11 +356,8 @@ fn a_replica_that_crashes_during_its_rewrite_has_its_old_append_only_file() {
 #[test]
 fn a_primary_frees_its_backlog_after_an_hour_without_replicas() {
     for (away, resyncs) in [(3_590, 0), (3_610, 1)] {
-        let mut harness = Harness::with("8.0.1", 2, |config| {
-            config.persistence = Persistence::Everything;
-            config.hz = 1;
-        });
-        harness.kill(B);
+        let mut harness = Harness::with("8.0.1", 2, |config| config.hz = 1);
+        shut_down(&mut harness, B);
         harness.advance(Duration::secs(away));
         harness.start(B);
         harness.advance(Duration::secs(1));
@@ -378,12 +381,11 @@ fn a_soft_limit_expires_while_the_stream_is_idle() {
 #[test]
 fn a_replica_that_waits_for_its_snapshot_does_not_extend_the_backlog() {
     let mut harness = Harness::with("8.0.1", 3, |config| {
-        config.persistence = Persistence::Everything;
         config.repl_backlog_size = 16_384;
         config.value_size = 20_000;
     });
     diverge_and_follow(&mut harness, B);
-    harness.kill(C);
+    shut_down(&mut harness, C);
     write(&mut harness, 5, Duration::millis(10));
     harness.events.clear();
     harness.start(C);

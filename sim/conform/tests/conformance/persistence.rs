@@ -83,6 +83,30 @@ fn an_append_only_file_has_no_replication_id() {
 }
 
 #[test]
+fn persistence_everything_keeps_the_data_but_not_the_replication_id() {
+    let shut_down: fn(&mut Harness, NodeId) = |harness, node| {
+        let admin = harness.connect(node);
+        harness.ask(admin, Command::Shutdown(Shutdown::default()));
+    };
+    for end in [shut_down, Harness::kill, Harness::lose_power] {
+        for (restarted, expected) in [(A, Resync::OtherHistory), (B, Resync::NoHistory)] {
+            let mut harness = Harness::with("8.0.1", 2, |config| {
+                config.persistence = Persistence::Everything;
+            });
+            write(&mut harness, 0..5);
+            // A primary shuts down at once only if its replica has acknowledged every write.
+            harness.advance(Duration::secs(1));
+            end(&mut harness, restarted);
+            harness.events.clear();
+            assert_eq!(keys_after_start(&mut harness, restarted), 5);
+            harness.advance(Duration::secs(2));
+            let is_expected = |(_, event): &(_, ServerEvent)| matches!(event, ServerEvent::Resync { how, .. } if *how == expected);
+            assert!(harness.events.iter().any(is_expected), "{expected:?}");
+        }
+    }
+}
+
+#[test]
 fn a_restart_ignores_an_append_only_file_that_the_configuration_file_lacks() {
     for (rewrite, kept) in [(false, 0), (true, 5)] {
         let mut harness = Harness::new("8.0.1", 1);

@@ -85,9 +85,7 @@ fn a_short_pause_of_everything_holds_reads_until_the_failover_ends() {
 #[test]
 fn replicas_of_a_restarted_primary_need_a_full_resync() {
     for version in BOTH {
-        let mut harness = Harness::with(version, 2, |config: &mut Config| {
-            config.persistence = Persistence::Everything;
-        });
+        let mut harness = Harness::new(version, 2);
         harness.kill(A);
         harness.events.clear();
         harness.start(A);
@@ -252,7 +250,6 @@ fn flags_of_commands_have_changed() {
     for version in BOTH {
         let mut harness = Harness::with(version, 2, |config: &mut Config| {
             config.replica_serve_stale_data = false;
-            config.persistence = Persistence::Everything;
             config.dataset_load = Duration::secs(1);
         });
         harness.refuse(A, true);

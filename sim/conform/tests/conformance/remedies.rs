@@ -487,14 +487,15 @@ fn a_primary_learns_the_epoch_of_a_new_replica() {
 
 #[test]
 fn an_epoch_outlives_the_process_with_its_replication_id() {
-    use rebound_sim::valkey::Persistence;
-    for (persistence, epoch) in [(Persistence::Everything, 2), (Persistence::None, 1)] {
+    use rebound_sim::valkey::{Persistence, Shutdown};
+    for (persistence, epoch) in [(Persistence::LastSync, 2), (Persistence::None, 1)] {
         let mut harness = Harness::with(EPOCHS, 2, |config| config.persistence = persistence);
         harness.failover(false, None);
         harness.advance(Duration::secs(2));
         assert!(harness.is_primary(B));
         harness.configure(A, Some(B));
-        harness.kill(A);
+        let admin = harness.connect(A);
+        harness.ask(admin, Command::Shutdown(Shutdown::default()));
         harness.refuse(B, true);
         harness.start(A);
         let at_a = harness.capa(A);

@@ -119,8 +119,8 @@ pub struct Config {
     #[serde(deserialize_with = "load_time::read")]
     #[schemars(with = "LoadTimeSchema")]
     pub dataset_load: Duration,
-    /// The dataset and replication ID that survive a restart, as in an RDB file. The role always
-    /// comes from the configuration file: that of the run's start or of the last `CONFIG REWRITE`.
+    /// The data that survive a restart. The role always comes from the configuration file: that of
+    /// the run's start or of the last `CONFIG REWRITE`.
     pub persistence: Persistence,
     /// The size in bytes of each value and message that clients write to this node. Zero means a
     /// few bytes.
@@ -143,7 +143,8 @@ pub enum Persistence {
     /// The server's files. Without `appendonly` and `save`, they have the dataset and replication
     /// ID of the last full resync, or of the run's start.
     LastSync,
-    /// Everything up to the crash.
+    /// The server's files, with `appendonly yes` and `appendfsync always`. A restart loses the
+    /// replication ID.
     Everything,
 }
 

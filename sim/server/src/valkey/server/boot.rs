@@ -2,7 +2,7 @@
 
 use super::failover::Failover;
 use super::info::RunId;
-use super::persistence::{AppendOnlyFile, PersistenceState, RdbFile};
+use super::persistence::{AppendOnlyFile, PersistenceState, RdbFile, expand_persistence};
 use super::primary_link::ReplState;
 use super::target_holds::RedirectHoldState;
 use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
@@ -197,7 +197,10 @@ impl Server {
     ) {
         let restarted = start == ServerStartMode::Now;
         match start {
-            ServerStartMode::Earlier { .. } => self.disk.config = turn.config.clone(),
+            ServerStartMode::Earlier { .. } => {
+                expand_persistence(turn.config);
+                self.disk.config = turn.config.clone();
+            }
             ServerStartMode::Now => turn.config.clone_from(&self.disk.config),
         }
         self.clear_volatile_state();
@@ -210,10 +213,10 @@ impl Server {
             (None, ReplicaOfLine::Initial) => primary,
             (None, ReplicaOfLine::Rewritten(primary)) => primary,
         };
-        // `loadDataFromDisk` (8.0.1, server.c:6463) ignores the RDB file if `appendonly` is on.
-        let from_aof = restarted
-            && turn.config.appendonly
-            && turn.config.persistence != Persistence::Everything;
+        // `loadDataFromDisk` (8.0.1, server.c:6463) ignores the RDB file if `appendonly` is on, even
+        // after a `SHUTDOWN` that saved one. `loadSingleAppendOnlyFile` (aof.c:1447) takes no
+        // replication ID from an RDB preamble. Both hold from 7.2.7 to 9.1.2.
+        let from_aof = restarted && turn.config.appendonly;
         let without_file = restarted && turn.config.persistence == Persistence::None;
         let loses_history = from_aof
             || without_file

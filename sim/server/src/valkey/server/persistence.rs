@@ -280,11 +280,11 @@ impl Server {
                 self.disk.rdb.redirect_epoch = Epoch::FIRST;
                 self.disk.aof.clear();
             }
-            Persistence::LastSync if config.appendonly && !self.saves.is_append_suspended => {
-                self.stop_appending(config);
+            Persistence::LastSync | Persistence::Everything => {
+                if config.appendonly && !self.saves.is_append_suspended {
+                    self.stop_appending(config);
+                }
             }
-            Persistence::LastSync => {}
-            Persistence::Everything => self.save(),
         }
         self.clear_volatile_state();
     }
@@ -318,6 +318,14 @@ impl Server {
         if std::mem::take(&mut self.saves.is_append_suspended) {
             self.sync_append_only_file();
         }
+    }
+}
+
+/// Applies the settings that [`Persistence::Everything`] stands for.
+pub(super) fn expand_persistence(config: &mut Config) {
+    if config.persistence == Persistence::Everything {
+        config.appendonly = true;
+        config.appendfsync = AppendFsync::Always;
     }
 }
 
