@@ -606,6 +606,8 @@ impl Client {
         let mut left = self.batches.all();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             if batch == moving.leader {
+                // The failure belongs to the target. `dispatch` restores the primary's address.
+                self.batches.at(batch).addr = moving.to;
                 self.retry_dial(spec, ctx, batch);
             } else {
                 self.dispatch(spec, ctx, batch);

@@ -222,6 +222,29 @@ fn a_redirect_to_nowhere_is_no_bounce() {
 }
 
 #[test]
+fn a_failed_move_names_the_unreachable_target() {
+    let mut policy = policy("warm").expect("known");
+    policy.reach = crate::policy::RedirectConnectionMode::Dial;
+    let mut rig = ClientRig::new(policy, busy(1, sets(), 1));
+    rig.down = vec![Addr(2)];
+    let mut reasons = Vec::new();
+    for step in 1..=20 {
+        rig.run(ms(step * 50), |addr, command, _| match command {
+            Command::Set(..) if addr == OLD => redirect(Addr(2)),
+            _ => served(command),
+        });
+        let pending = rig.client.oldest_open().expect("open");
+        reasons.push(pending.reason(rig.now, &rig.addresses));
+    }
+    let blames = |host: &str| {
+        let start = format!("cannot connect to {host}");
+        reasons.iter().any(|reason| reason.starts_with(&start))
+    };
+    assert!(blames("nowhere") && !blames("old"), "{reasons:?}");
+    assert_eq!(rig.client.primary(), OLD);
+}
+
+#[test]
 fn a_redirect_to_its_sender_is_a_bounce() {
     let mut rig = ClientRig::preset("cap-3", sets(), 1);
     rig.run(ms(100), |addr, command, _| match command {
