@@ -248,6 +248,18 @@ fn overlapping_slow_faults_apply_the_largest_factor() {
 }
 
 #[test]
+fn a_slow_turn_finishes_at_full_speed_after_the_fault() {
+    let (_, trace) = run(&format!(
+        r#"{FEW}, "timeline": [
+            {{"at": "1s", "do": {{"slow": {{"node": "new", "factor": 1000000, "lasts": "1s"}}}}}},
+            {{"at": "2300ms", "do": {{"command": {{"node": "new", "run": ["REPLICAOF NO ONE"]}}}}}}]"#
+    ));
+    let is_promotion = |record: &&Record| matches!(record.event, Event::Node(NodeId(1), ServerEvent::Role { role, .. }) if role == Role::Primary);
+    let promotion = trace.iter().find(is_promotion).expect("a promotion");
+    assert_eq!(promotion.at.nanos() / 1_000_000, 2_300);
+}
+
+#[test]
 fn the_end_of_one_loss_leaves_another() {
     let served = |second: &str| {
         let loss = r#"{"at": "1s", "do": {"loss": {"from": "clients", "to": "nodes", "loss_ppm": 300000, "lasts": "3s"}}}"#;

@@ -1,5 +1,6 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
+use super::slowdown::Slowdown;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
@@ -22,7 +23,7 @@ pub(super) enum FaultUndo {
     Paths(Paths, PathFault),
     /// The number is the generation of the stopped process.
     Continue(NodeId, u32),
-    RestoreSpeed(NodeId, u32, u32),
+    RestoreSpeed(NodeId, u32, Slowdown),
     HostUp(NodeId),
     Listen(NodeId),
     ContinueSentinel(SentinelId, u16),
@@ -213,10 +214,13 @@ impl ActiveRun<'_> {
             }
             TimelineAction::Slow(id, factor, own) => {
                 self.trace_node(FaultKind::Slow, FaultKind::Slow, id, sched);
+                let lasts = lasts.unwrap_or(own);
+                let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
+                let slowdown = Slowdown { factor, until };
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                node.slowed.push(factor);
-                let undo = FaultUndo::RestoreSpeed(id, node.process, factor);
-                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
+                node.slowed.push(slowdown);
+                let undo = FaultUndo::RestoreSpeed(id, node.process, slowdown);
+                self.schedule_undo(undo, lasts, sched);
             }
             TimelineAction::Crash(node, restart) => {
                 self.trace_node(FaultKind::Crash, FaultKind::Crash, node, sched);
@@ -430,10 +434,10 @@ impl ActiveRun<'_> {
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
                 self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
-            FaultUndo::RestoreSpeed(id, process, factor) => {
+            FaultUndo::RestoreSpeed(id, process, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.process == process {
-                    if let Some(index) = node.slowed.iter().position(|each| *each == factor) {
+                    if let Some(index) = node.slowed.iter().position(|each| *each == slowdown) {
                         node.slowed.swap_remove(index);
                     }
                     self.trace_node(FaultKind::Healed, FaultKind::Slow, id, sched);

@@ -27,6 +27,7 @@ mod runner;
 mod sentinel;
 mod sequence;
 mod setup;
+mod slowdown;
 mod steps;
 mod timeline;
 mod warm_up;

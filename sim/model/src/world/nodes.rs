@@ -15,6 +15,7 @@ use super::external_clients::ExternalClientConnections;
 use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
 use super::sequence::NodeReadiness;
+use super::slowdown::{Slowdown, slowed_length};
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 
 use crate::trace::{Event as TraceEvent, FaultKind};
@@ -48,8 +49,8 @@ pub(super) struct NodeProcess {
     pub(super) stopped: u32,
     /// `true` if a signal has interrupted the event loop's sleep since the last turn.
     pub(super) interrupted: bool,
-    /// The slowdown factor of each active `slow` fault.
-    pub(super) slowed: Vec<u32>,
+    /// The active `slow` faults.
+    pub(super) slowed: Vec<Slowdown>,
     /// The generation of the process. Faults of an earlier generation are void.
     pub(super) process: u32,
     /// The number of faults that make it refuse connections.
@@ -82,11 +83,14 @@ impl NodeProcess {
         self.alive || self.begun <= now
     }
 
-    /// Returns the length of a turn that usually `takes` this long, under the slowest active fault.
+    /// Returns the length of a turn that begins `now` and usually `takes` this long.
     #[inline]
-    pub(super) fn slow_down(&self, takes: Duration) -> Duration {
-        let factor = self.slowed.iter().max();
-        factor.map_or(takes, |factor| takes.times(u64::from(*factor)))
+    pub(super) fn slow_down(&self, now: Time, takes: Duration) -> Duration {
+        if self.slowed.is_empty() {
+            takes
+        } else {
+            slowed_length(&self.slowed, now, takes)
+        }
     }
 
     fn link(&self, link: PrimaryLinkId) -> Option<ConnId> {
@@ -377,7 +381,7 @@ impl ActiveRun<'_> {
             }
         });
         let node = self.node(id);
-        let end = now + node.slow_down(takes);
+        let end = now + node.slow_down(now, takes);
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         node.busy_until = end;

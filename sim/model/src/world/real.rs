@@ -265,7 +265,7 @@ impl ActiveRun<'_> {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
             if let InstanceId::Node(node) = process {
-                takes = self.node(node).slow_down(takes);
+                takes = self.node(node).slow_down(now, takes);
             }
             self.timers(process).busy_until = now + takes;
             self.apply_real(process, effects, now + takes, sched);
