@@ -79,6 +79,47 @@ fn a_wait_that_expires_stops_the_sequence() {
     );
 }
 
+fn once_accepted(node: &str, run: &[&str]) -> Value {
+    let mut step = command(node, run);
+    step["wait_for"] = json!({"is": "accepted"});
+    step["may_fail"] = json!(true);
+    step
+}
+
+#[test]
+fn a_refused_command_stops_the_steps_that_wait_for_it() {
+    let timeline = [
+        once_accepted("a", &["PING"]),
+        once_accepted("a", &["FAILOVER ABORT"]),
+        once_accepted("a", &["PING"]),
+        command("a", &["PING"]),
+    ];
+    assert_eq!(
+        outcomes(json!({"timeline": timeline})),
+        [
+            StepOutcome::Applied,
+            StepOutcome::Rejected,
+            StepOutcome::NotReached,
+            StepOutcome::NotReached
+        ]
+    );
+}
+
+#[test]
+fn a_command_is_accepted_only_once_it_is_answered() {
+    for (within, outcome) in [
+        ("1s", StepOutcome::NeverTriggered),
+        ("3s", StepOutcome::Applied),
+    ] {
+        let timeline = [
+            json!({"at": "1s", "do": {"pause": {"node": "a", "lasts": "2s"}}}),
+            command("a", &["PING"]),
+            json!({"then": true, "wait_for": {"is": "accepted", "within": within}}),
+        ];
+        assert_eq!(outcomes(json!({"timeline": timeline}))[2], outcome);
+    }
+}
+
 #[test]
 fn a_node_is_not_ready_while_it_loads() {
     let timeline = replace("b", json!({}));

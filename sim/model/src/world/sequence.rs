@@ -72,7 +72,18 @@ impl ActiveRun<'_> {
         let earlier = probing.iter().position(|(other, _)| *other == item);
         let since = earlier.map_or(now, |index| probing.remove(index).1);
         let deadline = wait.within.map_or(Time::NEVER, |within| since + within);
-        if self.holds(wait, now) {
+        let steps = &self.state.recorder.steps;
+        let holds = if wait.state == AwaitedState::Accepted {
+            match usize::from(item).checked_sub(1) {
+                // A failed step ends the sequence, even with `may_fail`.
+                Some(previous) if !steps.is_applied(previous) => return,
+                Some(previous) => !steps.awaits_reply(previous),
+                None => true,
+            }
+        } else {
+            self.holds(wait, now)
+        };
+        if holds {
             self.timeline_item(item, sched);
         } else if now < deadline {
             self.state.probing.push((item, since));

@@ -360,7 +360,7 @@ pub struct StepSpec {
     expecting = "a state to wait for, which is an object"
 )]
 pub struct WaitSpec {
-    /// The node or Sentinel. Not allowed with `cluster-healthy`.
+    /// The node or Sentinel. Not allowed with `cluster-healthy` or `accepted`.
     pub node: Option<String>,
     /// The state.
     pub is: AwaitedState,

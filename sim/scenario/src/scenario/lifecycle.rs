@@ -26,6 +26,9 @@ pub enum AwaitedState {
     Replica,
     /// Every running node is ready and reports `cluster_state:ok`, and every shard has a primary.
     ClusterHealthy,
+    /// The previous step has run, and each of its commands has had a reply that is not an error.
+    /// The sequence stops if that step fails.
+    Accepted,
 }
 
 impl AwaitedState {
@@ -38,6 +41,7 @@ impl AwaitedState {
             AwaitedState::Primary => "primary",
             AwaitedState::Replica => "replica",
             AwaitedState::ClusterHealthy => "cluster-healthy",
+            AwaitedState::Accepted => "accepted",
         }
     }
 }
@@ -46,7 +50,7 @@ impl AwaitedState {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StepWait {
-    /// The process, or `None` for [`AwaitedState::ClusterHealthy`].
+    /// The process, or `None` for [`AwaitedState::ClusterHealthy`] and [`AwaitedState::Accepted`].
     pub process: Option<InstanceId>,
     /// The state.
     pub state: AwaitedState,

@@ -125,6 +125,16 @@ impl TimelineStepTracker {
         !self.dead_sentinels.contains(&sentinel)
     }
 
+    /// Returns whether `step` has run without a problem so far.
+    pub(super) fn is_applied(&self, step: usize) -> bool {
+        self.statuses[step].0 == StepOutcome::Applied
+    }
+
+    /// Returns whether a node has yet to answer a command of `step`.
+    pub(super) fn awaits_reply(&self, step: usize) -> bool {
+        self.requests.iter().any(|request| request.step == step)
+    }
+
     /// Records that `step` is due and has nothing to act on.
     pub(super) fn skip(&mut self, step: usize, problem: TimelineStepProblem) {
         self.statuses[step] = (StepOutcome::NoEffect, Some(problem));

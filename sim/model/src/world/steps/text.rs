@@ -3,8 +3,8 @@
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, StepWait, TimelineAction,
-    TimelineStep, Trigger, TriggerMessage, nearest,
+    AwaitedState, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, StepWait,
+    TimelineAction, TimelineStep, Trigger, TriggerMessage, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
@@ -23,6 +23,9 @@ pub(super) fn step(plan: &Plan, step: &TimelineStep) -> String {
 fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
     match wait.process {
         Some(process) => (plan.names().party(process), wait.state.name()),
+        None if wait.state == AwaitedState::Accepted => {
+            ("the previous step".to_owned(), wait.state.name())
+        }
         None => ("the cluster".to_owned(), "healthy"),
     }
 }

@@ -171,6 +171,11 @@ pub(super) fn wait(
 ) -> Result<StepWait> {
     let (at, state) = (|field: &str| format!("{path}.{field}"), written.is);
     let process = match (&written.node, state == AwaitedState::ClusterHealthy) {
+        (None, _) if state == AwaitedState::Accepted => None,
+        (Some(_), _) if state == AwaitedState::Accepted => bail!(
+            at("node"),
+            "\"accepted\" concerns the previous step: expected no \"node\""
+        ),
         (None, true) if names.is_cluster() => None,
         (None, true) => bail!(
             at("is"),

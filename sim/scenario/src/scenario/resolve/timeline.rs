@@ -4,7 +4,6 @@ use super::commands::{check_mode, open_transaction};
 use super::names::ScenarioNameTable;
 use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
-use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
     StepSpec, TriggerSpec,
@@ -13,6 +12,7 @@ use crate::scenario::plan::{
     PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelAction, SentinelPlan,
     SentinelTarget, StepTiming, TimelineAction, TimelineStep, Trigger,
 };
+use crate::scenario::{AwaitedState, RealServerPlan};
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
@@ -40,9 +40,30 @@ pub fn timeline(
     context: &mut ActionResolveContext<'_>,
 ) -> Result<Vec<TimelineStep>> {
     check_count("timeline", written.len())?;
-    (written.iter().enumerate())
+    let steps = (written.iter().enumerate())
         .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
-        .collect()
+        .collect::<Result<Vec<_>>>()?;
+    check_awaited_replies(&steps)?;
+    Ok(steps)
+}
+
+/// Rejects `accepted` after the commands whose replies a run does not track.
+fn check_awaited_replies(steps: &[TimelineStep]) -> Result<()> {
+    for (index, step) in steps.iter().enumerate().skip(1) {
+        if let StepTiming::Then(Some(wait)) = step.occasion
+            && wait.state == AwaitedState::Accepted
+            && matches!(
+                steps[index - 1].action,
+                TimelineAction::Send(..) | TimelineAction::Sentinel(_, SentinelAction::Commands(_))
+            )
+        {
+            bail!(
+                format!("timeline[{index}].wait_for.is"),
+                "\"accepted\" cannot follow \"send\" or a Sentinel's command: expected a \"command\" on a node"
+            );
+        }
+    }
+    Ok(())
 }
 
 fn timeline_item(

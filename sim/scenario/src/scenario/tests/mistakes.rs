@@ -146,6 +146,8 @@ fn contradictions() {
         /timeline/- | {"at": "1s", "then": true} | timeline[0].then | follows the previous one
         /timeline/- | {"then": true, "wait_for": {"is": "ready"}} | timeline[0].wait_for | missing field "node"
         /timeline/- | {"then": true, "wait_for": {"is": "cluster-healthy"}} | timeline[0].wait_for.is | no cluster state
+        /timeline/- | {"then": true, "wait_for": {"node": "old", "is": "accepted"}} | timeline[0].wait_for.node | concerns the previous step
+        /timeline | [{"at": "1s", "do": {"send": {"node": "old", "run": ["PING"]}}}, {"then": true, "wait_for": {"is": "accepted"}}] | timeline[1].wait_for.is | cannot follow
         /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "new"}}} | timeline[0].do.restart.address | belongs to another node
         /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "x:1"}}} | timeline[0].do.restart.address | keeps its port
         /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "old_address": "silent"}}} | timeline[0].do.restart.old_address | does not change
