@@ -36,6 +36,7 @@ impl FaultTargetContext<'_> {
                 let primary = self.scene.any(is_primary, draw).unwrap_or(self.other);
                 format!("CLUSTER REPLICATE {}", self.name(primary))
             }
+            3 | 4 if self.real_servers => return self.forget_replica(draw),
             3 | 4 => {
                 let others = self.scene.nodes().filter(|node| *node != self.node);
                 return self.run_at(others, &format!("CLUSTER FORGET {}", self.name(self.node)));
@@ -50,13 +51,26 @@ impl FaultTargetContext<'_> {
         vec![commands(self.name(self.node), &run)]
     }
 
+    /// Removes a replica from the cluster. `valkey-cli --cluster del-node` likewise reads the
+    /// topology first, and refuses to remove a node that has slots.
+    fn forget_replica(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let (primary, replica) = self.shard(draw);
+        let name = self.name(replica);
+        let others = self.scene.nodes().filter(|node| *node != replica);
+        let forgets = self.run_at(others, &format!("CLUSTER FORGET {name}"));
+        let mut steps = vec![commands(self.name(primary), &LISTINGS)];
+        steps.extend(forgets.into_iter().map(|step| step.if_replica(name)));
+        steps
+    }
+
     /// Holds or cuts the bus between the node and one peer. Each of the two opens a connection to
     /// the other, so a fault of only one connection lets newer packets overtake older ones.
     pub(super) fn bus_fault(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let is_peer = |node| node != self.node;
         let any = self.scene.any(is_peer, draw).unwrap_or(self.other);
         let mut ends = [self.node, *draw.entry(&[self.other, any])];
-        if draw.once_in(2) {
+        // Most faults affect the packets that the node sends.
+        if draw.once_in(4) {
             ends.reverse();
         }
         let [from, to] = ends.map(|node| format!("{}@bus", self.name(node)));

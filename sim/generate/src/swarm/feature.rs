@@ -28,7 +28,7 @@ pub enum SwarmFaultKind {
     SwitchOver,
     /// `CLUSTER FAILOVER TAKEOVER`, in one shard or in all.
     Takeover,
-    /// A slot that clients use moves to another shard.
+    /// Slots move to another shard.
     Resharding,
     /// `CLUSTER FORGET`, `MEET` or `REPLICATE`, and on real servers `BUMPEPOCH`.
     Membership,

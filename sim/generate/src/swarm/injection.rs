@@ -38,10 +38,8 @@ enum ActionTiming {
     Start,
     /// A trigger, from the injection's start on. The action has no delay.
     Trigger(Value),
-    /// A trigger that only an earlier action of the injection can fire.
-    Signal(Value),
-    /// The previous action, and then the state in a `wait_for`, if there is one.
-    Previous(Option<Value>),
+    /// The previous action, and then the state in a `wait_for`.
+    Previous(Value),
 }
 
 impl InjectedAction {
@@ -64,21 +62,21 @@ impl InjectedAction {
         InjectedAction { timing, ..self }
     }
 
-    /// Makes the action wait until an earlier action makes `node` log `text`.
-    pub(super) fn once_logged(self, node: &str, text: &str) -> InjectedAction {
-        let timing = ActionTiming::Signal(json!({"node": node, "logs": text}));
-        InjectedAction { timing, ..self }
-    }
-
-    /// Makes the action follow the previous one.
-    pub(super) fn in_sequence(self) -> InjectedAction {
-        let timing = ActionTiming::Previous(None);
+    /// Makes the action wait for the reply to the previous one. An error ends the injection.
+    pub(super) fn once_accepted(self) -> InjectedAction {
+        let timing = ActionTiming::Previous(json!({"is": "accepted"}));
         InjectedAction { timing, ..self }
     }
 
     /// Makes the action follow the previous one, but not before `node` has exited.
     pub(super) fn once_stopped(self, node: &str) -> InjectedAction {
-        let timing = ActionTiming::Previous(Some(json!({"node": node, "is": "stopped"})));
+        let timing = ActionTiming::Previous(json!({"node": node, "is": "stopped"}));
+        InjectedAction { timing, ..self }
+    }
+
+    /// Makes the action follow the previous one, and skips it unless `node` is a replica then.
+    pub(super) fn if_replica(self, node: &str) -> InjectedAction {
+        let timing = ActionTiming::Previous(json!({"node": node, "is": "replica", "within": "0s"}));
         InjectedAction { timing, ..self }
     }
 
@@ -114,9 +112,7 @@ impl FaultInjection {
                         None,
                     )
                 }
-                ActionTiming::Signal(when) => (json!({"when": when, "after": delay()}), None),
-                ActionTiming::Previous(None) => (json!({"then": true, "after": delay()}), None),
-                ActionTiming::Previous(Some(state)) => (
+                ActionTiming::Previous(state) => (
                     json!({"then": true, "after": delay(), "wait_for": state}),
                     None,
                 ),

@@ -235,6 +235,7 @@ impl FaultInjectionGenerator {
             scene,
             node,
             other,
+            until_healing: self.plan.limits.heal_at.nanos().saturating_sub(start.at),
             real_servers: self.real_servers,
         };
         FaultInjection {

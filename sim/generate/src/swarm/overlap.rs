@@ -51,23 +51,33 @@ impl FaultInjectionGenerator {
         let shard = shard.map_or([None; 2], |(primary, replica)| {
             [Some(primary), Some(replica)]
         });
-        let inject = |feature, about, at: u64, draw: &mut Draw| {
+        let inject = |what, about, at: u64, draw: &mut Draw| {
             let scene = StableRoleInterval {
                 about,
                 ..scene.clone()
             };
-            let side = *draw.entry(&FaultTargetSelector::BOTH);
             let start = FaultStartCondition::at(at * MILLISECOND);
-            self.inject((feature, side), &scene, start, draw)
+            self.inject(what, &scene, start, draw)
         };
-        let mut fault = inject(SwarmFaultKind::BusFault, shard, first - lead, draw);
+        let [change, other_change] = [(); 2].map(|()| *draw.entry(&TOPOLOGY_CHANGES));
+        let [side, other_side] = [(); 2].map(|()| *draw.entry(&FaultTargetSelector::BOTH));
+        // The fault is at the node that announces the change: the promoted replica, or the primary
+        // that takes a slot.
+        let side = if change.is_failover() {
+            FaultTargetSelector::Second
+        } else if change == SwarmFaultKind::Resharding {
+            FaultTargetSelector::First
+        } else {
+            side
+        };
+        let mut fault = inject((SwarmFaultKind::BusFault, side), shard, first - lead, draw);
         for step in &mut fault.steps {
             step.lasts = Some((lead + tail).max(1) * MILLISECOND);
         }
         [
             fault,
-            inject(*draw.entry(&TOPOLOGY_CHANGES), shard, first, draw),
-            inject(*draw.entry(&TOPOLOGY_CHANGES), [None; 2], second, draw),
+            inject((change, side), shard, first, draw),
+            inject((other_change, other_side), [None; 2], second, draw),
         ]
     }
 }

@@ -35,6 +35,8 @@ pub(super) struct FaultTargetContext<'a> {
     pub(super) node: NodeId,
     /// Its counterpart.
     pub(super) other: NodeId,
+    /// The expected time from the injection's start to the healing phase, in nanoseconds.
+    pub(super) until_healing: u64,
     pub(super) real_servers: bool,
 }
 
@@ -62,8 +64,12 @@ impl FaultTargetContext<'_> {
             SwarmFaultKind::NewAddress => self.new_address(draw),
             SwarmFaultKind::OperatorWrite => vec![self.operator_write(draw)],
             SwarmFaultKind::ClientPause => {
-                // The pause may outlast all faults, as when an operator forgets to lift it.
-                let ms = 2 * self.length(draw) / 1_000_000;
+                // In the model, the pause may outlast all faults, as when an operator forgets to
+                // lift it. Real servers need the quiet period.
+                let mut ms = 2 * self.length(draw) / 1_000_000;
+                if self.real_servers {
+                    ms = ms.min(self.until_healing / 1_000_000).max(1);
+                }
                 let mode = draw.one_of(&["WRITE", "ALL"]);
                 here(&format!("CLIENT PAUSE {ms} {mode}"))
             }
@@ -178,6 +184,17 @@ impl FaultTargetContext<'_> {
         shard.unwrap_or((self.node, self.other))
     }
 
+    /// Returns the number of replicas in the shard of `node` at the start of the run.
+    fn replica_count(&self, node: NodeId) -> usize {
+        let in_shard = |other: &NodeId| self.plan.root_of(*other) == self.plan.root_of(node);
+        self.scene.nodes().filter(in_shard).count() - 1
+    }
+
+    /// Returns whether the node may stay down. No real server can replace a shard's only node.
+    fn may_stay_down(&self) -> bool {
+        !self.real_servers || self.replica_count(self.node) > 0
+    }
+
     /// Returns a duration in nanoseconds. Half of them are on the scale of the scenario, so that
     /// they outlast its timeouts.
     pub(super) fn length(&self, draw: &mut Draw) -> u64 {
@@ -208,7 +225,7 @@ impl FaultTargetContext<'_> {
         if fields.get("from").is_some() && draw.once_in(3) {
             fields["both_ways"] = json!(true);
         }
-        if kind == "crash" && draw.once_in(3) {
+        if kind == "crash" && draw.once_in(3) && self.may_stay_down() {
             InjectedAction::new(action)
         } else {
             InjectedAction::new(action).lasting(self.length(draw))
@@ -302,7 +319,19 @@ impl FaultTargetContext<'_> {
         let everywhere = !draw.once_in(4);
         let nodes = self.scene.nodes();
         let nodes = nodes.filter(|node| everywhere || *node == self.node);
-        nodes.map(|node| commands(self.name(node), &run)).collect()
+        let set = |node: NodeId| {
+            let mut run = run.clone();
+            run.retain(|command| !self.real_servers || !self.refuses_all_writes(node, command));
+            (!run.is_empty()).then(|| commands(self.name(node), &run))
+        };
+        nodes.filter_map(set).collect()
+    }
+
+    /// Returns whether `command` makes `node` require more replicas than its shard has.
+    fn refuses_all_writes(&self, node: NodeId, command: &str) -> bool {
+        (command.strip_prefix("CONFIG SET min-replicas-to-write "))
+            .and_then(|count| count.parse::<usize>().ok())
+            .is_some_and(|count| count > self.replica_count(node))
     }
 
     fn shutdown(&self, draw: &mut Draw) -> Vec<InjectedAction> {
@@ -311,7 +340,7 @@ impl FaultTargetContext<'_> {
         let rewrite = draw.once_in(2).then_some("CONFIG REWRITE");
         let run: Vec<&str> = rewrite.into_iter().chain([how]).collect();
         let mut steps = vec![commands(node, &run)];
-        if !draw.once_in(4) {
+        if !(draw.once_in(4) && self.may_stay_down()) {
             // A primary waits for its replicas before it exits.
             let restart = InjectedAction::new(json!({"restart": {"node": node}}));
             steps.push(restart.once_stopped(node).after(long_duration(draw)));

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_sim::scenario::{Plan, StepTiming, Trigger, load, parse};
-use rebound_sim::valkey::NodeId;
-use serde_json::json;
+use rebound_sim::valkey::{HashSlot, NodeId};
+use serde_json::{Value, json};
 
 use super::{
     FaultInjectionGenerator, FaultTargetSelector, FaultTimingStrategy, StableRoleInterval,
@@ -33,7 +33,7 @@ fn plans() -> Vec<Arc<Plan>> {
     plans
 }
 
-fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
+fn plan(scenario: &Value) -> Arc<Plan> {
     let plan = parse(&scenario.to_string(), "swarm.json");
     Arc::new(plan.unwrap_or_else(|error| panic!("{error}\n{scenario}")))
 }
@@ -86,7 +86,7 @@ fn pair(clients: u32) -> Arc<Plan> {
     }))
 }
 
-fn with(own: &Arc<Plan>, feature: SwarmFaultKind, scene: &StableRoleInterval) -> serde_json::Value {
+fn with(own: &Arc<Plan>, feature: SwarmFaultKind, scene: &StableRoleInterval) -> Value {
     let swarm = FaultInjectionGenerator::new(own, 1);
     swarm.scenario(&[swarm.aimed(
         (feature, FaultTargetSelector::First),
@@ -195,6 +195,21 @@ fn a_restart_waits_for_the_exit() {
     }
 }
 
+/// Returns the timeline items of all [`real_samples`].
+fn real_items(own: &Arc<Plan>, feature: SwarmFaultKind) -> Vec<Value> {
+    let samples = real_samples(own, feature);
+    let timelines = samples
+        .iter()
+        .filter_map(|sample| sample.written["timeline"].as_array());
+    timelines.flatten().cloned().collect()
+}
+
+/// Returns the words of an item's first command, if it has one.
+fn words(item: &Value) -> Vec<&str> {
+    let command = item["do"]["command"]["run"][0].as_str();
+    command.unwrap_or_default().split(' ').collect()
+}
+
 #[test]
 fn on_real_servers_each_setslot_waits_for_the_previous_one() {
     let mut samples = real_samples(&cluster(), SwarmFaultKind::Resharding);
@@ -202,15 +217,79 @@ fn on_real_servers_each_setslot_waits_for_the_previous_one() {
     assert!(!samples.is_empty());
     for sample in samples {
         let items = sample.written["timeline"].as_array().expect("a timeline");
-        for window in items.windows(3).step_by(2) {
-            let (node, confirm) = (&window[0]["do"]["command"]["node"], &window[1]);
-            assert_eq!(confirm["then"], true);
-            assert_eq!(&confirm["do"]["send"]["node"], node);
-            let trigger = &window[2]["when"];
-            assert_eq!(&trigger["node"], node);
-            let line = trigger["logs"].as_str().expect("a log line");
-            assert!(confirm.to_string().contains(line));
+        for item in &items[1..] {
+            assert_eq!(item["wait_for"], json!({"is": "accepted"}));
         }
+        for steps in items.chunks(4) {
+            let node = |step: usize| &steps[step]["do"]["command"]["node"];
+            assert_eq!(
+                (node(0), node(1)),
+                (node(2), node(3)),
+                "the target is first"
+            );
+        }
+    }
+}
+
+#[test]
+fn on_real_servers_setslot_moves_no_keys() {
+    let own = plan(&json!({
+        "name": "keys",
+        "cluster": {},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
+        "clients": [{"name": "app", "policy": "warm-cluster", "workload": {"keys": 5_000}}],
+    }));
+    let keys_per_tag = own.cluster.as_ref().expect("a cluster").keys_per_tag;
+    let used: BTreeSet<String> = (0..5_000)
+        .map(|key| HashSlot::of_key(key, keys_per_tag).0.to_string())
+        .collect();
+    for item in real_items(&own, SwarmFaultKind::Resharding) {
+        let words = words(&item);
+        assert!(words[1] != "SETSLOT" || !used.contains(words[2]), "{item}");
+    }
+}
+
+#[test]
+fn real_servers_forget_only_replicas() {
+    let mut items = real_items(&cluster(), SwarmFaultKind::Membership);
+    items.retain(|item| words(item)[1] == "FORGET");
+    assert!(!items.is_empty());
+    for item in items {
+        let guard = json!({"node": words(&item)[2], "is": "replica", "within": "0s"});
+        assert_eq!(item["wait_for"], guard);
+    }
+}
+
+#[test]
+fn a_real_client_pause_ends_with_the_faults() {
+    let own = cluster();
+    for sample in real_samples(&own, SwarmFaultKind::ClientPause) {
+        let StepTiming::At(at) = sample.timeline[0].occasion else {
+            panic!("the pause has a time");
+        };
+        let ms = words(&sample.written["timeline"][0])[2].parse::<u64>();
+        let end = at.nanos() / 1_000_000 + ms.expect("milliseconds");
+        assert!(end <= own.limits.heal_at.nanos() / 1_000_000);
+    }
+}
+
+#[test]
+fn a_real_shard_needs_no_more_replicas_than_it_has() {
+    for item in real_items(&cluster(), SwarmFaultKind::ConfigSet) {
+        let is_alone = item["do"]["command"]["node"] == "c";
+        let too_many = if is_alone { "to-write" } else { "to-write 2" };
+        assert!(!item.to_string().contains(too_many), "{item}");
+    }
+}
+
+#[test]
+fn the_only_real_node_of_a_shard_restarts() {
+    let own = plan(&json!({"name": "alone", "nodes": [{"name": "a"}]}));
+    for item in real_items(&own, SwarmFaultKind::Fault("crash")) {
+        assert!(item["do"]["crash"]["restart_after"].is_string(), "{item}");
+    }
+    for sample in real_samples(&own, SwarmFaultKind::Shutdown) {
+        assert_eq!(sample.timeline.len(), 2);
     }
 }
 
