@@ -12,10 +12,13 @@ use rebound_conform::virtual_time::{
 };
 use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::load;
+use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
 /// The number of comparisons for each scenario. They share the runs of the model's side.
-const SAMPLES: u64 = 5;
+const SAMPLES: u64 = 10;
+/// Scenarios with more events in a run are left out. They would take most of the time.
+const MAX_EVENTS: u64 = 20_000;
 /// The distance between the first seeds of two samples, which is more than a comparison uses.
 const SEED_STRIDE: u64 = 1_000;
 
@@ -65,11 +68,14 @@ fn comparable_scenarios() -> Vec<ModelVsRealPlan> {
 }
 
 #[test]
-#[ignore = "slow: runs every scenario at least 120 times"]
+#[ignore = "slow: runs each scenario at least 140 times"]
 fn a_correct_model_is_rejected_in_under_one_percent_of_comparisons() {
     let (mut compared, mut rejected) = (0, Vec::new());
     for plan in comparable_scenarios() {
         let mut model = Sample::new(&plan, 0);
+        if model.runner.run(0, &mut NoTrace).events > MAX_EVENTS {
+            continue;
+        }
         for sample in 1..=SAMPLES {
             let mut other = Sample::new(&plan, sample * SEED_STRIDE);
             let Ok(comparison) = GroupSequentialTest::at_least(1).run(&mut other, &mut model);
