@@ -367,6 +367,9 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     rule("MEET reopens link", "MEET reopens outbound link", |b| {
         yes_or_no(b.cluster.meet_reopens_link)
     }),
+    rule("promotion is a claim", "promotion is a slot claim", |b| {
+        yes_or_no(b.cluster.promotion_is_claim)
+    }),
 ];
 
 /// The footnotes of [`CLUSTER`].

@@ -239,6 +239,10 @@ pub struct ClusterRules {
     /// A MEET from a peer that has been known for longer than the handshake timeout closes the
     /// outbound link to it (`clusterProcessPacket`, 8.1.1, cluster_legacy.c:3393).
     pub meet_reopens_link: bool,
+    /// The first heartbeat of a promoted replica counts as a slot claim, even if the receiver
+    /// already has the same slots for it (PR 754; `clusterProcessPacket`, 8.0.1,
+    /// cluster_legacy.c:3419).
+    pub promotion_is_claim: bool,
 }
 
 impl ClusterRules {
@@ -271,6 +275,7 @@ impl ClusterRules {
         keeps_keys_of_last_slots: false,
         deletes_foreign_keys_at_startup: false,
         broadcasts_replicate: false,
+        promotion_is_claim: false,
         ..ClusterRules::V8_0_RC1
     };
 
@@ -356,6 +361,7 @@ impl ClusterRules {
         checks_multi_meet: false,
         shutdown_failover: false,
         meet_reopens_link: false,
+        promotion_is_claim: true,
     };
 
     /// 8.0.5 and later.

@@ -110,6 +110,7 @@ rules! {
     cluster.checks_multi_meet;
     cluster.shutdown_failover;
     cluster.meet_reopens_link;
+    cluster.promotion_is_claim;
 }
 
 impl BehaviourRuleAccessor {

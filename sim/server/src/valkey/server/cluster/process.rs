@@ -179,16 +179,29 @@ impl Cluster {
                 self.sender_is_replica(sender, primary, packet, turn);
             }
         }
-        if packet.replicaof.is_none()
-            && (was_replica || !self.owns_exactly(sender, packet.slots, turn.packets))
-        {
-            self.update_slots_config_with(sender, packet.config_epoch, packet.slots, turn);
-            self.send_update_if_stale(sender, packet, turn);
-        }
+        self.process_claimed_slots(packet, was_replica, turn);
         self.handle_config_epoch_collision(sender, packet, turn);
         self.process_gossip_section(sender, id, turn);
         self.process_forgotten_nodes(packet, turn);
         self.node_mut(sender).shard = packet.shard;
+    }
+
+    /// Compares a heartbeat's slots with the slot table, once the sender's role is up to date
+    /// (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3418; 7.2.7, cluster.c:3098).
+    fn process_claimed_slots(
+        &mut self,
+        packet: &Packet,
+        was_replica: bool,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let (sender, rules) = (packet.sender, &turn.behaviour.cluster);
+        if packet.replicaof.is_none() {
+            let forces_claim = was_replica && rules.promotion_is_claim;
+            if forces_claim || !self.owns_exactly(sender, packet.slots, turn.packets) {
+                self.update_slots_config_with(sender, packet.config_epoch, packet.slots, turn);
+                self.send_update_if_stale(sender, packet, turn);
+            }
+        }
     }
 
     /// Processes a heartbeat from a replica.
