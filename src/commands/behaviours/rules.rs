@@ -370,6 +370,9 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
     rule("promotion is a claim", "promotion is a slot claim", |b| {
         yes_or_no(b.cluster.promotion_is_claim)
     }),
+    rule("stale replica: UPDATE", "UPDATE to stale replicas", |b| {
+        yes_or_no(b.cluster.updates_stale_replicas)
+    }),
 ];
 
 /// The footnotes of [`CLUSTER`].

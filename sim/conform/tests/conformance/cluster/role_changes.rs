@@ -1,4 +1,4 @@
-//! Replicas that change primary or restart, and sub-replicas.
+//! Replicas that change primary or restart.
 
 use rebound_sim::valkey::ServerEvent;
 
@@ -9,24 +9,19 @@ fn replicate(harness: &mut Harness, node: NodeId, primary: NodeId) {
     assert_eq!(asked(harness, node, command), Some(Reply::Ok));
 }
 
-/// Seen with Redis 7.0.15, 7.4.7 and 8.8.0. `E` hears of the demotion before the promotion.
+/// `E` cannot reach its own shard on the bus, so only an UPDATE can tell it of the failover.
 #[test]
-fn a_sub_replica_waits_for_a_slot_claim_except_in_valkey_8_and_later() {
-    for (version, at_demotion, at_claim) in [
-        ("7.0", false, true),
-        ("redis-7.4", false, false),
-        ("8.0.1", true, true),
-    ] {
-        let follows = |harness: &Harness| harness.server(E).primary() == Some(AddressBook::of(B));
+fn other_shards_tell_a_replica_of_a_failover_except_in_valkey_8_and_later() {
+    for (version, primary) in [("7.0", B), ("redis-7.4", B), ("8.0.1", A)] {
         let mut harness = two_replicas(version);
         harness.advance(TIMEOUT);
+        harness.partition_bus(A, E);
         harness.partition_bus(B, E);
-        fail_over(&mut harness, B, ClusterFailover::Takeover);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
         harness.advance(TIMEOUT.times(3));
-        assert_eq!(follows(&harness), at_demotion, "{version}");
-        harness.heal_bus();
-        harness.advance(TIMEOUT.times(3));
-        assert_eq!(follows(&harness), at_claim, "{version}");
+        assert!(harness.is_primary(B), "{version}");
+        let expected = Some(AddressBook::of(primary));
+        assert_eq!(harness.server(E).primary(), expected, "{version}");
     }
 }
 

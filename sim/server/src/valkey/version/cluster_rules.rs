@@ -243,6 +243,9 @@ pub struct ClusterRules {
     /// already has the same slots for it (PR 754; `clusterProcessPacket`, 8.0.1,
     /// cluster_legacy.c:3419).
     pub promotion_is_claim: bool,
+    /// A replica whose heartbeat has outdated slots gets an UPDATE, as a primary does (until PR
+    /// 754; `clusterProcessPacket`, 7.2.7, cluster.c:3133).
+    pub updates_stale_replicas: bool,
 }
 
 impl ClusterRules {
@@ -276,6 +279,7 @@ impl ClusterRules {
         deletes_foreign_keys_at_startup: false,
         broadcasts_replicate: false,
         promotion_is_claim: false,
+        updates_stale_replicas: true,
         ..ClusterRules::V8_0_RC1
     };
 
@@ -362,6 +366,7 @@ impl ClusterRules {
         shutdown_failover: false,
         meet_reopens_link: false,
         promotion_is_claim: true,
+        updates_stale_replicas: false,
     };
 
     /// 8.0.5 and later.

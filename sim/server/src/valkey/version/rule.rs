@@ -111,6 +111,7 @@ rules! {
     cluster.shutdown_failover;
     cluster.meet_reopens_link;
     cluster.promotion_is_claim;
+    cluster.updates_stale_replicas;
 }
 
 impl BehaviourRuleAccessor {

@@ -201,6 +201,11 @@ impl Cluster {
                 self.update_slots_config_with(sender, packet.config_epoch, packet.slots, turn);
                 self.send_update_if_stale(sender, packet, turn);
             }
+        } else if rules.updates_stale_replicas
+            && let Some(primary) = self.node(sender).replicaof
+            && !self.owns_exactly(primary, packet.slots, turn.packets)
+        {
+            self.send_update_if_stale(sender, packet, turn);
         }
     }
 

@@ -52,3 +52,40 @@ fn a_promotion_without_slots_is_a_claim_since_8_0() {
         assert_eq!(node.cluster.myself().replicaof, Some(primary), "{version}");
     }
 }
+
+/// B still reports A's slots and epoch to C, which knows that E has replaced A.
+#[test]
+fn a_stale_replica_gets_an_update_except_in_valkey_8_and_later() {
+    for (version, updates) in [
+        ("6.2", 1),
+        ("7.2.7", 1),
+        ("redis-8.8", 1),
+        ("8.0.0-rc1", 0),
+        ("9.1", 0),
+    ] {
+        let mut node = with_two_replicas(version, C);
+        let stale = node.packet_from(B, PacketBody::Nothing);
+        let current = after_failover(&mut node, B);
+        let promotion = after_failover(&mut node, E);
+        node.receive(promotion);
+        node.receive(stale);
+        assert_eq!(node.sent(BusKind::Update).len(), updates, "{version}");
+        node.effects.clear();
+        node.receive(current);
+        assert!(node.sent(BusKind::Update).is_empty(), "{version}");
+    }
+}
+
+/// Seen with Redis 7.0.15, 7.4.7 and 8.8.0. B hears of the demotion before the promotion.
+#[test]
+fn a_sub_replica_waits_for_a_slot_claim_except_in_valkey_8_and_later() {
+    for (version, at_demotion, at_claim) in [("7.0", A, E), ("redis-7.4", A, A), ("8.0.1", E, E)] {
+        let mut node = with_two_replicas(version, B);
+        let demotion = after_failover(&mut node, A);
+        let promotion = after_failover(&mut node, E);
+        for (packet, primary) in [(demotion, at_demotion), (promotion, at_claim)] {
+            node.receive(packet);
+            assert_eq!(node.cluster.myself().replicaof, Some(primary), "{version}");
+        }
+    }
+}
