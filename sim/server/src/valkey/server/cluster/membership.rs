@@ -78,7 +78,7 @@ impl Cluster {
     fn begin_handshake(&mut self, peer: NodeId, now: Time) {
         let node = self.node_mut(peer);
         node.membership = PeerHandshakeStatus::Handshake;
-        node.added_at = now;
+        node.mark_added(now);
         self.list_nodes();
         self.todo.save_config = true;
     }
@@ -144,7 +144,7 @@ impl Cluster {
         }
         let node = self.node_mut(unknown);
         node.membership = PeerHandshakeStatus::Known;
-        node.added_at = turn.now;
+        node.mark_added(turn.now);
         node.health = health;
         node.failed_at = turn.now;
         self.list_nodes();
@@ -236,7 +236,7 @@ impl Cluster {
         }
         self.free_link(peer, turn);
         turn.effects.push(Effect::BusClose(peer, BusDirection::In));
-        *self.node_mut(peer) = ClusterNode::unknown(peer, turn.now);
+        *self.node_mut(peer) = ClusterNode::unknown(peer);
         self.list_nodes();
     }
 

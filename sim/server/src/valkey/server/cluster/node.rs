@@ -124,13 +124,19 @@ impl ClusterNode {
         }
     }
 
-    /// Creates the record of a node that left the table at `since`.
-    pub(super) fn unknown(node: NodeId, since: Time) -> ClusterNode {
+    /// Creates the record of a node that is not in the table.
+    pub(super) fn unknown(node: NodeId) -> ClusterNode {
         ClusterNode {
             membership: PeerHandshakeStatus::Unknown,
-            inbound_freed_at: since,
             ..ClusterNode::new(node)
         }
+    }
+
+    /// Records that the node enters the table, which also starts the wait for its inbound link
+    /// (`createClusterNode`, 8.1.1, cluster_legacy.c:1581).
+    pub(super) fn mark_added(&mut self, now: Time) {
+        self.added_at = now;
+        self.inbound_freed_at = now;
     }
 
     pub(super) fn is_known(&self) -> bool {

@@ -304,9 +304,7 @@ impl Cluster {
             node.replicaof = line.replicaof;
             node.health = line.health;
             node.failed_at = now;
-            // `createClusterNode` (8.1.1, cluster_legacy.c:1581)
-            node.added_at = now;
-            node.inbound_freed_at = now;
+            node.mark_added(now);
             node.config_epoch = match line.replicaof {
                 Some(_) if loaded && !rules.replicas_keep_epochs => 0,
                 Some(_) | None => line.config_epoch,

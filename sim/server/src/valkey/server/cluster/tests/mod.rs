@@ -451,3 +451,34 @@ fn a_meet_from_a_known_node_closes_the_outbound_link_since_8_1() {
         assert_eq!(node.sent(BusKind::Pong).len(), 1, "{case}");
     }
 }
+
+/// `createClusterNode` (8.1.1, cluster_legacy.c:1581): D enters the table by gossip or by a
+/// handshake, and never connects back.
+#[test]
+fn a_new_peer_gets_no_meet_within_the_handshake_timeout() {
+    for (version, by_gossip) in [("8.1.1", true), ("8.1.1", false), ("9.1", true)] {
+        let mut node = TestNode::new(version, C, 4, Duration::secs(2));
+        let pong = node.packet_from(D, PacketBody::Nothing);
+        let reply = node.turn(|cluster, turn| cluster.forget_command(D, turn));
+        assert!(reply.is_ok(), "{version}");
+        // The ban expires.
+        node.now += Duration::secs(70);
+        node.turn(|cluster, turn| {
+            if by_gossip {
+                cluster.add_gossiped_node(D, NodeFailureFlag::Reachable, turn);
+            } else {
+                cluster.process_meet(D, turn);
+                cluster.complete_handshake(D, &pong, turn);
+            }
+        });
+        let peer = node.cluster.node_mut(D);
+        peer.link.state = BusLinkState::Connected;
+        peer.multi_meet = true;
+        for (wait, meets) in [(Duration::secs(2), 0), (Duration::millis(100), 1)] {
+            node.now += wait;
+            assert!(node.turn(|cluster, turn| cluster.check_handshake(D, turn)));
+            let sent = node.sent(BusKind::Meet).len();
+            assert_eq!(sent, meets, "{version}, {by_gossip}");
+        }
+    }
+}
