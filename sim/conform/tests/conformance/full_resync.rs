@@ -268,6 +268,25 @@ fn a_replica_that_loads_a_snapshot_reports_offset_one() {
 }
 
 #[test]
+fn writes_without_a_backlog_do_not_advance_the_reported_offset() {
+    let mut harness = Harness::with("8.0.1", 2, |config| config.persistence = Persistence::None);
+    harness.kill(B);
+    harness.kill(A);
+    harness.start(A);
+    harness.advance(Duration::secs(1));
+    write(&mut harness, 3, Duration::ZERO);
+    let admin = harness.connect(A);
+    for primary in [None, Some(AddressBook::of(B))] {
+        harness.ask(admin, Command::ReplicaOf(primary));
+        let info = harness.ask(admin, Command::Info);
+        assert!(
+            matches!(info, Some(Reply::Info { offset, .. }) if offset.bytes() == 0),
+            "{info:?}"
+        );
+    }
+}
+
+#[test]
 fn a_promotion_forgets_when_the_link_went_down() {
     let mut harness = Harness::new("8.0.1", 2);
     harness.kill(A);

@@ -20,9 +20,9 @@ pub(super) struct Backlog {
     start: u64,
     /// The offset after the last one.
     end: u64,
-    /// `repl_backlog == NULL`, so no partial resync is possible. A restarted replica has no backlog
-    /// until it connects.
-    is_missing: bool,
+    /// The offset from which `repl_backlog == NULL`, so that no partial resync is possible. A
+    /// restarted replica has no backlog until it connects.
+    missing_from: Option<u64>,
     /// The offset at which the replicas' output buffers were last checked.
     pub(super) checked: u64,
     /// `repl_no_replicas_since`, as `replicationCron` has noticed it.
@@ -36,7 +36,7 @@ impl Backlog {
         self.recent.clear();
         self.start = offset;
         self.end = offset;
-        self.is_missing = false;
+        self.missing_from = None;
         self.checked = offset;
         self.unused_since = None;
     }
@@ -49,12 +49,17 @@ impl Backlog {
     pub(super) fn forget(&mut self) {
         self.older = None;
         self.recent.clear();
+        self.missing_from.get_or_insert(self.end);
         self.end = self.start;
-        self.is_missing = true;
     }
 
     pub(super) fn is_missing(&self) -> bool {
-        self.is_missing
+        self.missing_from.is_some()
+    }
+
+    /// Returns the offset at which the backlog was freed, if it is missing.
+    pub(super) fn missing_from(&self) -> Option<u64> {
+        self.missing_from
     }
 
     #[inline]
@@ -113,7 +118,7 @@ impl Backlog {
 
     /// Returns whether a partial resync can start at the byte after `offset`.
     pub(super) fn covers(&self, offset: u64) -> bool {
-        !self.is_missing && offset >= self.start && offset <= self.end
+        !self.is_missing() && offset >= self.start && offset <= self.end
     }
 
     /// Visits the entries after `offset`. It searches from the end, which is usually near.

@@ -65,10 +65,15 @@ impl Server {
 
     /// Returns a primary's offset, or a replica's `slave_repl_offset`, by which Sentinel ranks it.
     /// That is 1 without a link or a cached primary, as while it loads a snapshot.
-    fn reported_offset(&self) -> u64 {
-        match self.replication_status().link {
-            LinkState::None | LinkState::Up => self.offset,
-            LinkState::Down | LinkState::Sync => self.cached.map_or(1, |(_, offset)| offset),
+    ///
+    /// Without a backlog and without `appendonly`, writes do not advance a real server's offset
+    /// (`shouldPropagate`, 8.0.1, server.c:3209). The model's does advance, to identify lost writes.
+    fn reported_offset(&self, turn: &EventLoopTurn<'_>) -> u64 {
+        let frozen = (self.backlog.missing_from()).filter(|_| !turn.config.appendonly);
+        match (self.replication_status().link, self.cached) {
+            (LinkState::None | LinkState::Up, _) => frozen.unwrap_or(self.offset),
+            (LinkState::Down | LinkState::Sync, Some((_, offset))) => frozen.unwrap_or(offset),
+            (LinkState::Down | LinkState::Sync, None) => 1,
         }
     }
 
@@ -118,7 +123,7 @@ impl Server {
         Reply::Info {
             belief: self.replication_status(),
             primary: self.primary,
-            offset: self.reported_offset().into(),
+            offset: self.reported_offset(turn).into(),
             link_down_seconds: self.link_down_seconds(turn),
             particulars: turn.particulars.intern(StableInfoFields {
                 run_id: self.run_id.0,
