@@ -62,6 +62,23 @@ fn a_machine_that_is_down_twice_over_comes_up_when_both_are_over() {
 }
 
 #[test]
+fn a_process_that_is_stopped_while_it_boots_starts_when_it_continues() {
+    let (_, trace) = run(&format!(
+        r#"{FEW}, "timeline": [
+            {{"at": "1s", "do": {{"crash": {{"node": "old", "restart_after": "100ms"}}}}}},
+            {{"at": "1200ms", "do": {{"pause": {{"node": "old", "lasts": "1s"}}}}}}]"#
+    ));
+    let boot = |record: &&Record| {
+        matches!(
+            record.event,
+            Event::Node(NodeId(0), ServerEvent::Role { .. })
+        )
+    };
+    let second = trace.iter().filter(boot).nth(1).expect("a restart").at;
+    assert_eq!(second.nanos(), 2_200_000_000);
+}
+
+#[test]
 fn a_stopped_process_that_is_killed_starts_anew_unstopped() {
     let (report, _) = run(&format!(
         r#"{FEW}, "timeline": [

@@ -419,8 +419,11 @@ impl ActiveRun<'_> {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.process == process {
                     node.stopped -= 1;
+                    let is_boot_due = !node.alive && node.begun + node.config.boot <= sched.now();
                     self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
-                    if self.is_real() {
+                    if is_boot_due {
+                        self.boot(id, true, sched);
+                    } else if self.is_real() {
                         self.real_input(InstanceId::Node(id), real::Input::Continue, sched);
                     } else {
                         self.node_ready(id, sched);

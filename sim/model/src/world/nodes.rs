@@ -206,9 +206,10 @@ impl ActiveRun<'_> {
         &mut self.state.nodes[usize::from(node.0)]
     }
 
-    /// Starts a node's process.
+    /// Starts a node's process. One that is stopped while it boots starts when it continues.
     pub(super) fn boot(&mut self, id: NodeId, restarted: bool, sched: &mut Scheduler) {
-        if self.node(id).alive || self.node(id).down > 0 {
+        let node = self.node(id);
+        if node.alive || node.down > 0 || node.stopped > 0 {
             return;
         }
         let start = if restarted || self.is_real() {
