@@ -66,6 +66,8 @@ pub(super) struct MonitoredInstance {
     pub(super) pending: u32,
     /// `last_reconn_time`
     pub(super) dialled_at: Option<Time>,
+    /// The next connection stands for one that was made before time zero.
+    pub(super) was_connected: bool,
     /// `act_ping_time`: the send time of the oldest unanswered PING.
     pub(super) ping_since: Option<Time>,
     /// `last_ping_time`
@@ -122,6 +124,7 @@ impl MonitoredInstance {
             queued: Vec::new(),
             pending: 0,
             dialled_at: None,
+            was_connected: false,
             ping_since: None,
             pinged_at: None,
             pong_at: Time::ZERO,

@@ -239,6 +239,9 @@ impl Sentinel {
                 self.reshuffle(ctx);
                 if ctx.now == Time::ZERO && !self.known.is_empty() {
                     self.randomize_phases(ctx);
+                    for instance in &mut self.instances {
+                        instance.was_connected = true;
+                    }
                 }
                 self.ticked_at = ctx.now;
                 let tick = 1_000_000_000 / HZ;

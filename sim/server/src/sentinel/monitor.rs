@@ -100,7 +100,10 @@ impl Sentinel {
         if instance.is_connected() || instance.dialled_at.is_some_and(recent) {
             return;
         }
-        instance.dialled_at = Some(now);
+        // A connection from before time zero does not delay the next attempt (`last_reconn_time`
+        // in `sentinelReconnectInstance`, 8.0.1).
+        let was_connected = std::mem::take(&mut instance.was_connected);
+        instance.dialled_at = (!was_connected).then_some(now);
         let id = instance.id;
         let subscribes =
             !instance.is_sentinel() && instance.subscription == InstanceLinkState::Closed;

@@ -461,3 +461,21 @@ fn a_lost_first_info_is_not_repeated_after_a_recent_reply() {
     harness.node(B).alive = false;
     assert_eq!(harness.count_infos(B, Duration::secs(5)), 1);
 }
+
+/// A delayed attempt would send the first unanswered PING late, and thereby clear `SDOWN`.
+#[test]
+fn a_primary_that_dies_in_the_first_second_stays_down() {
+    let config = SentinelConfig {
+        down_after: Duration::millis(200),
+        ..SentinelConfig::default()
+    };
+    let mut harness = Harness::new(config.clone(), 2);
+    let id = SentinelId(0);
+    harness.watcher(id).sentinel = Sentinel::new(id, config, A, [InstanceId::Node(B)]);
+    harness.input(id, Input::Start);
+    harness.run(Duration::millis(300));
+    harness.silence(A);
+    harness.run(Duration::secs(2));
+    assert!(harness.logged(SentinelEvent::Down, A));
+    assert!(!harness.logged(SentinelEvent::Up, A));
+}
