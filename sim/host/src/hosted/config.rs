@@ -6,7 +6,9 @@ use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{Plan, SentinelPlan, ServerSetting};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
-use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
+use rebound_sim::valkey::{
+    AddressBook, Command, Config, ConfigSetting, NodeId, Parameter, Persistence,
+};
 
 use super::addresses::{self, bus_port};
 use super::binary::VerifiedServerBinary;
@@ -16,6 +18,8 @@ use crate::config_files::{
 };
 
 pub(super) const CONFIG_FILE: &str = "server.conf";
+/// The observer and the operator each hold a connection, which counts towards `maxclients`.
+const ADMIN_CONNECTIONS: u32 = 2;
 
 /// Returns the password of the nodes that have `requirepass`.
 pub(super) fn password(plan: &Plan) -> &str {
@@ -81,11 +85,26 @@ pub(super) fn files(
     files
 }
 
+/// Raises the value of `CONFIG SET maxclients` as in the configuration file. Other commands are
+/// returned unchanged.
+pub(super) fn reserve_admin_connections(command: Command) -> Command {
+    if let Command::ConfigSet(setting) = command
+        && setting.parameter == Parameter::Maxclients
+    {
+        let mut config = Config::default();
+        setting.apply(&mut config);
+        let limit = config.maxclients.saturating_add(ADMIN_CONNECTIONS);
+        ConfigSetting::read(setting.parameter, &limit.to_string())
+            .map_or(command, Command::ConfigSet)
+    } else {
+        command
+    }
+}
+
 fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<String> {
     let own = &plan.nodes[usize::from(node.0)];
     let config = Config {
-        // The observer and the operator each hold a connection.
-        maxclients: own.config.maxclients + 2,
+        maxclients: own.config.maxclients + ADMIN_CONNECTIONS,
         ..own.config.clone()
     };
     let mut lines = node_settings(&config, binary.is_at_least(7, 0));
@@ -194,4 +213,22 @@ pub(super) fn obstacle(plan: &Plan) -> Option<String> {
             )
         })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn config_set_maxclients_leaves_room_for_the_admin_connections() {
+        let set = |parameter, text: &str| {
+            Command::ConfigSet(ConfigSetting::read(parameter, text).unwrap())
+        };
+        assert_eq!(
+            reserve_admin_connections(set(Parameter::Maxclients, "18")),
+            set(Parameter::Maxclients, "20")
+        );
+        let other = set(Parameter::ReplTimeout, "18");
+        assert_eq!(reserve_admin_connections(other), other);
+    }
 }

@@ -390,6 +390,7 @@ impl RealServerProcesses for RealServerDeployment {
                 self.servers[index].set_clock(self.epoch);
             }
             Input::Command(command) => {
+                let command = config::reserve_admin_connections(command);
                 // `check_plan` has made sure that the command has words.
                 let words = request(command, self.plan.cluster.as_ref(), |addr| {
                     addresses::endpoint(&self.plan, addr)
