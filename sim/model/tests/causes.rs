@@ -106,6 +106,23 @@ fn a_clusterdown_outage_keeps_its_cause_across_a_failover() {
     assert!(found.why.starts_with("The shard of a "), "{}", found.why);
 }
 
+#[test]
+fn a_primary_that_dies_in_the_instant_of_its_promotion_begins_the_outage() {
+    let fields = json!({
+        "timeline": [
+            command("500ms", "old", "FAILOVER"),
+            {
+                "when": {"node": "new", "becomes": "primary"},
+                "do": {"host_down": {"node": "new", "lasts": "1s"}},
+            },
+        ],
+        "checks": {"no-primary": {"allowed_for": "500ms"}},
+    });
+    let found = first_finding(CheckId::NoPrimary, pair(), fields);
+    assert_eq!(found.cause, "primary-died");
+    assert!(found.why.contains(", when new died,"), "{}", found.why);
+}
+
 /// Both primaries take one `INCR`, so they are at the same offset when `old` resyncs.
 #[test]
 fn a_lost_write_does_not_cite_an_unchanged_offset() {

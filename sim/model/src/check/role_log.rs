@@ -79,13 +79,28 @@ impl RoleLog {
         last.is_some_and(|last| last.became == RoleTransition::Primary)
     }
 
-    /// Returns the change by which a node stopped being a primary at exactly `at`.
+    /// Returns the change by which a node stopped being a primary at exactly `at`. Unless that is
+    /// the start of the run, the node may have been promoted in the same instant.
     pub(super) fn primary_lost_at(&self, at: Time) -> Option<&RoleLogEntry> {
-        self.entries.iter().find(|entry| {
-            entry.at == at
-                && matches!(entry.became, RoleTransition::Replica | RoleTransition::Dead)
-                && self.was_primary_before(entry.node, at)
-        })
+        let losses = || {
+            self.entries.iter().enumerate().filter(move |(_, entry)| {
+                entry.at == at
+                    && matches!(entry.became, RoleTransition::Replica | RoleTransition::Dead)
+            })
+        };
+        let follows_promotion = |position: usize, node: NodeId| {
+            self.entries[..position].iter().any(|entry| {
+                entry.at == at && entry.node == node && entry.became == RoleTransition::Primary
+            })
+        };
+        losses()
+            .find(|(_, entry)| self.was_primary_before(entry.node, at))
+            .or_else(|| {
+                losses().find(|(position, entry)| {
+                    at > Time::ZERO && follows_promotion(*position, entry.node)
+                })
+            })
+            .map(|(_, entry)| entry)
     }
 
     /// Returns the change by which a node became a primary at exactly `at`.

@@ -359,10 +359,13 @@ const SENTENCES: &[Sentence] = &[
             };
             let cause = match c.words.name("how").map(|how| how.as_str()) {
                 Some(how) => {
-                    let now = c.seen.standing(c.node("a")?, since, true);
-                    c.seen.standing(c.node("a")?, since, false).is_primary()
-                        && now.is_up == (how != "died")
-                        && !now.is_primary()
+                    let node = c.node("a")?;
+                    let now = c.seen.standing(node, since, true);
+                    let is_promotion =
+                        |event: &Event| Seen::becomes(event) == Some((node, Some(Role::Primary)));
+                    let was_primary = c.seen.standing(node, since, false).is_primary()
+                        || c.seen.at(c.text("t"), is_promotion);
+                    was_primary && now.is_up == (how != "died") && !now.is_primary()
                 }
                 None => true,
             };
