@@ -84,6 +84,26 @@ fn c18_a_script_without_a_shebang_is_answered_by_the_old_primary() {
     }
 }
 
+/// Seen with 7.0.15, 8.0.1 and 9.1.0.
+#[test]
+fn a_hand_over_postpones_eval_although_stale_data_is_forbidden() {
+    for version in ALL {
+        let mut harness =
+            Harness::in_progress_with(version, 2, |config| config.replica_serve_stale_data = false);
+        let client = harness.connect(A);
+        // The pause does not hold a read-only script.
+        let stale = Some(Reply::Error(ErrorKind::MasterDown));
+        assert_eq!(
+            harness.ask(client, script(Script::RoGet)),
+            stale,
+            "{version}"
+        );
+        assert_eq!(harness.ask(client, script(Script::Get)), None, "{version}");
+        harness.complete();
+        assert_eq!(harness.reply(client), Some(Reply::Nil), "{version}");
+    }
+}
+
 /// C19: every other read or write is redirected, at once or after being postponed.
 #[test]
 fn c19_reads_and_writes_of_every_kind_are_treated_alike() {

@@ -293,15 +293,9 @@ impl Server {
                     && !turn.config.replica_serve_stale_data
                     && self.link.state() != LinkState::Up
                     && !flags.any(Flags::STALE)
+                    && !self.stops_script_first(kind, flags, turn)
                 {
-                    // A script without a shebang has the flag `STALE`, and `scriptPrepareForRun`
-                    // (8.0.1, script.c:209) rejects it only after the check for loading.
-                    let loading_comes_first = turn.behaviour.redis.newer_flags
-                        && matches!(kind, CommandKind::Eval | CommandKind::EvalRo)
-                        && (self.loading).is_some_and(|loading| loading.refuses(kind, flags));
-                    if !loading_comes_first {
-                        return CommandGateDecision::Reject(ErrorKind::MasterDown);
-                    }
+                    return CommandGateDecision::Reject(ErrorKind::MasterDown);
                 }
             }
             Gate::Loading => {
@@ -316,6 +310,21 @@ impl Server {
             }
         }
         CommandGateDecision::Pass
+    }
+
+    /// Returns whether loading or a pause stops a script before it is rejected for stale data.
+    /// Without a shebang it has the flag `STALE`, so only `scriptPrepareForRun` (8.0.1,
+    /// script.c:209) rejects it, after all gates.
+    fn stops_script_first(
+        &self,
+        kind: CommandKind,
+        flags: Flags,
+        turn: &EventLoopTurn<'_>,
+    ) -> bool {
+        turn.behaviour.redis.newer_flags
+            && matches!(kind, CommandKind::Eval | CommandKind::EvalRo)
+            && ((self.loading).is_some_and(|loading| loading.refuses(kind, flags))
+                || (!self.pause.is_empty() && self.pause.postpones(flags)))
     }
 
     /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
