@@ -160,6 +160,26 @@ fn a_kill_before_or_after_a_write_decides_what_the_disk_keeps() {
     }
 }
 
+/// The replica's `replicationCron` runs at 7.04 s. One tick earlier, it would miss the restart.
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_fast_load_of_a_padded_snapshot_keeps_the_cron_phase() {
+    let workspace = Workspace::new();
+    let fields = json!({
+        "clients": [],
+        "config": {"persistence": "none", "repl-diskless-sync": false, "snapshot-save": "4s"},
+        "timeline": [
+            {"at": "100ms", "do": {"crash": {"node": "new", "restart_after": "700ms"}}},
+            {"at": "6500ms", "do": {"crash": {"node": "old", "restart_after": "270ms"}}},
+        ],
+        "phases": {"faults_until": "7500ms", "load_until": "8500ms"},
+    });
+    pair(&workspace, fields);
+    let arguments = "replay s.json --kind node --from 7s --until 7500ms";
+    let story = workspace.text(arguments, &server("9.1.0"));
+    assert!(story.contains("starts a full resync of new"), "{story}");
+}
+
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_log_line_triggers_a_step_at_its_own_instant() {

@@ -5,7 +5,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Config, Persistence};
+use rebound_sim::valkey::{Command, Config, DisklessLoad, Parameter, Persistence};
 
 use super::binary::VerifiedServerBinary;
 use crate::config_files::millis;
@@ -35,6 +35,22 @@ pub(super) fn startup_load(config: &Config) -> Duration {
         Persistence::None => Duration::ZERO,
         Persistence::LastSync | Persistence::Everything => config.dataset_load,
     }
+}
+
+/// Returns whether a node can spend long enough on its primary's snapshot to need [`LOAD_STEP`].
+///
+/// Other nodes must not poll for events in the padding: they would answer `-LOADING`, and
+/// `whileBlockedCron` (8.0.1, server.c:1519) would move their `replicationCron` one tick earlier.
+pub(super) fn may_resync_slowly(plan: &Plan, config: &Config) -> bool {
+    let sets_diskless_load = |command: &Command| {
+        let Command::ConfigSet(setting) = command else {
+            return false;
+        };
+        setting.parameter == Parameter::ReplDisklessLoad
+    };
+    config.snapshot_load >= SLOW_LOAD
+        || config.repl_diskless_load != DisklessLoad::Disabled
+        || plan.operators_commands().any(sets_diskless_load)
 }
 
 /// Returns the size of the padding that each snapshot needs, if loading or saving is meant to be

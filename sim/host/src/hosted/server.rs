@@ -23,8 +23,8 @@ use super::log::LogLine;
 use super::monitor::NodeStateTracker;
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{
-    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, has_load_step_setting, padded_snapshot,
-    padding_bytes, startup_load,
+    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, has_load_step_setting,
+    may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
 };
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
@@ -247,7 +247,7 @@ impl RealServerInstance {
         let mut operator = AdminConnection::new(self.address.port(), password);
 
         (observer.stays_open, operator.stays_open) = (is_node, is_node);
-        if starts_at_once {
+        if starts_at_once && may_resync_slowly(plan, &self.config) {
             let restore = ["CONFIG", "SET", LOAD_STEP_SETTING, &LOAD_STEP.to_string()];
             observer.send(&restore, StatusQueryKind::Ignored);
         }
