@@ -79,6 +79,26 @@ fn a_process_that_is_stopped_while_it_boots_starts_when_it_continues() {
 }
 
 #[test]
+fn a_stopped_process_rejects_connections_beyond_maxclients_when_it_continues() {
+    // The replica takes the only connection.
+    let (_, trace) = run(r#""config": {"maxclients": 1},
+        "clients": [{"name": "app", "count": 1, "policy": "warm", "start": "old",
+            "arrive": {"from": "1100ms", "to": "1100ms"}}],
+        "timeline": [{"at": "1s", "do": {"pause": {"node": "old", "lasts": "500ms"}}}]"#);
+    let is_rejection = |record: &&Record| {
+        matches!(
+            record.event,
+            Event::Net(TcpEvent::Closed {
+                from: HostId(0),
+                ..
+            })
+        )
+    };
+    let first = trace.iter().find(is_rejection).expect("a rejection").at;
+    assert!((1_500_000_000..1_510_000_000).contains(&first.nanos()));
+}
+
+#[test]
 fn a_stopped_process_that_is_killed_starts_anew_unstopped() {
     let (report, _) = run(&format!(
         r#"{FEW}, "timeline": [

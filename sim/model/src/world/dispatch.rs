@@ -1,6 +1,7 @@
 //! Dispatch of network events to servers, cluster bus ports, clients and Sentinels.
 
 use super::bus::BusEvent;
+use super::nodes::EXCESS_COOKIE;
 use super::{ActiveRun, HostProcess, Scheduler, set_slot};
 use rebound_client as client;
 use rebound_engine::Time;
@@ -11,7 +12,7 @@ use rebound_net::{
 use rebound_scenario::scenario::Trigger;
 use rebound_server::sentinel;
 use rebound_server::valkey::{
-    Config, ConnSlot, ErrorKind, Input, Message, PrimaryLinkId, Reply, RequestTag,
+    Config, ConnSlot, ErrorKind, Input, Message, NodeId, PrimaryLinkId, Reply, RequestTag,
 };
 
 /// The receiving end of a connection.
@@ -112,17 +113,39 @@ impl ActiveRun<'_> {
                     .net
                     .set_cookie(conn, ConnectionSide::Acceptor, slot.0);
             }
-            None => {
-                let now = sched.now();
-                // `acceptCommonHandler` (8.0.1, networking.c)
-                if matches!(self.owner_of(peer), HostProcess::Client(_)) {
-                    let (tag, reply) = (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients));
-                    let message = Message::Reply { tag, reply };
-                    self.transmit(now, (conn, ConnectionSide::Acceptor), message, sched);
-                }
-                self.state
-                    .net
-                    .close(sched, now, conn, ConnectionSide::Acceptor);
+            // The kernel has completed the handshake, but only the process can reject a connection.
+            None if node.stopped > 0 => {
+                node.excess.push(conn);
+                (self.state.net).set_cookie(conn, ConnectionSide::Acceptor, EXCESS_COOKIE);
+            }
+            None => self.reject_connection(conn, sched),
+        }
+    }
+
+    /// Closes a connection beyond `maxclients` (`acceptCommonHandler`, 8.0.1, networking.c:1403).
+    fn reject_connection(&mut self, conn: ConnId, sched: &mut Scheduler) {
+        let now = sched.now();
+        let peer = self.state.net.host(conn, ConnectionSide::Initiator);
+        if matches!(self.owner_of(peer), HostProcess::Client(_)) {
+            let (tag, reply) = (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients));
+            let message = Message::Reply { tag, reply };
+            self.transmit(now, (conn, ConnectionSide::Acceptor), message, sched);
+        }
+        self.state
+            .net
+            .close(sched, now, conn, ConnectionSide::Acceptor);
+    }
+
+    /// Rejects the connections that exceeded `maxclients` during a pause, unless the process is
+    /// still stopped.
+    pub(super) fn reject_excess_connections(&mut self, id: NodeId, sched: &mut Scheduler) {
+        let node = self.node(id);
+        if node.stopped > 0 {
+            return;
+        }
+        for conn in std::mem::take(&mut node.excess) {
+            if self.state.net.can_send(conn, ConnectionSide::Acceptor) {
+                self.reject_connection(conn, sched);
             }
         }
     }
@@ -266,6 +289,9 @@ impl ActiveRun<'_> {
         let (conn, side, to, cookie) = (end.conn, end.side, end.to, end.cookie);
         self.emit_tcp(end.closed(how), sched);
         match (self.owner_of(to), side) {
+            (HostProcess::Node(id), ConnectionSide::Acceptor) if cookie == EXCESS_COOKIE => {
+                self.node(id).excess.retain(|other| *other != conn);
+            }
             (HostProcess::Node(id), ConnectionSide::Acceptor) => {
                 let node = self.node(id);
                 let slot = ConnSlot(cookie);

@@ -386,6 +386,7 @@ impl ActiveRun<'_> {
         node.slowed.clear();
         node.process += 1;
         node.slots.clear();
+        node.excess.clear();
         node.links.clear();
         if let Some(bus) = &mut node.bus {
             bus.forget();
@@ -426,6 +427,7 @@ impl ActiveRun<'_> {
                     } else if self.is_real() {
                         self.real_input(InstanceId::Node(id), real::Input::Continue, sched);
                     } else {
+                        self.reject_excess_connections(id, sched);
                         self.node_ready(id, sched);
                     }
                 }

@@ -29,6 +29,9 @@ use rebound_server::valkey::{
     ServerEvent, ServerStartMode,
 };
 
+/// The cookie of a connection in [`NodeProcess::excess`], which has no [`ConnSlot`].
+pub(super) const EXCESS_COOKIE: u32 = u32::MAX;
+
 /// A simulated server, with the state of its process and its host.
 pub(super) struct NodeProcess {
     pub(super) server: Server,
@@ -59,6 +62,8 @@ pub(super) struct NodeProcess {
     pub(super) down: u32,
     /// The accepted connections, indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
+    /// The connections beyond `maxclients` that the stopped process rejects when it continues.
+    pub(super) excess: Vec<ConnId>,
     /// The outgoing connections: to its primary, and to the targets of slot migrations.
     pub(super) links: Vec<(PrimaryLinkId, ConnId)>,
     /// `None` for a standalone server.
@@ -117,6 +122,7 @@ impl NodeProcess {
     ) -> Option<TriggerMessage> {
         assert!(self.alive, "nothing reaches a dead process");
         match side {
+            ConnectionSide::Acceptor if cookie == EXCESS_COOKIE => None,
             ConnectionSide::Acceptor => {
                 let Message::Request(request) = message else {
                     return None;
@@ -161,6 +167,7 @@ impl NodeProcess {
             refusing,
             down,
             slots,
+            excess,
             links,
             bus,
             run_ids: _,
@@ -185,6 +192,7 @@ impl NodeProcess {
         *refusing = 0;
         *down = 0;
         slots.clear();
+        excess.clear();
         links.clear();
         if let Some(bus) = bus {
             bus.forget();

@@ -193,6 +193,7 @@ impl WorldState {
                 refusing: 0,
                 down: 0,
                 slots: Vec::new(),
+                excess: Vec::new(),
                 links: Vec::new(),
                 bus: plan.cluster.as_ref().map(|_| {
                     let stream =
