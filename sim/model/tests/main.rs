@@ -2,6 +2,7 @@
 
 mod allocations;
 mod causes;
+mod cluster_bus;
 mod defects;
 mod determinism;
 mod growth;

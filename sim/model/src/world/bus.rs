@@ -121,19 +121,6 @@ impl ActiveRun<'_> {
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
-    /// Accepts a bus connection, which replaces an older inbound link from the same peer
-    /// (`setClusterNodeToInboundClusterLink`).
-    pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, sched: &mut Scheduler) {
-        let peer = self.bus_peer(conn, ConnectionSide::Acceptor);
-        let Some(bus) = self.bus(id) else { return };
-        if let Some(old) = bus.link_mut(peer, BusDirection::In).replace(conn) {
-            let now = sched.now();
-            self.state
-                .net
-                .close(sched, now, old, ConnectionSide::Acceptor);
-        }
-    }
-
     pub(super) fn bus_sends(
         &mut self,
         id: NodeId,
@@ -162,19 +149,27 @@ impl ActiveRun<'_> {
     }
 
     /// Queues a bus event for the node's next turn, unless the connection has been replaced.
+    ///
+    /// An accepted connection replaces the peer's inbound link only with its first packet
+    /// (`getNodeFromLinkAndMsg`, 8.0.1, cluster_legacy.c:2917). Until then, replies use the old link.
     pub(super) fn queue_bus_event(
         &mut self,
         id: NodeId,
         conn: ConnId,
         side: ConnectionSide,
         event: BusEvent,
+        sched: &mut Scheduler,
     ) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
         let Some(bus) = self.bus(id) else { return };
         let link = bus.link_mut(peer, way);
-        if *link != Some(conn) {
+        let replaced = if *link == Some(conn) {
+            None
+        } else if way == BusDirection::In && matches!(event, BusEvent::Message(_)) {
+            link.replace(conn)
+        } else {
             return;
-        }
+        };
         let input = match event {
             BusEvent::Connected => BusLinkEvent::Connected,
             BusEvent::Failed => {
@@ -187,6 +182,10 @@ impl ActiveRun<'_> {
                 BusLinkEvent::Closed(way)
             }
         };
+        if let Some(old) = replaced {
+            let now = sched.now();
+            self.state.net.close(sched, now, old, side);
+        }
         self.state.nodes[usize::from(id.0)]
             .server
             .deliver(Input::Bus(peer, input));
@@ -201,7 +200,7 @@ impl ActiveRun<'_> {
         event: BusEvent,
         sched: &mut Scheduler,
     ) {
-        self.queue_bus_event(id, conn, side, event);
+        self.queue_bus_event(id, conn, side, event, sched);
         self.node_ready(id, sched);
     }
 

@@ -101,7 +101,8 @@ impl ActiveRun<'_> {
         let keepalive = self.keepalive_of(owner);
         (self.state.net).set_keepalive(sched, conn, ConnectionSide::Acceptor, keepalive);
         match owner {
-            HostProcess::Bus(id) => return self.bus_accepts(id, conn, sched),
+            // A node learns the peer of a bus connection from its first packet.
+            HostProcess::Bus(_) => return,
             HostProcess::Sentinel(id) => return self.sentinel_accepts(id, conn),
             HostProcess::Node(_) | HostProcess::Client(_) => {}
         }
@@ -261,7 +262,7 @@ impl ActiveRun<'_> {
                 self.client_reply(id, client::ConnSlot(cookie), tag, reply, sched);
             }
             (HostProcess::Bus(id), &Message::Bus(message)) => {
-                self.queue_bus_event(id, conn, side, BusEvent::Message(message));
+                self.queue_bus_event(id, conn, side, BusEvent::Message(message), sched);
             }
             (HostProcess::Sentinel(id), &Message::Reply { tag, reply }) => {
                 let slot = sentinel::ConnSlot(cookie);
@@ -309,7 +310,9 @@ impl ActiveRun<'_> {
                 node.server
                     .deliver(Input::LinkClosed(PrimaryLinkId(cookie)));
             }
-            (HostProcess::Bus(id), _) => self.queue_bus_event(id, conn, side, BusEvent::Closed),
+            (HostProcess::Bus(id), _) => {
+                self.queue_bus_event(id, conn, side, BusEvent::Closed, sched);
+            }
             (HostProcess::Client(id), _) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);
