@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use rebound_sim::ScenarioRunner;
 use rebound_sim::client::PRESETS;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{RunReport, StepOutcome};
 use rebound_sim::scenario;
-use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId, SentinelRelease};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Behaviour, NodeId};
 
@@ -167,4 +167,26 @@ fn a_resumed_sentinel_ignores_the_events_of_connections_that_it_has_closed() {
         switched.iter().any(|(by, _)| *by == SentinelId(2))
     });
     assert!(switches.count() > 0);
+}
+
+#[test]
+fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
+    let text = r#"{"name": "test", "sentinel": {},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "timeline": [{"at": "1s", "do": {"sentinel": {"failover": "coordinated"}}}],
+        "phases": {"faults_until": "2s", "load_until": "3s"}}"#;
+    let mut plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
+    // A file that names this release is invalid, but `conform` takes the release from the binary.
+    plan.sentinel.as_mut().expect("Sentinels").config.release = SentinelRelease::V8_0;
+    let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
+    let mut trace = Vec::new();
+    let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(1, &mut trace);
+    assert!(said(&trace, SentinelEvent::TryFailover).is_empty());
+    assert_eq!(report.steps[0].outcome, StepOutcome::Rejected);
+    assert_eq!(
+        report.steps[0].reason.as_deref(),
+        Some(
+            "sentinel/0 answered \"ERR wrong number of arguments for 'sentinel|failover' command\"."
+        )
+    );
 }

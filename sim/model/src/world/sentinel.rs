@@ -222,6 +222,12 @@ impl ActiveRun<'_> {
         let now = sched.now();
         let state = &mut *self.state;
         let port = &mut state.sentinels[usize::from(id.0)];
+        if let Input::Command(command) = input
+            && let Some(error) = port.sentinel.arity_error(command)
+        {
+            let steps = &mut state.recorder.steps;
+            steps.sentinel_error(id, command, error.to_owned());
+        }
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,

@@ -110,10 +110,6 @@ impl Sentinel {
     /// the next tick, because peers are asked for votes only while it is down. Releases that can
     /// coordinate set that mark in both modes (9.0.0).
     pub(super) fn failover_command(&mut self, mode: FailoverMode, ctx: &mut Context<'_>) {
-        if mode == FailoverMode::Coordinated && !self.config.release.coordinates() {
-            // Older releases reject the extra argument.
-            return;
-        }
         let refused = if self.failover.is_in_progress() {
             Some(SentinelEvent::RefusedInProgress)
         } else if self.select_replica(ctx.now).is_none() {

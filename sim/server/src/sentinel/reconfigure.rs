@@ -103,7 +103,18 @@ impl Sentinel {
         self.moved.insert(node, NodeId(address.0));
     }
 
+    /// Returns the error reply if this release does not accept the arguments of `command`
+    /// (`commandCheckArity`, 8.0.1). Such a command has no effect and causes no event.
+    pub fn arity_error(&self, command: SentinelCommand) -> Option<&'static str> {
+        let is_coordinated = command == SentinelCommand::Failover(FailoverMode::Coordinated);
+        (is_coordinated && !self.config.release.coordinates())
+            .then_some("ERR wrong number of arguments for 'sentinel|failover' command")
+    }
+
     pub(super) fn operator_command(&mut self, command: SentinelCommand, ctx: &mut Context<'_>) {
+        if self.arity_error(command).is_some() {
+            return;
+        }
         let myself = InstanceId::Sentinel(self.id);
         let primary = InstanceId::Node(self.primary);
         match (command, self.monitors) {

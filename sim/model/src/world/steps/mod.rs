@@ -32,7 +32,7 @@ pub(super) enum TimelineStepProblem {
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
     Rejected(NodeId, Command, Reply),
-    /// A real server or Sentinel replied with the error at this index of `error_replies`.
+    /// A Sentinel or a real server replied with the error at this index of `error_replies`.
     ErrorReply(InstanceId, usize),
     Refused(SentinelId, SentinelEvent),
     Unanswered(NodeId, Command),
@@ -326,7 +326,7 @@ impl TimelineStepTracker {
         }
     }
 
-    /// Records a real Sentinel's error reply to `command`, for the latest step that has sent it.
+    /// Records a Sentinel's error reply to `command`, for the latest step that has sent it.
     pub(super) fn sentinel_error(
         &mut self,
         sentinel: SentinelId,
