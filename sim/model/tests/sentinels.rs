@@ -190,3 +190,27 @@ fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
         )
     );
 }
+
+/// Real Sentinels of 8.0.1 to 9.1.0 do both. A Sentinel that has read of the new primary ignores
+/// the vote request, which names the old one.
+#[test]
+fn a_resumed_sentinel_votes_only_if_it_reads_the_leaders_connection_first() {
+    let text = r#"{"name": "test",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
+        "sentinel": {"down_after": "1500ms", "failover_timeout": "4s"},
+        "timeline": [
+            {"at": "1s", "do": {"pause": {"node": "sentinel/1", "lasts": "6s"}}},
+            {"at": "2s", "do": {"crash": {"node": "a"}}}],
+        "phases": {"faults_until": "8s", "load_until": "8s"}}"#;
+    let plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
+    let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
+    let with_vote = (1..=40).filter(|seed| {
+        let mut trace = Vec::new();
+        runner.run(*seed, &mut trace);
+        let votes = said(&trace, SentinelEvent::VoteForLeader);
+        votes.iter().any(|(by, _)| *by == SentinelId(1))
+    });
+    let with_vote = with_vote.count();
+    assert!((5..=35).contains(&with_vote), "{with_vote} of 40");
+}

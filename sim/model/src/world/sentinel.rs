@@ -1,7 +1,7 @@
 //! Drives the simulated Sentinel processes: their timers, connections, faults and output.
 
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 
 use super::faults::FaultUndo;
 use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot};
@@ -145,6 +145,37 @@ impl SimulatedSentinel {
         inbox.clear();
         *is_late = false;
     }
+}
+
+/// The connection on which an input arrives.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum SentinelSocket {
+    Outgoing(u32),
+    Incoming(u32),
+    Operator,
+}
+
+/// Groups `inputs` by connection, in the order of each connection's first input. `epoll_wait` lists
+/// the sockets in that order, and `aeProcessEvents` (8.0.1, ae.c) reads one after the other.
+fn group_by_socket(inputs: &mut VecDeque<Input>) {
+    let mut ranks = BTreeMap::new();
+    let mut ranked = Vec::with_capacity(inputs.len());
+    for (arrival, input) in inputs.drain(..).enumerate() {
+        let socket = match input {
+            Input::Connected(slot) | Input::Disconnected(slot) | Input::Reply(slot, ..) => {
+                SentinelSocket::Outgoing(slot.0)
+            }
+            Input::Request(peer, _) | Input::Left(peer) => SentinelSocket::Incoming(peer.0),
+            Input::Start | Input::Wake | Input::Command(_) => SentinelSocket::Operator,
+        };
+        ranked.push((*ranks.entry(socket).or_insert(arrival), input));
+        if matches!(input, Input::Left(_)) {
+            // The next input in this slot belongs to a new connection.
+            ranks.remove(&socket);
+        }
+    }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    inputs.extend(ranked.into_iter().map(|(_, input)| input));
 }
 
 impl ActiveRun<'_> {
@@ -434,7 +465,8 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first.
+    /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first. It then
+    /// reads socket by socket, so one peer's hello can overtake another's older vote request.
     pub(super) fn continue_sentinel(
         &mut self,
         id: SentinelId,
@@ -454,6 +486,7 @@ impl ActiveRun<'_> {
         if self.is_real() {
             return self.real_input(InstanceId::Sentinel(id), real::Input::Continue, sched);
         }
+        group_by_socket(&mut self.port(id).inbox);
         if std::mem::take(&mut self.port(id).is_late) {
             self.sentinel_turn(id, Input::Wake, sched);
         }
@@ -511,5 +544,25 @@ impl ActiveRun<'_> {
             epoch: 0,
         };
         self.emit(now, &event);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_server::valkey::{Command, RequestTag};
+
+    use super::*;
+
+    #[test]
+    fn a_connection_in_a_reused_slot_is_read_after_older_connections() {
+        let request = Request {
+            tag: RequestTag::PUSHED,
+            command: Command::Ping,
+        };
+        let ping = |slot| Input::Request(IncomingConnSlot(slot), request);
+        let left = Input::Left(IncomingConnSlot(0));
+        let mut inputs = VecDeque::from([ping(0), ping(1), left, ping(0), ping(1)]);
+        group_by_socket(&mut inputs);
+        assert_eq!(inputs, [ping(0), left, ping(1), ping(1), ping(0)]);
     }
 }
