@@ -376,6 +376,24 @@ fn c34_a_foreign_pause_of_writes_holds_what_the_failover_has_postponed() {
     }
 }
 
+/// Seen with 8.0.1. No `serverCron` is due between the end of the pause and the last command.
+#[test]
+fn any_turn_of_a_primary_ends_a_pause_that_is_due() {
+    for version in VERSIONS {
+        let mut harness = Harness::with(version, 1, |config| config.hz = 1);
+        let (admin, writer) = (harness.connect(A), harness.connect(A));
+        harness.advance(Duration::millis(10));
+        harness.ask(admin, Command::ClientPause(PauseKind::Write, 5));
+        let set = harness.set();
+        assert_eq!(harness.ask(writer, set), None, "{version}");
+        harness.advance(Duration::millis(10));
+        harness.ask(admin, GET);
+        assert_eq!(harness.reply(writer), None, "{version}");
+        harness.ask(admin, GET);
+        assert_eq!(harness.reply(writer), Some(Reply::Ok), "{version}");
+    }
+}
+
 #[test]
 fn c35_a_pause_of_everything_in_progress() {
     for version in VERSIONS {

@@ -418,7 +418,7 @@ impl Server {
     }
 
     /// The modelled steps of `beforeSleep` (8.0.1, server.c:1595): `clusterBeforeSleep`,
-    /// `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output, closing.
+    /// `blockedBeforeSleep`, the end of pauses, GETACK, `updateFailoverStatus`, output, closing.
     #[inline(always)]
     fn before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.loading.is_none() {
@@ -437,6 +437,11 @@ impl Server {
         }
         if !self.blocked.is_empty() || !self.unblocked.is_empty() {
             self.blocked_before_sleep(turn);
+        }
+        // A primary's fast `activeExpireCycle` (8.0.1, expire.c:185) ends the pauses that are due.
+        // `blockedBeforeSleep` has already run, so the released commands wait for the next turn.
+        if !self.pause.is_empty() && self.primary.is_none() {
+            self.update_paused_actions(turn);
         }
         if self.getack_pending && !self.pause.replicas() {
             self.send_getack();
@@ -530,7 +535,7 @@ impl Server {
     }
 
     /// `unblockPostponedClients` (8.0.1, networking.c:4508), if the pause table's verdict allows
-    /// it. All postponed commands run again in this turn's `beforeSleep`, in FIFO order.
+    /// it. All postponed commands run again in the next `blockedBeforeSleep`, in FIFO order.
     fn release(&mut self, release: PauseUpdateOutcome, turn: &mut EventLoopTurn<'_>) {
         match release {
             PauseUpdateOutcome::Keep => {}
