@@ -104,6 +104,34 @@ fn a_hand_over_postpones_eval_although_stale_data_is_forbidden() {
     }
 }
 
+#[test]
+fn a_stale_replica_queues_eval_and_rejects_it_inside_exec() {
+    for version in ALL {
+        let mut harness = Harness::with(version, 2, |config| {
+            config.replica_serve_stale_data = false;
+            config.replica_read_only = false;
+        });
+        harness.kill(A);
+        harness.settle();
+        let client = harness.connect(B);
+        let mut ask = |command| harness.ask(client, command);
+        let stale = Some(Reply::Error(ErrorKind::MasterDown));
+        assert_eq!(ask(script(Script::Get)), stale, "{version}");
+        assert_eq!(ask(Command::Multi), Some(Reply::Ok), "{version}");
+        for queued in [Script::Set(WRITE), Script::RoGet] {
+            assert_eq!(ask(script(queued)), Some(Reply::Queued), "{version}");
+        }
+        assert_eq!(ask(Command::Exec), Some(Reply::Array(2)), "{version}");
+        // A shebang replaces the command's flags.
+        ask(Command::Multi);
+        assert_eq!(ask(script(Script::NoWritesGet)), stale, "{version}");
+        ask(Command::Discard);
+        harness.tune(B, |config| config.replica_serve_stale_data = true);
+        let written = harness.ask(client, Command::Get(KEY));
+        assert_eq!(written, Some(Reply::Nil), "{version}");
+    }
+}
+
 /// C19: every other read or write is redirected, at once or after being postponed.
 #[test]
 fn c19_reads_and_writes_of_every_kind_are_treated_alike() {

@@ -103,6 +103,11 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         call.args[1].clone()
     };
     let (sha, statements) = compile(call, node, &source)?;
+    // `scriptPrepareForRun` (8.0.1, script.c:209). Outside `EXEC`, the gate has checked this.
+    if node.refuses_stale_data() {
+        let error = ErrorKind::MasterDown;
+        return Err(CommandError::Refused(error, error.text()[1..].to_owned()));
+    }
     let script = LuaScriptContext {
         sha,
         keys,

@@ -131,6 +131,11 @@ impl ExternalCommandContext<'_, '_> {
         self.server.ready_keys.push(key);
     }
 
+    /// Returns whether the node is a stale replica, on which a script gets `-MASTERDOWN`.
+    pub fn refuses_stale_data(&self) -> bool {
+        self.server.refuses_stale_data(self.turn)
+    }
+
     /// Checks whether a script without declared flags may write.
     ///
     /// # Errors

@@ -213,7 +213,10 @@ impl Server {
         }
         let (mut any, mut all) = (own, own);
         for (_, command) in &self.clients[slot.0 as usize].queue {
-            let flags = flags_of(command.kind());
+            let mut flags = flags_of(command.kind());
+            if checks_staleness_itself(command.kind(), turn) {
+                flags = flags.with(Flags::STALE);
+            }
             any = any.with(flags);
             all = all.and(flags);
         }
@@ -289,11 +292,9 @@ impl Server {
                 }
             }
             Gate::StaleData => {
-                if self.primary.is_some()
-                    && !turn.config.replica_serve_stale_data
-                    && self.link.state() != LinkState::Up
+                if self.refuses_stale_data(turn)
                     && !flags.any(Flags::STALE)
-                    && !self.stops_script_first(kind, flags, turn)
+                    && !self.stops_script_first(slot, kind, flags, turn)
                 {
                     return CommandGateDecision::Reject(ErrorKind::MasterDown);
                 }
@@ -312,18 +313,26 @@ impl Server {
         CommandGateDecision::Pass
     }
 
-    /// Returns whether loading or a pause stops a script before it is rejected for stale data.
-    /// Without a shebang it has the flag `STALE`, so only `scriptPrepareForRun` (8.0.1,
-    /// script.c:209) rejects it, after all gates.
+    /// Returns whether the node is a replica whose link is not up and that may not serve stale data.
+    #[inline(always)]
+    pub(super) fn refuses_stale_data(&self, turn: &EventLoopTurn<'_>) -> bool {
+        self.primary.is_some()
+            && !turn.config.replica_serve_stale_data
+            && self.link.state() != LinkState::Up
+    }
+
+    /// Returns whether loading, a pause or `MULTI` stops a script before it is rejected for stale
+    /// data.
     fn stops_script_first(
         &self,
+        slot: ConnSlot,
         kind: CommandKind,
         flags: Flags,
         turn: &EventLoopTurn<'_>,
     ) -> bool {
-        turn.behaviour.redis.newer_flags
-            && matches!(kind, CommandKind::Eval | CommandKind::EvalRo)
-            && ((self.loading).is_some_and(|loading| loading.refuses(kind, flags))
+        checks_staleness_itself(kind, turn)
+            && (self.clients[slot.0 as usize].in_multi
+                || (self.loading).is_some_and(|loading| loading.refuses(kind, flags))
                 || (!self.pause.is_empty() && self.pause.postpones(flags)))
     }
 
@@ -422,6 +431,12 @@ impl Server {
             belief: self.replication_status(),
         }));
     }
+}
+
+/// Returns whether the command is a script without a shebang. From 7.0 it has the flag `STALE`, so
+/// only `scriptPrepareForRun` (8.0.1, script.c:209) rejects it for stale data, after all gates.
+fn checks_staleness_itself(kind: CommandKind, turn: &EventLoopTurn<'_>) -> bool {
+    turn.behaviour.redis.newer_flags && matches!(kind, CommandKind::Eval | CommandKind::EvalRo)
 }
 
 /// Returns a gate's bit in a gate mask.

@@ -12,6 +12,10 @@ impl Server {
         key: u32,
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
+        // `scriptPrepareForRun` (8.0.1, script.c:209). Outside `EXEC`, the gate has checked this.
+        if self.refuses_stale_data(turn) {
+            return Reply::Error(ErrorKind::MasterDown);
+        }
         match script {
             // In 6.2 a shebang is a Lua syntax error.
             Script::NoWritesGet | Script::ShebangSet(_)
