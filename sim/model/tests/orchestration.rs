@@ -7,6 +7,7 @@ use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{StepOutcome, StepReport};
 use rebound_sim::scenario;
 use rebound_sim::trace::{Event, FaultKind, Record};
+use rebound_sim::valkey::ServerEvent;
 use serde_json::{Value, json};
 
 /// Runs a primary `a` and its replica `b` for 20 s. `fields` replace those of the scenario.
@@ -129,6 +130,25 @@ fn a_node_is_not_ready_while_it_loads() {
         outcomes(json!({"timeline": timeline}))[2],
         StepOutcome::Applied
     );
+}
+
+/// The load lasts from 1.3 s to 3.3 s.
+#[test]
+fn a_loading_node_answers_every_20_ms() {
+    let ping = |at: &str| json!({"at": at, "do": {"command": {"node": "b", "run": ["PING"]}}});
+    let timeline = [
+        json!({"at": "1s", "do": {"crash": {"node": "b", "restart_after": "100ms"}}}),
+        ping("2005ms"),
+        ping("2015ms"),
+        ping("2025ms"),
+        ping("3505ms"),
+    ];
+    let (_, trace) = run(json!({"timeline": timeline, "config": {"dataset-load": "2s"}}));
+    let answered_ms: Vec<u64> = (trace.iter())
+        .filter(|record| matches!(record.event, Event::Node(_, ServerEvent::Operator { .. })))
+        .map(|record| record.at.nanos() / 1_000_000)
+        .collect();
+    assert_eq!(answered_ms, [2_020, 2_020, 2_040, 3_505]);
 }
 
 #[test]

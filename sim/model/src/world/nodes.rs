@@ -282,7 +282,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Runs a turn for newly queued input, or schedules one if the server is busy.
+    /// Runs a turn for newly queued input, or schedules one if the server is busy or loading.
     #[inline(always)]
     pub(super) fn node_ready(&mut self, id: NodeId, sched: &mut Scheduler) {
         let now = sched.now();
@@ -290,8 +290,8 @@ impl ActiveRun<'_> {
         if !node.alive || node.stopped > 0 {
             return;
         }
-        if now < node.busy_until {
-            let until = node.busy_until;
+        let until = node.server.next_poll(now.max(node.busy_until));
+        if now < until {
             self.arm_at(id, until, sched);
         } else {
             self.run_turn(id, sched);
@@ -310,8 +310,8 @@ impl ActiveRun<'_> {
         if !node.alive || node.stopped > 0 {
             return;
         }
-        if now < node.busy_until {
-            let until = node.busy_until;
+        let until = node.server.next_poll(now.max(node.busy_until));
+        if now < until {
             self.arm_at(id, until, sched);
         } else if node.server.has_input() || node.server.next_wake() <= now {
             self.run_turn(id, sched);

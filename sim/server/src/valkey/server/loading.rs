@@ -18,6 +18,10 @@ use rebound_engine::{Duration, Time};
 /// 10 to 40 MB a second.
 pub(super) const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
+/// The time between two polls for events during a load from a file: 2 MB at 100 MB a second. Real
+/// servers in the simulator are given the same interval.
+const POLL_INTERVAL: Duration = Duration::millis(20);
+
 /// The shortest read timeout during a load. The model sends a snapshot in one part per second,
 /// whereas a real primary sends continuously, so a shorter timeout would expire between parts.
 const PARTS_APART: Duration = Duration::millis(1_500);
@@ -76,6 +80,19 @@ impl DatasetLoad {
 }
 
 impl Server {
+    /// Returns the first time from `at` on at which the server reads its input. While it loads a
+    /// file, it does so only periodically (`rdbLoadProgressCallback`, 8.0.1, rdb.c:2923).
+    #[inline(always)]
+    pub fn next_poll(&self, at: Time) -> Time {
+        match self.loading {
+            Some(loading) if at < loading.until && !self.loads_from_socket() => {
+                let polls = at.since(loading.since).0.div_ceil(POLL_INTERVAL.0);
+                (loading.since + POLL_INTERVAL.times(polls)).min(loading.until)
+            }
+            Some(_) | None => at,
+        }
+    }
+
     /// Starts loading. A short load never polls for events, so clients wait and none sees
     /// `-LOADING`.
     pub(super) fn start_loading(
