@@ -160,6 +160,18 @@ fn a_kill_before_or_after_a_write_decides_what_the_disk_keeps() {
     }
 }
 
+/// Valkey 8.0.1 does not report `paused_actions`. The pause ends 200 ms after the pop is issued.
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_outage_of_a_postponed_pop_ends_when_it_blocks() {
+    let report = Workspace::new().json("run bug-postponed-blpop", &server("8.0.1"));
+    let outage = report["groups"][0]["writes"]["longest_outage_ns"].as_u64();
+    assert!(
+        (200..400).contains(&(outage.unwrap() / 1_000_000)),
+        "{report}"
+    );
+}
+
 /// The replica's `replicationCron` runs at 7.04 s. One tick earlier, it would miss the restart.
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]

@@ -3,10 +3,13 @@
 //! A blocked client is being served, whereas one that a pause has postponed has an outage. Neither
 //! gets a reply, but only the first is in the server's table of timeouts.
 
+use std::collections::BTreeSet;
+
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{GateVerdict, NodeId};
+use rebound_sim::valkey::{Command, GateVerdict, NodeId};
 
+use super::clients::ServerSideClientConnection;
 use super::deployment::RealServerDeployment;
 use super::server::{StatusQueryKind, owner};
 use crate::info;
@@ -59,23 +62,30 @@ impl RealServerDeployment {
         };
         let text = reply.text().unwrap_or_default();
         let fields = info::fields(&text);
+        let count = |name: &str| {
+            let value = fields.get(name).and_then(|value| value.parse().ok());
+            value.unwrap_or(0_usize)
+        };
+        let connections = (self.clients.iter())
+            .filter(|(socket, _)| owner(**socket) == index)
+            .map(|(_, connection)| &**connection);
+        let known = connections.clone().filter(|connection| connection.blocked);
         // A pop that a pause has postponed then blocks without its timeout (`blockForKeys`, 8.1.1,
         // blocked.c:406). Only `blocked_clients` counts it, but that field includes postponed
-        // clients during a pause. Servers before 8.1 do not report `paused_actions`.
-        let is_unpaused = fields
-            .get("paused_actions")
-            .is_some_and(|actions| actions.starts_with("none"));
-        let counter = if is_unpaused {
-            "blocked_clients"
+        // clients during a pause.
+        let is_unpaused = if let Some(actions) = fields.get("paused_actions") {
+            actions.starts_with("none")
         } else {
-            "clients_in_timeout_table"
+            // Servers before 8.1 lack that field, but a postponed pop adds no blocking key.
+            let keys = count("total_blocking_keys");
+            keys > count_popped_keys(known.clone()) && keys >= count_popped_keys(connections)
         };
-        let blocked = fields
-            .get(counter)
-            .and_then(|count| count.parse::<usize>().ok());
-        let clients = self.clients.iter();
-        let known = clients.filter(|(socket, client)| owner(**socket) == index && client.blocked);
-        if blocked.unwrap_or(0) < known.count() + process.waiting_pops.len() {
+        let blocked = if is_unpaused {
+            count("blocked_clients")
+        } else {
+            count("clients_in_timeout_table")
+        };
+        if blocked < known.count() + process.waiting_pops.len() {
             return;
         }
         for socket in std::mem::take(&mut process.waiting_pops) {
@@ -93,4 +103,17 @@ impl RealServerDeployment {
             }
         }
     }
+}
+
+/// Returns the number of distinct keys in the `BLPOP` commands that the connections wait in.
+fn count_popped_keys<'a>(
+    connections: impl Iterator<Item = &'a ServerSideClientConnection>,
+) -> usize {
+    let mut keys = BTreeSet::new();
+    for pop in connections.filter_map(ServerSideClientConnection::waiting_pop) {
+        if let Command::BlPop { key, .. } = pop.command {
+            keys.insert(key);
+        }
+    }
+    keys.len()
 }
