@@ -241,6 +241,29 @@ impl<M: Copy> Network<M> {
         self.paths.faults_mut(path).loss = probability;
     }
 
+    /// Restores the profiles' loss probabilities, and lets the next retransmission of each lost
+    /// segment and SYN get through. Their losses were drawn in advance, as if the fault were
+    /// permanent.
+    pub fn end_loss<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        from: HostId,
+        to: HostId,
+    ) {
+        self.add_loss(from, to, None);
+        let path = self.paths.index(from, to);
+        let timers = self.timers;
+        self.each_connection(path, |network, index| {
+            for direction in Direction::BOTH {
+                let connection = &mut network.connections[index];
+                if connection.cancel_losses(&mut network.items, direction, sched.now(), &timers) {
+                    network.arm(sched, index, direction.sender().other());
+                }
+            }
+            network.cancel_syn_losses(sched, index);
+        });
+    }
+
     /// Resets every established connection of the path, as a middlebox would.
     pub fn reset_path<E: Copy + From<NetEvent>>(
         &mut self,
@@ -320,6 +343,30 @@ impl<M: Copy> Network<M> {
         handshake.arrives_at =
             handshake.transmitted_at + handshake.latencies[Direction::Forward.index()];
         sched.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
+    }
+
+    /// Lets the next SYN through, if that is earlier than drawn.
+    fn cancel_syn_losses<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+    ) {
+        let id = self.id(index);
+        let connection = &mut self.connections[index];
+        let handshake = &mut connection.handshake;
+        let elapsed = sched.now().since(handshake.opened_at);
+        let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
+            return;
+        };
+        let next_at = handshake.opened_at + after;
+        if connection.phase != TcpState::Connecting || next_at >= handshake.transmitted_at {
+            return;
+        }
+        handshake.transmitted_at = next_at;
+        if handshake.wait == HandshakeWait::Arrival {
+            handshake.arrives_at = next_at + handshake.latencies[Direction::Forward.index()];
+            sched.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
+        }
     }
 
     /// Calls `act` with each connection of a path, oldest first. It may free that connection,

@@ -281,7 +281,7 @@ impl ActiveRun<'_> {
                 directions(only).for_each(|direction| net.clog(from, to, direction));
             }
             PathFault::Spike(extra) => net.spike(from, to, extra),
-            PathFault::Loss(_) => self.update_loss(from, to),
+            PathFault::Loss(_) => self.update_loss(from, to, sched),
         }
     }
 
@@ -295,12 +295,12 @@ impl ActiveRun<'_> {
                 directions(only).for_each(|direction| net.unclog(sched, from, to, direction));
             }
             PathFault::Spike(extra) => net.unspike(from, to, extra),
-            PathFault::Loss(_) => self.update_loss(from, to),
+            PathFault::Loss(_) => self.update_loss(from, to, sched),
         }
     }
 
     /// Applies the highest loss rate among the active faults of a path.
-    fn update_loss(&mut self, from: HostId, to: HostId) {
+    fn update_loss(&mut self, from: HostId, to: HostId, sched: &mut Scheduler) {
         let plan = &self.state.plan;
         let lasting = self.state.active.iter().filter(|active| !active.has_ended);
         let odds = lasting.filter_map(|active| match &active.undo {
@@ -316,7 +316,11 @@ impl ActiveRun<'_> {
             | FaultUndo::SentinelHostUp(_) => None,
         });
         let worst = odds.max();
-        self.state.net.add_loss(from, to, worst);
+        if worst.is_some() {
+            self.state.net.add_loss(from, to, worst);
+        } else {
+            self.state.net.end_loss(sched, from, to);
+        }
     }
 
     pub(super) fn schedule_undo(

@@ -93,6 +93,30 @@ impl NagleState {
         released
     }
 
+    /// Brings the held-back segments and the expected ACK forward, after the deliveries in `pipe`
+    /// have moved forward at `now`.
+    pub(super) fn reschedule<M>(
+        &mut self,
+        pipe: &mut TcpHalfConnection,
+        items: &mut PipeItems<M>,
+        now: Time,
+        timers: &TcpTimers,
+    ) {
+        let sent = pipe.iter(items).take_while(|item| !item.timing.waits(now));
+        let awaited = sent.last().map(|last| (last.deliver_at, last.timing));
+        if let Some((arrives_at, timing)) = awaited
+            && arrives_at != Time::NEVER
+        {
+            self.previous_arrives_at = self.previous_arrives_at.min(arrives_at);
+            pipe.release(items, now.max(arrives_at + timing.latency));
+        }
+        if let Some(last) = pipe.back(items)
+            && last.deliver_at != Time::NEVER
+        {
+            self.expect(last.deliver_at, last.timing, timers);
+        }
+    }
+
     /// Computes the ACK of the latest segment, which is delivered at `arrives_at`.
     fn expect(&mut self, arrives_at: Time, timing: SegmentTiming, timers: &TcpTimers) {
         let (arrives_at, back) = if timers.proxied {

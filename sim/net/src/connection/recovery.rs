@@ -50,9 +50,52 @@ impl SegmentTiming {
         self.arrives_at = self.transmitted_at + self.latency;
         true
     }
+
+    /// Lets the first transmission at or after `now` get through, and returns whether that is
+    /// earlier than drawn.
+    fn cancel_losses(&mut self, now: Time, timers: &TcpTimers) -> bool {
+        let (start, latency) = (self.timer_start(), self.latency);
+        let after = |losses: u8| start + timers.retransmission(latency, losses.into());
+        let pending = now..self.transmitted_at;
+        let Some(losses) = (0..self.losses).find(|losses| pending.contains(&after(*losses))) else {
+            return false;
+        };
+        self.losses = losses;
+        self.transmitted_at = after(losses);
+        if !self.is_stuck() {
+            self.arrives_at = self.transmitted_at + latency;
+        }
+        true
+    }
 }
 
 impl Connection {
+    /// Cancels the losses that were drawn for transmissions at or after `now`. Returns whether
+    /// there were any.
+    pub(crate) fn cancel_losses<M>(
+        &mut self,
+        items: &mut PipeItems<M>,
+        direction: Direction,
+        now: Time,
+        timers: &TcpTimers,
+    ) -> bool {
+        let pipe = &mut self.pipes[direction.index()];
+        let mut changed = false;
+        items.for_each(pipe.first, |item| {
+            changed |= item.timing.cancel_losses(now, timers);
+        });
+        if !changed {
+            return false;
+        }
+        pipe.recompute_delivery(items);
+        if let Some(nagle) = &mut self.nagle
+            && nagle.sender == direction.sender()
+        {
+            nagle.reschedule(pipe, items, now, timers);
+        }
+        true
+    }
+
     /// Applies the effect of a `new` segment, which is not in the pipe yet, on those that were lost
     /// before it. Returns whether a delivery time changed.
     #[cold]

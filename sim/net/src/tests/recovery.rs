@@ -69,6 +69,52 @@ fn recovery_needs_the_acknowledgement() {
     assert_eq!(bench.run()[2], (315, Got(Acceptor, 0)));
 }
 
+fn end_loss_at(bench: &mut Bench, ms: u64) {
+    bench.at(ms, |wire, sched| {
+        wire.network.end_loss(sched, CLIENT, SERVER);
+    });
+}
+
+#[test]
+fn the_first_retransmission_after_a_loss_fault_gets_through() {
+    let mut bench = losing(&[0, 8]);
+    let conn = bench.connect();
+    bench.send_at(100, conn, Initiator, 0);
+    end_loss_at(&mut bench, 700);
+    // The retransmissions leave at 310, 520 and 940 ms.
+    assert_eq!(bench.run()[2..], [(945, Got(Acceptor, 0))]);
+}
+
+#[test]
+fn the_end_of_a_loss_fault_does_not_end_a_cut() {
+    let mut bench = losing(&[0, 8]);
+    let conn = bench.connect();
+    bench.send_at(100, conn, Initiator, 0);
+    bench.lose_once(600, 1_000);
+    end_loss_at(&mut bench, 700);
+    assert_eq!(bench.run()[2..], [(1_785, Got(Acceptor, 0))]);
+}
+
+#[test]
+fn a_held_back_segment_follows_the_first_retransmission_after_a_loss_fault() {
+    let mut bench = losing(&[0, 8, 0]);
+    let conn = bench.connect();
+    bench.wire.network.clear_nodelay(conn);
+    bench.send_at(100, conn, Initiator, 0);
+    bench.send_at(600, conn, Initiator, 1);
+    end_loss_at(&mut bench, 700);
+    let expected = [(945, Got(Acceptor, 0)), (955, Got(Acceptor, 1))];
+    assert_eq!(bench.run()[2..], expected);
+}
+
+#[test]
+fn the_first_syn_after_a_loss_fault_gets_through() {
+    let mut bench = losing(&[8]);
+    bench.connect();
+    end_loss_at(&mut bench, 1_500);
+    assert_eq!(bench.run(), [(2_005, Accepted), (2_010, Connected)]);
+}
+
 #[test]
 fn steady_traffic_with_one_percent_loss_is_late_by_one_gap() {
     const COUNT: usize = 4_000;
