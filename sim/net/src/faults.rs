@@ -297,10 +297,18 @@ impl<M: Copy> Network<M> {
         }
         // Its own retransmissions are lost, and the peer's segments stay unacknowledged.
         let connection = &mut self.connections[index];
-        connection.ends[side.index()].forgotten = true;
-        connection.ends[side.index()].timed_out = false;
+        let end = &mut connection.ends[side.index()];
+        let sent_fin = end.done && !end.forgotten;
+        end.forgotten = true;
+        end.timed_out = false;
         let pipe = &mut connection.pipes[side.sends().index()];
-        self.in_flight -= pipe.lose_unsent(&mut self.items, sched.now()) as u64;
+        let lost = pipe.lose_unsent(&mut self.items, sched.now());
+        self.in_flight -= lost as u64;
+        if sent_fin && lost > 0 {
+            // The close discarded the peer's data, because the FIN was to end the connection.
+            // Without the FIN, that data must arrive and provoke a reset.
+            connection.pipes[side.other().sends().index()].ended = false;
+        }
         self.arm(sched, index, side.other());
         self.block(sched, index, side.other(), true);
         self.free_if_gone(index);

@@ -150,6 +150,22 @@ fn a_machine_that_comes_back_answers_old_connections_by_a_reset() {
 }
 
 #[test]
+fn data_provokes_a_reset_if_the_fin_was_lost_with_its_host() {
+    let (mut bench, conn) = Bench::connected();
+    bench.at(200, move |wire, sched| {
+        let end_of_turn = sched.now() + Duration::millis(1);
+        wire.network.close(sched, end_of_turn, conn, Acceptor);
+        wire.network.set_host_up(sched, SERVER, false);
+    });
+    bench.at(300, |wire, sched| {
+        wire.network.set_host_up(sched, SERVER, true);
+    });
+    bench.send_at(400, conn, Initiator, 1);
+    assert_eq!(bench.run(), [(410, Closed(Initiator, CloseReason::Reset))]);
+    assert_eq!(bench.wire.network.open_connections(), 0);
+}
+
+#[test]
 fn a_peer_that_sends_nothing_stays_half_open() {
     let (mut bench, conn) = Bench::connected();
     bench.at(200, |wire, sched| {
