@@ -187,6 +187,14 @@ fn a_held_hand_over_bounces_under_rc1_and_costs_one_redirect_with_the_fix() {
     }
 }
 
+#[test]
+fn a_demoted_primary_counts_as_a_replica_of_a_shard_without_a_primary() {
+    for run in runs("cluster-new-primary-dies-early", "9.1") {
+        let why = &run.findings[0].why;
+        assert!(why.contains(" a did not start an election"), "{why}");
+    }
+}
+
 /// new → old, a wait there, old → new: two redirects, never three.
 #[test]
 fn late_joiners_meet_exactly_two_redirects_with_the_fix() {

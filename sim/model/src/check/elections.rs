@@ -24,9 +24,15 @@ impl ShardElections<'_> {
     pub(super) fn describe(&self) -> String {
         let role_log = &self.state.role_log;
         let shards = self.state.primaries.shards();
+        let demoted = role_log
+            .primary_lost_at(self.since)
+            .filter(|entry| entry.became == RoleTransition::Replica)
+            .map(|entry| entry.node);
         let mut replicas = shards
             .nodes_before(self.until, self.shard)
-            .filter(|node| !role_log.was_primary_before(*node, self.since))
+            .filter(|node| {
+                demoted == Some(*node) || !role_log.was_primary_before(*node, self.since)
+            })
             .peekable();
         if replicas.peek().is_none() {
             return " It has no replica.".to_owned();

@@ -457,12 +457,14 @@ const SENTENCES: &[Sentence] = &[
         &[CheckId::NoPrimary],
         r"{a} had not marked its primary as failed \(FAIL\)\.",
         |c| {
-            let root = c.seen.plan.nodes[usize::from(c.node("a")?.0)].replica_of?;
-            let from = Time(c.finding.at_ns);
-            Some(
-                !c.elections_since("a", from)?
-                    .contains(&ClusterEvent::Failed { peer: root }),
-            )
+            let node = c.node("a")?;
+            let primary_of = |node: NodeId| c.seen.plan.nodes[usize::from(node.0)].replica_of;
+            // A demoted primary follows one of its former replicas.
+            let follows =
+                |peer: NodeId| primary_of(node) == Some(peer) || primary_of(peer) == Some(node);
+            let events = c.elections_since("a", Time(c.finding.at_ns))?;
+            let marks = |what: &ClusterEvent| matches!(what, ClusterEvent::Failed { peer } if follows(*peer));
+            Some(!events.iter().any(marks))
         },
     ),
     (
