@@ -14,7 +14,7 @@ use rebound_sim::valkey::{
 /// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TrackedClusterState {
-    /// Its slots and epoch. `None` outside cluster mode and for real servers.
+    /// Its slots and epoch. `None` outside cluster mode.
     claim: Option<AdvertisedSlotsAndEpoch>,
     /// Its view of `cluster_state`.
     health: ClusterHealth,
@@ -93,9 +93,15 @@ impl TrackedClusterState {
                     ManualFailoverOutcome::TimedOut => self.election = None,
                 }
             }
-            ClusterEvent::EpochTaken { claim, .. } | ClusterEvent::SlotsMoved { claim, .. } => {
-                return self.update_claim(claim);
+            ClusterEvent::EpochTaken { epoch, claim } => {
+                // The log of a real server names the epoch, but not the slots.
+                let logged = self.claim.map(|before| AdvertisedSlotsAndEpoch {
+                    epoch: epoch as u32,
+                    ..before
+                });
+                return self.update_claim(claim.or(logged));
             }
+            ClusterEvent::SlotsMoved { claim, .. } => return self.update_claim(claim),
             ClusterEvent::PossiblyFailing { .. }
             | ClusterEvent::Failed { .. }
             | ClusterEvent::Reachable { .. }
@@ -246,5 +252,23 @@ impl fmt::Display for ClusterStateReport {
         parts.extend(down.map(|why| format!("considers the cluster down, because {why}")));
         parts.extend(self.describe_flags());
         f.write_str(&parts.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_epoch_from_a_log_replaces_the_advertised_one() {
+        let claim = |epoch| Some(AdvertisedSlotsAndEpoch { slots: 100, epoch });
+        let mut state = TrackedClusterState::default();
+        state.update_claim(claim(8));
+        let taken = ClusterEvent::EpochTaken {
+            epoch: 9,
+            claim: None,
+        };
+        assert!(state.on_event(NodeId(0), taken));
+        assert_eq!(state.claim, claim(9));
     }
 }
