@@ -10,7 +10,8 @@ use rebound_server::valkey::{CommandKind, NodeId, SlotRange};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct InspectedNodeState {
-    /// Its data at the end, if it is a replica at the replication ID and offset of its primary.
+    /// Its data at the end, if it is a replica with its primary's replication ID, and either has
+    /// the same offset or has not applied all that it received.
     pub data: Option<ReplicaDataDiff>,
     /// Its view of the cluster at the end, if it is running.
     pub slots: Option<NodeSlotMapView>,
@@ -26,19 +27,23 @@ pub struct InspectedNodeState {
 pub struct ReplicaDataDiff {
     /// The primary.
     pub primary: NodeId,
-    /// The replication offset of both.
+    /// The replica's replication offset.
     pub offset: u64,
     /// The keys that differ.
     pub differences: Vec<KeyDifference>,
+    /// If the replica is behind and not paused: a time by which the stream beyond `offset` had
+    /// reached it. `None` if the primary is at `offset` too.
+    pub unapplied_since: Option<Time>,
 }
 
 impl ReplicaDataDiff {
-    /// Creates a comparison.
+    /// Creates a comparison at equal offsets.
     pub fn new(primary: NodeId, offset: u64, differences: Vec<KeyDifference>) -> ReplicaDataDiff {
         ReplicaDataDiff {
             primary,
             offset,
             differences,
+            unapplied_since: None,
         }
     }
 }

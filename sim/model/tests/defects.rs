@@ -207,6 +207,33 @@ fn each_defect_changes_a_run() {
 }
 
 #[test]
+fn a_replica_that_drops_its_stream_diverges_and_a_paused_one_does_not() {
+    let sound = Behaviour::named("8.0.1").expect("a behaviour");
+    let broken = sound.broken_by(InjectedDefect::PausedStreamLost);
+    let diverges = |pause_ms: u32, behaviour: &'static Behaviour| {
+        let text = format!(
+            r#"{{
+              "name": "paused",
+              "config": {{"repl-ping-replica-period": 50}},
+              "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
+              "timeline": [
+                {{"at": "100ms", "do": {{"command": {{"node": "new", "run": ["CLIENT PAUSE {pause_ms} WRITE"]}}}}}},
+                {{"at": "200ms", "do": {{"command": {{"node": "old", "run": ["SET 1 x"]}}}}}}
+              ],
+              "phases": {{"faults_until": "1s", "load_until": "4s"}}
+            }}"#
+        );
+        let plan = parse(&text, "paused.json").unwrap_or_else(|error| panic!("{error}"));
+        let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(0, &mut NoTrace);
+        let mut findings = report.findings.iter();
+        findings.any(|finding| finding.why.contains("is still at offset"))
+    };
+    assert!(diverges(500, broken.expect("a defect of 8.0.1")));
+    assert!(!diverges(500, sound));
+    assert!(!diverges(60_000, sound));
+}
+
+#[test]
 fn no_defect_is_forgotten() {
     let listed = REACHED.iter().flat_map(|(_, _, defects)| *defects);
     let mut listed: Vec<InjectedDefect> = listed.chain(WAITS.1).copied().collect();

@@ -241,6 +241,36 @@ fn a_write_that_is_not_replicated_makes_the_replica_diverge() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_replica_that_stops_applying_its_stream_diverges() {
+    let workspace = Workspace::new();
+    let text = include_str!("../../../scenarios/cluster-import-split-request.json");
+    let mut scenario: serde_json::Value = serde_json::from_str(text).unwrap();
+    // The last step crashes the primary.
+    scenario["timeline"].as_array_mut().unwrap().pop();
+    workspace.write("s.json", &scenario.to_string());
+    let report = workspace.json("run s.json", &server("9.1.0"));
+    assert_eq!(findings(&report), ["diverged-replica"], "{report}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_paused_replica_does_not_diverge() {
+    let workspace = Workspace::new();
+    let timeline = [
+        command("100ms", "new", "CLIENT PAUSE 60000 WRITE"),
+        command("200ms", "old", "SET 1 x"),
+    ];
+    let phases = json!({"faults_until": "1s", "load_until": "4s"});
+    pair(
+        &workspace,
+        json!({"clients": [], "timeline": timeline, "phases": phases}),
+    );
+    let report = workspace.json("run s.json", &server("9.1.0"));
+    assert!(findings(&report).is_empty(), "{report}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_clock_jump_tilts_a_sentinel() {
     let workspace = Workspace::new();
     let jump = json!({"at": "1s", "do": {"jump_clock": {"node": "sentinel/1", "back": "5s"}}});

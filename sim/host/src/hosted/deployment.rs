@@ -257,7 +257,9 @@ impl RealServerDeployment {
             | Message::Stream(_)
             | Message::Snapshot(_)
             | Message::Bus(_)
-            | Message::Bytes { .. } => self.arrive_on_link(socket, message, context.effects),
+            | Message::Bytes { .. } => {
+                self.arrive_on_link(socket, message, context.now, context.effects)
+            }
         };
         let Some(bytes) = bytes else { return };
         let stream = self.servers[owner(socket)].streams.reads;

@@ -39,19 +39,40 @@ impl RealServerDeployment {
             failure.map_or(Ok(()), Err)?;
         }
         for (node, (status, keys)) in &datasets {
+            let index = usize::from(node.0);
             let primary = datasets.iter().find(|(_, (other, _))| {
                 (other.belief.role, status.belief.link) == (Role::Primary, LinkState::Up)
-                    && position(other) == position(status)
+                    && other.replid == status.replid
             });
-            finals[usize::from(node.0)].inspection.data = primary.map(|(primary, (_, theirs))| {
-                ReplicaDataDiff::new(*primary, status.offset, theirs.differences(keys))
-            });
+            let Some((primary, (ahead, theirs))) = primary else {
+                continue;
+            };
+            let mut data = ReplicaDataDiff::new(*primary, status.offset, theirs.differences(keys));
+            if ahead.offset != status.offset {
+                data.unapplied_since = self.stream_arrived_beyond(index, status.offset);
+                if data.unapplied_since.is_none() || self.may_hold_stream(index, context)? {
+                    continue;
+                }
+            }
+            finals[index].inspection.data = Some(data);
         }
         for wait in self.waits.drain(..) {
             let state = &mut finals[usize::from(wait.primary.0)];
             state.inspection.waits.push(wait.reply);
         }
         Ok(())
+    }
+
+    /// Returns whether a pause may be holding back the stream of the replica at `index`.
+    fn may_hold_stream(
+        &mut self,
+        index: usize,
+        context: &mut Context<'_>,
+    ) -> Result<bool, ServerError> {
+        let list = [query(&["CLIENT", "LIST", "TYPE", "master"])];
+        let replies = self.ask(index, &list, context)?;
+        let line = replies.and_then(|mut replies| replies.pop()?.text());
+        Ok(!line.is_some_and(|line| is_unblocked_client(&line)))
     }
 
     /// Runs a node, without letting time pass, until it has answered `queries`. Returns `None` if it
@@ -86,6 +107,12 @@ impl RealServerDeployment {
         }
         Ok(None)
     }
+}
+
+/// Returns whether a line of `CLIENT LIST` lacks the flag `b`, which a postponed client has too.
+fn is_unblocked_client(line: &str) -> bool {
+    let flags = line.split(' ').find_map(|word| word.strip_prefix("flags="));
+    flags.is_some_and(|flags| !flags.contains('b'))
 }
 
 fn position(status: &NodeStatus) -> (&str, u64) {

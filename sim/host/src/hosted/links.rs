@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, Effect};
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{
-    AddressBook, Command, FailoverState, Message, NodeId, Reply, Request, RequestTag,
+    AddressBook, Command, FailoverState, LinkState, Message, NodeId, Reply, Request, RequestTag,
 };
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
@@ -21,6 +21,7 @@ use super::addresses;
 use super::deployment::RealServerDeployment;
 use super::monitor::ReplIdAndShardMap;
 use super::server::owner;
+use super::stream_arrivals::StreamArrivals;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
 
@@ -48,6 +49,8 @@ pub(super) struct PeerConnectionEnd {
     replicates: bool,
     /// True if the `PSYNC` carried `FAILOVER`.
     fails_over: bool,
+    /// On a replica's end: the stream that has arrived during the run while its link was up.
+    stream: StreamArrivals,
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
@@ -262,15 +265,34 @@ impl RealServerDeployment {
         &mut self,
         socket: FileId,
         message: Message,
+        now: Time,
         effects: &mut Vec<Effect>,
     ) -> Option<Vec<u8>> {
+        let server = &self.servers[owner(socket)];
         let link = self.links.get_mut(&socket)?;
-        if let (InstanceId::Node(node), Some(name)) =
-            (self.servers[owner(socket)].party, link.pass(message))
-        {
+        if let (InstanceId::Node(node), Some(name)) = (server.party, link.pass(message)) {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));
         }
-        link.arriving.pop_front()
+        let bytes = link.arriving.pop_front()?;
+        if self.in_run
+            && link.replicates
+            && link.origin.is_some()
+            && let Some(process) = &server.process
+            && let Some(status) = &process.monitor.status
+            && status.belief.link == LinkState::Up
+        {
+            let next = link.arriving.front();
+            let ends_command = next.is_none_or(|next| next.starts_with(b"*"));
+            link.stream
+                .add(now, status.offset, bytes.len(), ends_command);
+        }
+        Some(bytes)
+    }
+
+    /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
+    pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
+        let mut own = (self.links.iter()).filter(|(socket, _)| owner(**socket) == index);
+        own.find_map(|(_, link)| link.stream.first_beyond(offset))
     }
 
     /// Opens the peer's window by what a server has read. The acknowledgement takes no time.

@@ -24,6 +24,7 @@ mod operator;
 mod padding;
 mod server;
 mod status;
+mod stream_arrivals;
 mod turn;
 mod warm_up;
 

@@ -1,14 +1,18 @@
-//! The `diverged-replica` check: a replica at its primary's replication offset has different data.
+//! The `diverged-replica` check: a replica's data differ from its primary's, although it is at the
+//! same replication offset or has long since received more of the stream.
 
 use std::sync::Arc;
 
 use super::event_kind::EventKinds;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::Command;
+
+/// The time that a replica has to apply what it has received, once all faults have healed.
+const APPLY_WITHIN: Duration = Duration::secs(2);
 
 pub(super) struct DivergedReplicaCheck {
     plan: Arc<Plan>,
@@ -49,6 +53,10 @@ impl Check for DivergedReplicaCheck {
             let [first, others @ ..] = &data.differences[..] else {
                 continue;
             };
+            let is_recent = |since: Time| since.max(ending.healed_at) + APPLY_WITHIN > ending.at;
+            if data.unapplied_since.is_some_and(is_recent) {
+                continue;
+            }
             let [replica, primary] = [node, data.primary].map(|node| self.plan.node_name(node));
             let [at_primary, at_replica] = [&first.at_primary, &first.at_replica]
                 .map(|value| value.as_deref().unwrap_or("missing"));
@@ -57,10 +65,19 @@ impl Check for DivergedReplicaCheck {
                 1 => " 1 more key differs.".to_owned(),
                 count => format!(" {count} more keys differ."),
             };
+            let offset = data.offset;
+            let lead = match data.unapplied_since {
+                None => format!(
+                    "{replica} and its primary {primary} are both at offset {offset}, but key"
+                ),
+                Some(since) => format!(
+                    "{replica} has its link up, but is still at offset {offset}, although more of \
+                     the stream of its primary {primary} had reached it by {since}. Key"
+                ),
+            };
             let why = format!(
-                "{replica} and its primary {primary} are both at offset {}, but key {} is \
-                 {at_primary} on {primary} and {at_replica} on {replica}.{more}",
-                data.offset, first.key
+                "{lead} {} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
+                first.key
             );
             let found = RawFinding::of_nodes(Cause::DifferentData, ending.at, why);
             findings.add(found.cause, || {
@@ -102,5 +119,34 @@ mod tests {
             );
             assert!(judged(&writable, missing.clone()).is_empty());
         }
+    }
+
+    #[test]
+    fn an_unapplied_stream_counts_from_its_arrival_or_the_end_of_the_faults() {
+        let stalled = |arrived: u64, healed: u64| -> Vec<String> {
+            let second = |count: u64| Time::ZERO + Duration::secs(count);
+            let mut checks = Checks::new(&shards("[]"), |check| check == CheckId::DivergedReplica);
+            let missing = vec![KeyDifference::new("5".into(), [Some("\"x\"".into()), None])];
+            let mut data = ReplicaDataDiff::new(NodeId(0), 70, missing);
+            data.unapplied_since = Some(second(arrived));
+            checks.inspection(NodeId(3)).data = Some(data);
+            checks.end(&RunEnd {
+                at: second(8),
+                healed_at: second(healed),
+                nodes: Vec::new(),
+                unfinished: Vec::new(),
+            });
+            let found = checks.take_findings().into_iter();
+            found.map(|found| found.why).collect()
+        };
+        assert_eq!(
+            stalled(1, 5),
+            [
+                "a2 has its link up, but is still at offset 70, although more of the stream of its \
+                 primary a had reached it by 1.000000s. Key 5 is \"x\" on a and missing on a2."
+            ]
+        );
+        assert!(stalled(7, 5).is_empty());
+        assert!(stalled(1, 7).is_empty());
     }
 }

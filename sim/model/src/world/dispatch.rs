@@ -254,7 +254,7 @@ impl ActiveRun<'_> {
         match (owner, &message) {
             (HostProcess::Node(id), _) => {
                 let node = &mut state.nodes[usize::from(id.0)];
-                if let Some(awaited) = node.receive(side, cookie, &message) {
+                if let Some(awaited) = node.receive(side, cookie, &message, sched.now()) {
                     self.trigger(Trigger::Receives(id, awaited), sched);
                 }
             }

@@ -2,11 +2,45 @@
 
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Command, Dataset, LinkState, NodeId, Reply, Server, StoredValue};
+use rebound_server::valkey::{
+    Command, Dataset, LinkState, NodeId, PrimaryLinkId, Reply, StoredValue,
+};
 
 use super::nodes::NodeProcess;
 use super::{ActiveRun, WorldState};
 use crate::inspection::{KeyDifference, NodeSlotMapView, ReplicaDataDiff, WaitReply};
+
+/// The arrival of a replication stream entry at a replica.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct StreamArrival {
+    link: PrimaryLinkId,
+    /// The replication offset after the entry.
+    end: u64,
+    at: Time,
+}
+
+impl NodeProcess {
+    /// Remembers a stream entry, unless an earlier one on the same link is still unapplied.
+    #[inline]
+    pub(super) fn note_stream_arrival(&mut self, link: PrimaryLinkId, end: u64, at: Time) {
+        let applied = self.server.offset();
+        let is_obsolete = |earlier: StreamArrival| earlier.link != link || earlier.end <= applied;
+        if self.stream_arrival.is_none_or(is_obsolete) {
+            self.stream_arrival = Some(StreamArrival { link, end, at });
+        }
+    }
+
+    /// Returns the arrival time of an entry that the server has read and neither applied nor held
+    /// back for a pause.
+    fn unapplied_since(&self) -> Option<Time> {
+        let arrival = self.stream_arrival?;
+        let is_stalled = arrival.end > self.server.offset()
+            && self.link(arrival.link).is_some()
+            && !self.server.has_input()
+            && !self.server.has_held_stream();
+        is_stalled.then_some(arrival.at)
+    }
+}
 
 impl ActiveRun<'_> {
     /// Remembers an acknowledged `SET`, and looks for it on all nodes when `WAIT` is answered.
@@ -53,7 +87,7 @@ impl WorldState {
         for (id, node) in nodes.filter(|(_, node)| node.alive) {
             let inspection = checks.inspection(id);
             if plan.checks.diverged_replica.enabled {
-                inspection.data = compare_with_primary(plan, &node.server, &self.nodes);
+                inspection.data = compare_with_primary(plan, node, &self.nodes);
             }
             if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
                 inspection.slots = Some(NodeSlotMapView {
@@ -70,17 +104,24 @@ impl WorldState {
 
 fn compare_with_primary(
     plan: &Plan,
-    replica: &Server,
+    process: &NodeProcess,
     nodes: &[NodeProcess],
 ) -> Option<ReplicaDataDiff> {
+    let replica = &process.server;
     if replica.replication_status().link != LinkState::Up {
         return None;
     }
     // The replication ID also identifies a primary that is reached through a name or a chain.
-    let position = |server: &Server| (server.replids().0, server.offset());
     let (id, primary) = (0..).map(NodeId).zip(nodes).find(|(_, node)| {
-        node.alive && node.server.primary().is_none() && position(&node.server) == position(replica)
+        node.alive
+            && node.server.primary().is_none()
+            && node.server.replids().0 == replica.replids().0
     })?;
+    let unapplied_since = if primary.server.offset() == replica.offset() {
+        None
+    } else {
+        Some(process.unapplied_since()?)
+    };
     let both = [primary.server.data(), replica.data()];
     let only_at_replica = (both[1].keys()).filter(|key| both[0].get(*key) == StoredValue::Absent);
     let differences = (both[0].keys().chain(only_at_replica))
@@ -91,11 +132,12 @@ fn compare_with_primary(
                 both.map(|data| describe(value(data, key))),
             )
         });
-    Some(ReplicaDataDiff::new(
-        id,
-        replica.offset(),
-        differences.collect(),
-    ))
+    Some(ReplicaDataDiff {
+        primary: id,
+        offset: replica.offset(),
+        differences: differences.collect(),
+        unapplied_since,
+    })
 }
 
 /// Returns a key's value. A list has its length in place of its index, which is local to a dataset.

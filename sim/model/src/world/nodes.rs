@@ -12,6 +12,7 @@
 
 use super::bus::{BusLinks, NodeRandomSource};
 use super::external_clients::ExternalClientConnections;
+use super::inspection::StreamArrival;
 use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
 use super::sequence::NodeReadiness;
@@ -80,6 +81,8 @@ pub(super) struct NodeProcess {
     pub(super) operator: Vec<Command>,
     /// The key and the time of the operator's last acknowledged `SET`.
     pub(super) last_set: Option<(u32, Time)>,
+    /// A stream entry that has arrived. Another replaces it once the server has applied it.
+    pub(super) stream_arrival: Option<StreamArrival>,
 }
 
 impl NodeProcess {
@@ -98,7 +101,7 @@ impl NodeProcess {
         }
     }
 
-    fn link(&self, link: PrimaryLinkId) -> Option<ConnId> {
+    pub(super) fn link(&self, link: PrimaryLinkId) -> Option<ConnId> {
         let mut links = self.links.iter();
         links
             .find(|(number, _)| *number == link)
@@ -119,6 +122,7 @@ impl NodeProcess {
         side: ConnectionSide,
         cookie: u32,
         message: &Message,
+        now: Time,
     ) -> Option<TriggerMessage> {
         assert!(self.alive, "nothing reaches a dead process");
         match side {
@@ -136,6 +140,9 @@ impl NodeProcess {
                 Some(TriggerMessage::PsyncFailover)
             }
             ConnectionSide::Initiator => {
+                if let Message::Stream(entry) = message {
+                    self.note_stream_arrival(PrimaryLinkId(cookie), entry.end.bytes(), now);
+                }
                 self.server
                     .deliver(Input::LinkMessage(PrimaryLinkId(cookie), *message));
                 let Message::Reply { reply, .. } = message else {
@@ -176,6 +183,7 @@ impl NodeProcess {
             handover,
             operator,
             last_set,
+            stream_arrival,
         } = self;
         server.reset(root);
         config.clone_from(given);
@@ -200,6 +208,7 @@ impl NodeProcess {
         *handover = None;
         operator.clear();
         *last_set = None;
+        *stream_arrival = None;
     }
 }
 
@@ -246,6 +255,7 @@ impl ActiveRun<'_> {
         node.handover = None;
         node.operator.clear();
         node.last_set = None;
+        node.stream_arrival = None;
         node.slots.clear();
         node.slots.push(None);
         let limit = self.state.effects_within_budget();

@@ -206,6 +206,7 @@ impl WorldState {
                 handover: None,
                 operator: Vec::new(),
                 last_set: None,
+                stream_arrival: None,
             })
             .collect();
         let (specs, simulated) = match plan.visit {

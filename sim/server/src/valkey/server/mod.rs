@@ -566,6 +566,11 @@ impl Server {
         self.offset
     }
 
+    /// Returns whether a pause has held back entries of the primary's stream.
+    pub fn has_held_stream(&self) -> bool {
+        !self.held_stream.is_empty()
+    }
+
     /// Returns the state of `FAILOVER`.
     pub fn failover_state(&self) -> FailoverState {
         self.failover.state
