@@ -52,6 +52,6 @@ test("a cluster says who is failing for whom", async () => {
   const a = page.locator("#states tr").first();
   assert.match(await a.textContent(), /5,461 slots, epoch 1, considers the cluster down, .*mark it as failed \(FAIL\)/);
   await page.locator("#canvas").hover({ position: { x: 620, y: 57 } });
-  assert.match(await page.locator("#tip").textContent(), /^a: primary, cluster down: it cannot reach a majority/);
+  assert.match(await page.locator("#tip").textContent(), /^a: primary, cluster down: it could not reach a majority/);
   await close();
 });

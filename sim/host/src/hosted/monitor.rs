@@ -199,12 +199,15 @@ impl NodeStateTracker {
         notes
     }
 
+    /// As in the model, the reason for a down state is the one with which it began. A server can
+    /// stay down after that reason is gone, and does not report why.
     fn health_event(&mut self, view: &ClusterView) -> Option<ClusterEvent> {
         let state = match self.health {
             _ if view.ok => ClusterHealth::Ok,
-            None | Some(ClusterHealth::Starting) => ClusterHealth::Starting,
-            Some(_) if view.covered => ClusterHealth::InMinority,
-            Some(_) => ClusterHealth::NotCovered,
+            None => ClusterHealth::Starting,
+            Some(ClusterHealth::Ok) if view.covered => ClusterHealth::InMinority,
+            Some(ClusterHealth::Ok) => ClusterHealth::NotCovered,
+            Some(down) => down,
         };
         let before = self.health.replace(state).unwrap_or_default();
         (before != state).then_some(ClusterEvent::State { state })
@@ -319,6 +322,22 @@ mod tests {
             events(&[asks, offset, asks, full]),
             [resync(Resync::NoHistory)]
         );
+    }
+
+    #[test]
+    fn a_node_that_stays_down_with_all_slots_served_is_in_no_minority() {
+        let mut monitor = NodeStateTracker::default();
+        let mut event = |ok: bool, covered: bool| {
+            monitor.health_event(&ClusterView {
+                ok,
+                covered,
+                ..ClusterView::default()
+            })
+        };
+        assert_eq!(event(true, true), None);
+        let state = ClusterHealth::NotCovered;
+        assert_eq!(event(false, false), Some(ClusterEvent::State { state }));
+        assert_eq!(event(false, true), None);
     }
 
     /// Returns the kinds of the events of a node that changes its role as its cluster recovers.

@@ -179,10 +179,10 @@ impl TrackedClusterState {
             epoch: claim.epoch,
             down: match self.health {
                 ClusterHealth::Ok => None,
-                ClusterHealth::Starting => Some("it has just started".to_owned()),
-                ClusterHealth::NotCovered => Some("not every slot is served".to_owned()),
+                ClusterHealth::Starting => Some("it had just started".to_owned()),
+                ClusterHealth::NotCovered => Some("not every slot was served".to_owned()),
                 ClusterHealth::InMinority => {
-                    Some("it cannot reach a majority of the primaries".to_owned())
+                    Some("it could not reach a majority of the primaries".to_owned())
                 }
             },
             election: self.election.map(|election| match election {
@@ -249,7 +249,8 @@ impl fmt::Display for ClusterStateReport {
         }
         parts.extend(self.election.clone());
         let down = self.down.as_ref();
-        parts.extend(down.map(|why| format!("considers the cluster down, because {why}")));
+        parts
+            .extend(down.map(|why| format!("considers the cluster down, initially because {why}")));
         parts.extend(self.describe_flags());
         f.write_str(&parts.join(", "))
     }
