@@ -195,6 +195,26 @@ fn a_demoted_primary_counts_as_a_replica_of_a_shard_without_a_primary() {
     }
 }
 
+#[test]
+fn a_primary_that_died_before_the_outage_is_not_described_as_a_replica() {
+    let text = r#"{
+      "name": "t",
+      "cluster": {},
+      "network": {"latency": "1ms"},
+      "config": {"cluster-node-timeout": "1500ms"},
+      "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+      "timeline": [
+        {"at": "1s", "do": {"command": {"node": "a2", "run": ["CLUSTER FAILOVER"]}}},
+        {"when": {"node": "a2", "becomes": "primary"}, "after": "2ms", "do": {"crash": {"node": "a2", "restart_after": "6s"}}}
+      ],
+      "phases": {"faults_until": "8s", "load_until": "10s"}
+    }"#;
+    let plan = Arc::new(parse(text, "t.json").unwrap_or_else(|error| panic!("{error}")));
+    let run = ScenarioRunner::new(plan, behaviour("9.1")).run(0, &mut NoTrace);
+    let why = &run.findings[0].why;
+    assert!(why.contains(" a2 came back as a primary at "), "{why}");
+}
+
 /// new → old, a wait there, old → new: two redirects, never three.
 #[test]
 fn late_joiners_meet_exactly_two_redirects_with_the_fix() {

@@ -102,10 +102,17 @@ impl ShardElections<'_> {
     /// Explains why a replica never requested votes.
     fn explain_no_election(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
-        let entries = self.state.role_log.of(node);
-        let last = entries.take_while(|entry| entry.at <= self.until).last();
+        let entries = self.state.role_log.of(node).rev();
+        let mut latest = entries.skip_while(|entry| entry.at > self.until);
+        let last = latest.next();
         if last.is_none_or(|last| last.became == RoleTransition::Dead) {
             return format!(" {name} was down.");
+        }
+        if let Some(last) = last
+            && last.became == RoleTransition::Primary
+            && (latest.next()).is_some_and(|before| before.became == RoleTransition::Dead)
+        {
+            return format!(" {name} came back as a primary at {}.", last.at);
         }
         if self.plan.nodes[usize::from(node.0)]
             .config

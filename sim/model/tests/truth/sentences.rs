@@ -409,6 +409,18 @@ const SENTENCES: &[Sentence] = &[
             Some(stood && !won && votes.count() == told)
         },
     ),
+    (
+        &[CheckId::NoPrimary],
+        r"{a} came back as a primary at {t}\.",
+        |c| {
+            let node = c.node("a")?;
+            Some(c.seen.events().any(|(at, event)| {
+                Seen::becomes(event) == Some((node, Some(Role::Primary)))
+                    && c.is_printed("t", *at)
+                    && !c.seen.standing(node, *at, false).is_up
+            }))
+        },
+    ),
     (&[CheckId::NoPrimary], r"{a} was down\.", |c| {
         Some(!c.seen.standing(c.node("a")?, c.seen.end, true).is_up)
     }),
