@@ -194,8 +194,7 @@ impl FaultSearchFindings {
                 return false;
             }
             let index = known.unwrap_or_else(|| {
-                let found = fuzzer.report(trial).map(|report| signatures(&report));
-                smaller.push((trial.clone(), found.unwrap_or_default()));
+                smaller.push((trial.clone(), fuzzer.find(trial)));
                 smaller.len() - 1
             });
             smaller[index].1.contains(same)

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
+use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, SwarmFaultKind};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::corpus::Corpus;
 use super::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
+use super::late_pause::LatePauseDetector;
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
@@ -40,6 +41,8 @@ pub(crate) struct ExecutedFaultTrial {
     /// The run's client groups, tallied as in a sweep.
     pub tally: SweepTally,
     pub visited: RunCoverage,
+    /// `true` if an injected pause reached into a quiet period that the search needs.
+    has_late_pause: bool,
 }
 
 /// Returns the signatures of a run's findings, except exceeded budgets.
@@ -55,6 +58,8 @@ pub(crate) struct Fuzzer {
     behaviour: &'static Behaviour,
     guide: FaultSearchStrategy,
     swarm: FaultInjectionGenerator,
+    /// `true` on real servers. In the model, an injected pause may outlast the fault phase.
+    needs_quiet_period: bool,
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
@@ -79,6 +84,7 @@ impl Fuzzer {
                 Some(_) => FaultInjectionGenerator::for_real_servers(plan, budget),
                 None => FaultInjectionGenerator::new(plan, budget),
             },
+            needs_quiet_period: behaviour.binaries().is_some(),
             seeds,
             done: 0,
             coverage: CoveragePointSet::default(),
@@ -131,15 +137,39 @@ impl Fuzzer {
         Ok(Arc::new(parse(&text, &self.plan.path)?))
     }
 
-    /// Executes a trial and records its coverage.
+    /// Wraps `sink` to watch the injected steps of `plan`, if the search needs a quiet period.
+    fn watch_pauses<'p, S>(&self, plan: &'p Plan, sink: S) -> LatePauseDetector<'p, S> {
+        let first_step = if self.needs_quiet_period {
+            self.plan.timeline.len()
+        } else {
+            plan.timeline.len()
+        };
+        LatePauseDetector::new(plan, first_step, sink)
+    }
+
+    /// Executes a trial and records its coverage. If the run has findings and an injected pause
+    /// reached into the quiet period, the trial is executed again without its pauses.
     ///
     /// # Errors
     /// If the model panics.
     pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
+        let executed = self.run_once(trial)?;
+        if !executed.has_late_pause || signatures(&executed.report).is_empty() {
+            return Ok(executed);
+        }
+        let mut fewer = trial.clone();
+        fewer
+            .added
+            .retain(|injection| injection.feature != SwarmFaultKind::ClientPause);
+        // An error would be reported with the scenario of `trial`, which does not reproduce it.
+        Ok(self.run_once(&fewer).unwrap_or(executed))
+    }
+
+    fn run_once(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let plan = self.plan(trial)?;
         let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.behaviour);
-            let mut sink = CoverageSink::new(&plan);
+            let mut sink = self.watch_pauses(&plan, CoverageSink::new(&plan));
             let mut report = runner.run(trial.seed, &mut sink);
             // A sweep sums steps by index, and each run has other injected steps at these indices.
             report.steps.truncate(self.plan.timeline.len());
@@ -150,7 +180,8 @@ impl Fuzzer {
                 plan: Arc::clone(&plan),
                 report,
                 tally,
-                visited: sink.visited(),
+                has_late_pause: sink.found,
+                visited: sink.inner.visited(),
             }
         });
         executed.map_err(|error| self.add_scenario_to_panic(error, trial))
@@ -162,6 +193,20 @@ impl Fuzzer {
     /// If the model panics.
     pub(super) fn report(&self, trial: &FaultSearchTrial) -> Result<RunReport, Error> {
         RunSpec::new(self.plan(trial)?, self.behaviour, trial.seed).run(&mut NoTrace)
+    }
+
+    /// Executes a trial and returns the signatures of its findings. It has none if the run fails,
+    /// or if an injected pause reaches into the quiet period.
+    pub(super) fn find(&self, trial: &FaultSearchTrial) -> BTreeSet<FindingSignature> {
+        let Ok(plan) = self.plan(trial) else {
+            return BTreeSet::new();
+        };
+        let mut sink = self.watch_pauses(&plan, NoTrace);
+        let report = RunSpec::new(Arc::clone(&plan), self.behaviour, trial.seed).run(&mut sink);
+        match report {
+            Ok(report) if !sink.found => signatures(&report),
+            Ok(_) | Err(_) => BTreeSet::new(),
+        }
     }
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
@@ -190,5 +235,70 @@ impl Fuzzer {
         self.corpus
             .add(&executed.trial, &executed.visited.route, is_new);
         is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_engine::Time;
+    use rebound_generate::swarm::{FaultTargetSelector, StableRoleInterval};
+    use rebound_sim::scenario::{StepTiming, Trigger};
+    use rebound_sim::valkey::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn a_pause_whose_trigger_is_late_causes_no_finding() {
+        let text = r#"{
+            "name": "late",
+            "behaviour": "9.1",
+            "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+            "clients": [{"name": "app", "policy": "valkey-go",
+                "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
+            "timeline": [{"at": "1500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
+            "phases": {"faults_until": "3s", "load_until": "4s"},
+            "checks": {"stuck-client": {"within": "500ms"}}
+        }"#;
+        let plan = Arc::new(parse(text, "late.json").expect("a scenario"));
+        let fuzzer = |needs_quiet_period| Fuzzer {
+            needs_quiet_period,
+            ..Fuzzer::new(
+                &plan,
+                plan.behaviour,
+                FaultSearchStrategy::Coverage,
+                1,
+                0..1,
+            )
+        };
+        let (lenient, strict) = (fuzzer(false), fuzzer(true));
+        // The promotion is expected at time zero, at least 1.5 s before it happens.
+        let scene = StableRoleInterval {
+            until: Time::ZERO,
+            occasion: StepTiming::When {
+                trigger: Trigger::Promoted(NodeId(1)),
+                not_before: Time::ZERO,
+            },
+            about: [Some(NodeId(1)), None],
+            ..StableRoleInterval::opening(&plan)
+        };
+        let generator = FaultInjectionGenerator::for_real_servers(&plan, 1);
+        let pause = (SwarmFaultKind::ClientPause, FaultTargetSelector::First);
+        let is_stuck = |found: BTreeSet<FindingSignature>| {
+            found.iter().any(|same| same.check == CheckId::StuckClient)
+        };
+        let (mut blamed, mut kept) = (0, 0);
+        for seed in 0..30 {
+            let trial = FaultSearchTrial {
+                added: vec![generator.aimed(pause, &scene, &mut Draw::of(seed, "test"))],
+                seed,
+                entry: None,
+            };
+            let executed = strict.run(&trial).expect("a run");
+            assert!(!is_stuck(signatures(&executed.report)), "{seed}");
+            assert!(!is_stuck(strict.find(&trial)), "{seed}");
+            blamed += usize::from(is_stuck(lenient.find(&trial)));
+            kept += executed.trial.added.len();
+        }
+        assert!(blamed > 0 && kept > 0, "{blamed} blamed, {kept} kept");
     }
 }

@@ -8,6 +8,7 @@ mod corpus;
 mod coverage;
 mod findings;
 pub(crate) mod fuzzer;
+mod late_pause;
 mod trial;
 
 use std::ops::ControlFlow;
