@@ -30,7 +30,8 @@ pub struct FaultSearchFinding {
     pub runs: u64,
     /// The first seed of the search that had it, as a decimal string.
     pub first_seed: String,
-    /// Its trigger sets, at least one, smallest first. None is a superset of another.
+    /// Its trigger sets, at least one, smallest first. None contains another, except that the empty
+    /// set can stand beside others.
     pub ways: Vec<MinimalFaultSet>,
 }
 
@@ -40,7 +41,7 @@ pub struct FaultSearchFinding {
 pub struct MinimalFaultSet {
     /// The kinds of injection, such as `reset`. Removing any one injection makes the finding
     /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
-    /// base scenario has the finding.
+    /// base scenario has the finding with this seed.
     pub needs: Vec<String>,
     /// The seed of the search at which this set was found, as a decimal string. Older reports
     /// lack it.
@@ -127,6 +128,12 @@ fn needs(trial: &FaultSearchTrial) -> FaultKindSet {
     (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
+/// Returns whether the trigger set `way` makes `needs` redundant. The empty set explains only
+/// itself: the base scenario may have a finding on rare seeds, and faults may cause it on others.
+fn explains(way: &FaultKindSet, needs: &FaultKindSet) -> bool {
+    way == needs || (!way.is_empty() && way.is_subset(needs))
+}
+
 /// The findings of a search so far.
 #[derive(Default)]
 pub(super) struct FaultSearchFindings(BTreeMap<FindingSignature, FindingFaultSets>);
@@ -139,21 +146,28 @@ struct FindingFaultSets {
 }
 
 impl FindingFaultSets {
-    /// Returns whether no known trigger set is a subset of `needs`.
+    /// Returns whether no known trigger set explains `needs`.
     fn lacks(&self, needs: &FaultKindSet) -> bool {
-        !self.ways.keys().any(|way| way.is_subset(needs))
+        !self.ways.keys().any(|way| explains(way, needs))
+    }
+
+    /// Returns whether the base scenario has had the finding.
+    fn has_empty_set(&self) -> bool {
+        self.ways.contains_key(&FaultKindSet::new())
     }
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
     /// sampled.
     fn without_known_sets(&self, seed: u64, trial: &FaultSearchTrial) -> Option<FaultSearchTrial> {
-        let is_unexplained = self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
+        // The base scenario may have the finding in every run, so such a finding is only sampled.
+        let is_unexplained =
+            !self.has_empty_set() && self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / COMMON) {
             return None;
         }
         let mut rest = trial.clone();
         for way in self.ways.keys() {
-            if way.is_subset(&needs(&rest)) {
+            if explains(way, &needs(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
                 let mut names = rest.added.iter().map(|injection| injection.feature.name());
                 let last = names.rfind(|name| way.contains(name))?;
@@ -199,10 +213,16 @@ impl FaultSearchFindings {
             });
             smaller[index].1.contains(same)
         };
+        let plain = FaultSearchTrial {
+            added: Vec::new(),
+            ..executed.trial
+        };
         let examined = found.into_iter().map(|same| {
             let rest = match self.0.get(&same) {
                 None => Some(executed.trial.clone()),
-                Some(known) => known.without_known_sets(seed, &executed.trial),
+                Some(known) => known
+                    .without_known_sets(seed, &executed.trial)
+                    .filter(|_| !(known.has_empty_set() && reproduces(&plain, &same))),
             };
             let rest = rest.filter(|rest| reproduces(rest, &same));
             let least = rest.map(|rest| rest.minimise(|fewer| reproduces(fewer, &same)));
@@ -223,7 +243,7 @@ impl FaultSearchFindings {
             let Some(trial) = least else { continue };
             let needs = needs(&trial);
             if known.lacks(&needs) {
-                known.ways.retain(|way, _| !needs.is_subset(way));
+                known.ways.retain(|way, _| !explains(&needs, way));
                 known.ways.insert(needs, (seed, trial));
             }
         }
@@ -273,4 +293,45 @@ fn annotate(
     ));
     scenario["behaviour"] = json!(options.behaviour.name_in_scenarios());
     scenario
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_generate::Draw;
+    use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
+    use rebound_sim::results::CheckId;
+
+    use super::*;
+    use crate::swarm::FaultSearchStrategy;
+    use crate::swarm::tests::options;
+
+    #[test]
+    fn the_empty_trigger_set_hides_no_other() {
+        let plan = options("0..1", FaultSearchStrategy::Nothing).plan;
+        let generator = FaultInjectionGenerator::new(&plan, 1);
+        let trial = |added| FaultSearchTrial {
+            added,
+            seed: 0,
+            entry: None,
+        };
+        let draw = &mut Draw::of(0, "test");
+        let faulty = trial(generator.blind(FaultTimingStrategy::Anywhere, draw));
+        let plain = trial(Vec::new());
+        let same = FindingSignature {
+            check: CheckId::StuckClient,
+            cause: "ended-late".to_owned(),
+            hops: None,
+        };
+        for order in [[&plain, &faulty], [&faulty, &plain]] {
+            let mut findings = FaultSearchFindings::default();
+            for (seed, least) in (0..).zip(order) {
+                if let Some(known) = findings.0.get(&same) {
+                    assert!(known.without_known_sets(seed, least).is_some());
+                }
+                let examined = vec![(same.clone(), Some(least.clone()))];
+                findings.add(seed, FindingsWithMinimalTrial(examined));
+            }
+            assert_eq!(findings.0[&same].ways.len(), 2);
+        }
+    }
 }

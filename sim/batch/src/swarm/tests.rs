@@ -70,8 +70,10 @@ fn each_trigger_set_reproduces_its_finding() {
             let behaviour = plan.behaviour;
             let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
             assert!(find.same.find(&report).is_some(), "{}", way.text());
-            let within =
-                |other: &&MinimalFaultSet| other.needs.iter().all(|one| way.needs.contains(one));
+            let within = |other: &&MinimalFaultSet| {
+                other.needs.is_empty() == way.needs.is_empty()
+                    && other.needs.iter().all(|one| way.needs.contains(one))
+            };
             assert_eq!(find.ways.iter().filter(within).count(), 1, "{find:?}");
         }
     }
