@@ -185,8 +185,9 @@ impl LostWriteCheck {
             1 => "It".to_owned(),
             all => format!("{lost} of its {all} writes are gone. It"),
         };
+        // A reply can be delayed until after the node has discarded the write.
         let why = format!(
-            "{what} was acknowledged by {} at {at}.{}",
+            "{what} was acknowledged by {}, whose reply reached the client at {at}.{}",
             self.plan.names().listener(by),
             provenance.describe()
         );
@@ -213,6 +214,15 @@ mod tests {
             }
         }
         (checks.memory(), findings_at(checks, Time(1 << 40)))
+    }
+
+    #[test]
+    fn the_time_of_an_acknowledgement_is_that_of_its_arrival() {
+        let (_, found) = lost(1);
+        let arrival = Time(90);
+        let sentence =
+            format!("It was acknowledged by old, whose reply reached the client at {arrival}.");
+        assert_eq!(found, [sentence]);
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(super) struct LostWriteAnalysis<'a> {
     pub(super) ending: &'a RunEnd<'a>,
     /// The node that acknowledged it, if the address belongs to one.
     pub(super) by: Option<NodeId>,
+    /// The time at which the acknowledgement reached the client.
     pub(super) at: Time,
     pub(super) write: WriteId,
 }

@@ -165,7 +165,7 @@ const SENTENCES: &[Sentence] = &[
     }),
     (
         &[CheckId::LostWrite],
-        r"({k} of its {n} writes are gone\. )?It was acknowledged by {a} at {t}\.",
+        r"({k} of its {n} writes are gone\. )?It was acknowledged by {a}, whose reply reached the client at {t}\.",
         |c| {
             let (at, note) = c.command()?.1?;
             let ClientEvent::Ended {
