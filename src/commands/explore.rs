@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::{PossibleValue, TypedValueParser};
 use rebound_batch::files;
 use rebound_explore::{
     CheckVerdict, Counterexample, EarlyStopDetails, ExplorationBounds, ExploreOptions,
@@ -11,7 +12,7 @@ use rebound_explore::{
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{portable_file_name, shell_path};
 
-use crate::arguments::{BehaviourAndSetArguments, JobsArgument, check_parser, load};
+use crate::arguments::{BehaviourAndSetArguments, JobsArgument, load, one_of};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
@@ -40,7 +41,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     waits: u8,
     /// Only this check
-    #[arg(long, value_name = "CHECK", value_parser = check_parser())]
+    #[arg(long, value_name = "CHECK", value_parser = supported_check_parser())]
     check: Option<CheckId>,
     /// Stop after this many states
     #[arg(long, value_name = "N", default_value_t = 200_000)]
@@ -56,6 +57,14 @@ pub struct Arguments {
     browse: Option<u16>,
     #[command(flatten)]
     jobs: JobsArgument,
+}
+
+/// Returns a parser that lists only the supported checks. It accepts the others too, so that the
+/// search can explain why it refuses them.
+fn supported_check_parser() -> impl TypedValueParser<Value = CheckId> {
+    one_of(CheckId::ALL, |check| {
+        PossibleValue::new(check.name()).hide(!ExploreOptions::SUPPORTED_CHECKS.contains(&check))
+    })
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {

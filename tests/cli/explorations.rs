@@ -69,6 +69,13 @@ fn a_state_explosion_stops_at_the_memory_limit_with_an_estimate() {
 }
 
 #[test]
+fn the_help_lists_only_the_supported_checks() {
+    let help = Lab::new().run(&["explore", "--help"]).stdout;
+    assert!(help.contains("error-surfaced"), "{help}");
+    assert!(!help.contains("stale-read"), "{help}");
+}
+
+#[test]
 fn input_that_cannot_be_explored_is_refused() {
     let lab = Lab::new();
     lab.write(

@@ -55,7 +55,17 @@ fn commands_flags_and_values_remain() {
         for (command, old) in offered(release).commands {
             let new = parse_flags(&release.expect(&format!("{command} --help"), &[0]).stdout);
             for (flag, values) in old {
-                if !new.get(&flag).is_some_and(|new| new.is_superset(&values)) {
+                // The help may hide a value that still parses. An invalid one fails before `--help`.
+                let parses = |value: &String| {
+                    release
+                        .run(&format!("{command} {flag} {value} --help"))
+                        .code
+                        == 0
+                };
+                if !new
+                    .get(&flag)
+                    .is_some_and(|new| values.difference(new).all(parses))
+                {
                     breaks.push(format!(
                         "{command} {flag} {values:?} is {:?}",
                         new.get(&flag)

@@ -25,6 +25,7 @@ use crate::report::{
 use crate::scenario::UntimedScenario;
 use crate::step::SearchStep;
 use crate::timed_run::confirm;
+use crate::violations::CHECKS;
 
 /// The options of [`explore`] and [`browse`].
 pub struct ExploreOptions {
@@ -45,6 +46,9 @@ pub struct ExploreOptions {
 }
 
 impl ExploreOptions {
+    /// The checks that the model checker supports.
+    pub const SUPPORTED_CHECKS: &[CheckId] = &CHECKS;
+
     fn scenario(&self, bounds: ExplorationBounds) -> Result<UntimedScenario, Error> {
         UntimedScenario::new(&self.plan, self.behaviour, bounds).map_err(Error::Input)
     }
