@@ -414,3 +414,18 @@ fn a_served_client_can_use_any_command_and_a_failed_assertion_is_a_finding() {
         "{text}"
     );
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_server_that_spins_during_a_run_is_a_finding() {
+    let workspace = Workspace::new();
+    // A pattern match runs without Lua's hook, so the server cannot notice that the script is slow.
+    let script = "return string.rep('a', 1000):find('.*.*.*.*.*.*b')";
+    let send = json!({"node": "new", "run": [["EVAL", script, "0"]]});
+    let step = json!({"at": "1s", "do": {"send": send}, "may_fail": true});
+    pair(&workspace, json!({"timeline": [step]}));
+    let report = workspace.json("run s.json", &server("9.1.0"));
+    assert!(findings(&report).contains(&"server-crash"), "{report}");
+    assert!(report.to_string().contains("endless loop"), "{report}");
+    assert_eq!(workspace.servers_running(), 0);
+}

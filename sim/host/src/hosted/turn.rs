@@ -22,7 +22,7 @@ use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
 use super::server::{RunningServerHandles, StatusQueryKind};
 use super::status::{self, NodeStatus};
-use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerDiskOrLogEvent};
+use crate::kernel::{EmulatedKernelError, FileId, KernelOutput, ProcessExit, ServerDiskOrLogEvent};
 use crate::reply::Resp;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
@@ -118,10 +118,13 @@ impl RealServerDeployment {
         let Some(process) = &self.servers[index].process else {
             return Ok(Duration::ZERO);
         };
-        let (config, computed) = (
-            &self.servers[index].config,
-            process.machine.now().since(started),
-        );
+        let config = &self.servers[index].config;
+        // A loop that reads the clock advances it by an amount that depends on the real processor.
+        let computed = if matches!(turn.exit, Some(ProcessExit::Spun(_))) {
+            Duration::ZERO
+        } else {
+            process.machine.now().since(started)
+        };
         let takes = config.turn_time + config.service_time.times(replies.count) + computed;
         let triggers = turn.conditions.into_iter().map(Trigger::Real);
         context.effects.extend(triggers.map(Effect::Trigger));
@@ -224,6 +227,11 @@ impl RealServerDeployment {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.running(index).crash_report.is_some() => {
                 turn.exit = Some(ProcessExit::Unknown)
+            }
+            Err(EmulatedKernelError::Spinning(seconds))
+                if in_run && self.servers[index].has_listened =>
+            {
+                turn.exit = Some(ProcessExit::Spun(seconds));
             }
             Err(error) => return Err(self.servers[index].kernel_failure(&error)),
             Ok(()) => {}

@@ -323,7 +323,7 @@ impl EmulatedKernel {
                 let encoded = match exit {
                     ProcessExit::Code(code) => code << 8,
                     ProcessExit::Signal(signal) => signal,
-                    ProcessExit::Unknown => SIGSEGV,
+                    ProcessExit::Unknown | ProcessExit::Spun(_) => SIGSEGV,
                 };
                 self.processes.remove(&child);
                 self.process(pid).write(status, &encoded.to_le_bytes())?;

@@ -38,6 +38,8 @@ pub(crate) enum ProcessExit {
     Signal(i32),
     /// It died without telling the simulator, and another process is its parent.
     Unknown,
+    /// It or a child computed for this many seconds without a system call. The caller kills it.
+    Spun(u64),
 }
 
 impl fmt::Display for ProcessExit {
@@ -46,6 +48,11 @@ impl fmt::Display for ProcessExit {
             ProcessExit::Code(code) => write!(f, "exited with code {code}"),
             ProcessExit::Signal(signal) => write!(f, "was killed by signal {signal}"),
             ProcessExit::Unknown => f.write_str("died"),
+            ProcessExit::Spun(seconds) => write!(
+                f,
+                "seemed to be in an endless loop, and was killed after {seconds} seconds without \
+                 a system call"
+            ),
         }
     }
 }

@@ -260,9 +260,10 @@ impl EmulatedKernel {
             let direct = (pid == self.server_pid).then(|| process::exit_of(self.child));
             return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
                 ProcessExit::Signal(9) => Err(EmulatedKernelError::Killed),
-                exit @ (ProcessExit::Signal(_) | ProcessExit::Code(_) | ProcessExit::Unknown) => {
-                    Ok(self.exit(pid, exit))
-                }
+                exit @ (ProcessExit::Signal(_)
+                | ProcessExit::Code(_)
+                | ProcessExit::Unknown
+                | ProcessExit::Spun(_)) => Ok(self.exit(pid, exit)),
             };
         };
         self.thread(slot).call = call;
