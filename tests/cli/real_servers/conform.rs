@@ -1,4 +1,4 @@
-//! `rebound conform` in virtual time. These tests need Valkey 9.1.0.
+//! `rebound conform` in virtual time. These tests need Valkey 9.1.0, and one also 8.1.1.
 
 use serde_json::{Value, json};
 
@@ -78,4 +78,21 @@ fn a_random_difference_is_grouped_minimised_and_saved() {
     for part in ["DIFFERS", "Real servers:", "The model, seed 0:"] {
         assert!(account.contains(part), "{part}: {account}");
     }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_forced_behaviour_does_not_decide_which_real_versions_can_be_mixed() {
+    // Valkey 8.1.1 can load the snapshots of 9.1, but not those of 9.0.
+    let older = server("8.1.1");
+    let line = format!(
+        "conform upgrade-shared-snapshot --behaviour 9.0 --server {}",
+        older.display()
+    );
+    let report = Workspace::new().json(&line, &server("9.1.0"));
+    let mut runs = report["runs"].as_array().unwrap().iter();
+    let newer = runs.find(|run| run["agreement"]["label"] == "9.1.0");
+    let rows = &newer.unwrap()["distributions"]["rows"];
+    let link_down = find(rows, "kind", "ends as replica, link down");
+    assert_eq!(link_down["differs"], true, "{report:#}");
 }

@@ -75,7 +75,9 @@ impl VirtualTimeServerBinaries {
         plan: &mut Plan,
     ) -> Result<(&'static Behaviour, Vec<LiveUnsupportedFeature>), Failure> {
         let (mut overrides, mut left_out) = (Vec::new(), Vec::new());
-        let default = self.binaries[server].behaviour;
+        // The binary's own version decides whether it can sync, even if `--behaviour` names another.
+        let binary = &self.binaries[server];
+        let default = Behaviour::of_server(&binary.version).unwrap_or(binary.behaviour);
         for index in 0..plan.nodes.len() {
             let Some(own) = plan.nodes[index].behaviour else {
                 continue;
