@@ -170,14 +170,17 @@ impl Cluster {
 
     /// Sends a MEET to a peer that has had no inbound link for a while, since it may not know this
     /// node (PR 1307). Since 9.0 peers before 8.1 get none (`nodeSupportsMultiMeet`, 9.1.2,
-    /// cluster_legacy.c:6093).
+    /// cluster_legacy.c:6093). The peer must have no MEET or failure flag (`nodeInNormalState`), and
+    /// a link that is still connecting suffices (8.1.1, cluster_legacy.c:5240).
     fn resend_meet(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         let (now, handshake_timeout) = (turn.now, handshake_timeout(turn));
         let node = self.node(peer);
         let waits = |since: Time| now.since(since) > handshake_timeout;
         if turn.behaviour.cluster.greets_again
             && (node.multi_meet || !turn.behaviour.cluster.checks_multi_meet)
-            && self.is_connected(peer)
+            && node.health == NodeFailureFlag::Reachable
+            && !node.meet_pending
+            && self.has_link(peer)
             && !node.has_inbound_link
             && waits(node.inbound_freed_at)
             && waits(node.meet_sent)

@@ -8,6 +8,7 @@ use crate::valkey::{
 };
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId};
 
+mod repeated_meet;
 mod slot_claims;
 mod votes;
 
