@@ -358,6 +358,9 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
         "replica migration broadcast",
         |b| yes_or_no(b.cluster.broadcasts_replica_migration),
     ),
+    rule("light header waits", "light header awaits a PONG", |b| {
+        yes_or_no(b.cluster.light_header_awaits_pong)
+    }),
     rule("MEET checks support", "MEET checks peer's support", |b| {
         yes_or_no(b.cluster.checks_multi_meet)
     }),

@@ -189,6 +189,9 @@ pub struct ClusterRules {
     pub no_failover_if_empty: bool,
     /// Published messages cross the bus without the sender's epochs and offset (PR 654).
     pub light_publish_header: bool,
+    /// A node uses the light header on a link only after a PONG (PR 2817, in 8.1.5 and 9.0.1).
+    /// Before, a published message could be the first on a link, which the receiver then closed.
+    pub light_header_awaits_pong: bool,
     /// A node that joins another shard unsubscribes the clients of its old shard's channels (redis
     /// issue 12558).
     pub unsubscribes_on_leaving_shard: bool,
@@ -270,6 +273,7 @@ impl ClusterRules {
         ranks_by_id: false,
         new_primary_resets_election: false,
         light_publish_header: false,
+        light_header_awaits_pong: false,
         unsubscribes_on_leaving_shard: false,
         empty_shards_fail_over: false,
         replicates_setslot: false,
@@ -349,6 +353,7 @@ impl ClusterRules {
         new_primary_resets_election: true,
         no_failover_if_empty: false,
         light_publish_header: true,
+        light_header_awaits_pong: false,
         unsubscribes_on_leaving_shard: true,
         empty_shards_fail_over: true,
         empty_primaries_report: false,
@@ -394,8 +399,9 @@ impl ClusterRules {
         ..ClusterRules::V8_0_9
     };
 
-    /// 8.1.2 and later.
+    /// 8.1.2 and later, although the light header awaits a PONG only from 8.1.5 on.
     pub(crate) const V8_1: ClusterRules = ClusterRules {
+        light_header_awaits_pong: true,
         refusal_with_update: true,
         ..ClusterRules::V8_1_1
     };

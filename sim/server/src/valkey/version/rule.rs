@@ -94,6 +94,7 @@ rules! {
     cluster.new_primary_resets_election;
     cluster.no_failover_if_empty;
     cluster.light_publish_header;
+    cluster.light_header_awaits_pong;
     cluster.unsubscribes_on_leaving_shard;
     cluster.empty_shards_fail_over;
     cluster.empty_primaries_report;

@@ -1,11 +1,12 @@
 //! A node's outbound cluster bus links, one to each peer (`clusterLink`).
 //!
-//! The driver manages inbound links. The node only replies on them.
+//! The driver manages inbound links. The node only replies on them or closes them.
 
 use super::node::BusLinkState;
+use super::packet::{PacketBody, PublishHeader};
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, BusMessage, Effect, EventLoopTurn, NodeId};
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 
 /// The time from one `clusterCron` to the next.
 const CRON: Duration = Duration::millis(100);
@@ -81,6 +82,53 @@ impl Cluster {
     pub(super) fn free_link(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         turn.effects.push(Effect::BusClose(peer, BusDirection::Out));
         self.link_lost(peer);
+    }
+
+    /// Records the end of an inbound link (`freeClusterLink`, 8.1.1, cluster_legacy.c:1440).
+    pub(super) fn inbound_link_lost(&mut self, peer: NodeId, now: Time) {
+        let node = self.node_mut(peer);
+        if std::mem::take(&mut node.has_inbound_link) {
+            node.inbound_freed_at = now;
+        }
+    }
+
+    /// Processes a message, or closes its link if the sender cannot be identified.
+    pub(super) fn receive_message(
+        &mut self,
+        peer: NodeId,
+        direction: BusDirection,
+        message: BusMessage,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        if direction == BusDirection::In {
+            // The rest of a closed link's messages may already be among this turn's inputs.
+            if self.node(peer).inbound_rejected_at == Some(turn.now) {
+                return;
+            }
+            if self.is_unidentified(peer, message, turn) {
+                turn.effects.push(Effect::BusClose(peer, BusDirection::In));
+                self.inbound_link_lost(peer, turn.now);
+                self.node_mut(peer).inbound_rejected_at = Some(turn.now);
+                return;
+            }
+            self.node_mut(peer).has_inbound_link = true;
+        }
+        self.process_packet(peer, direction, message, turn);
+    }
+
+    /// Returns whether a message has a light header, and no earlier message has tied its link to a
+    /// known node (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3088).
+    fn is_unidentified(&self, peer: NodeId, message: BusMessage, turn: &EventLoopTurn<'_>) -> bool {
+        let body = turn.packets.get(message.packet).map(|packet| &packet.body);
+        let Some(PacketBody::Publish(_, _, header)) = body else {
+            return false;
+        };
+        turn.behaviour.cluster.light_publish_header
+            && match header {
+                PublishHeader::Full => false,
+                PublishHeader::Light => !self.knows(peer),
+                PublishHeader::LightOnNewLink => true,
+            }
     }
 
     pub(super) fn has_link(&self, peer: NodeId) -> bool {

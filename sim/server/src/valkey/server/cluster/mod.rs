@@ -365,16 +365,9 @@ impl Server {
             BusLinkEvent::Failed | BusLinkEvent::Closed(BusDirection::Out) => {
                 cluster.link_lost(peer)
             }
-            BusLinkEvent::Closed(BusDirection::In) => {
-                // `freeClusterLink` (8.1.1, cluster_legacy.c:1440)
-                let node = cluster.node_mut(peer);
-                if std::mem::take(&mut node.has_inbound_link) {
-                    node.inbound_freed_at = turn.now;
-                }
-            }
+            BusLinkEvent::Closed(BusDirection::In) => cluster.inbound_link_lost(peer, turn.now),
             BusLinkEvent::Message(direction, message) => {
-                cluster.node_mut(peer).has_inbound_link |= direction == BusDirection::In;
-                cluster.process_packet(peer, direction, message, turn);
+                cluster.receive_message(peer, direction, message, turn);
                 turn.packets.release(message.packet);
             }
         });

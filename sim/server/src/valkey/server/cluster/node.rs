@@ -57,6 +57,8 @@ pub(super) struct ClusterNode {
     pub(super) primary_failed: bool,
     /// `CLUSTER_NODE_MULTI_MEET_SUPPORTED`: the node accepts a repeated MEET.
     pub(super) multi_meet: bool,
+    /// `CLUSTER_NODE_LIGHT_HDR_SUPPORTED`, which `nodes.conf` does not store.
+    pub(super) supports_light_header: bool,
     /// `configEpoch`
     pub(super) config_epoch: u64,
     /// `numslots`. The slots themselves are in the slot table.
@@ -87,6 +89,8 @@ pub(super) struct ClusterNode {
     pub(super) link: BusLink,
     /// `inbound_link`
     pub(super) has_inbound_link: bool,
+    /// The time of the last turn that closed the inbound link because of a light header.
+    pub(super) inbound_rejected_at: Option<Time>,
     /// The time of the last outbound connection attempt.
     pub(super) dialled_at: Option<Time>,
 }
@@ -103,6 +107,7 @@ impl ClusterNode {
             nofailover: false,
             primary_failed: false,
             multi_meet: false,
+            supports_light_header: false,
             config_epoch: 0,
             slots: 0,
             slots_id: None,
@@ -120,6 +125,7 @@ impl ClusterNode {
             inbound_freed_at: Time::ZERO,
             link: BusLink::default(),
             has_inbound_link: false,
+            inbound_rejected_at: None,
             dialled_at: None,
         }
     }

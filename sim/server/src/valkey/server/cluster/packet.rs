@@ -34,8 +34,19 @@ pub(super) enum PacketBody {
     Update(NodeId, u64, SlotBitmapId),
     /// The epoch of a vote request, and the reason for refusing it (9.2).
     Refusal(u64, VoteRefusal),
-    /// A channel and its message.
-    Publish(u32, MessageId),
+    /// A channel, its message, and the header with which it is sent.
+    Publish(u32, MessageId, PublishHeader),
+}
+
+/// The header of a published message.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum PublishHeader {
+    Full,
+    /// `clusterMsgLight`, which has neither the sender's ID nor its epochs and offset.
+    Light,
+    /// A light header on the first message of a link. The sender marks this case, because the
+    /// driver does not tell a node when an inbound link is replaced.
+    LightOnNewLink,
 }
 
 /// A packet: the common header (`clusterBuildMessageHdr`) and a payload.
@@ -52,6 +63,8 @@ pub(super) struct Packet {
     pub(super) primary_failed: bool,
     /// `CLUSTER_NODE_MULTI_MEET_SUPPORTED` (8.1)
     pub(super) multi_meet: bool,
+    /// `CLUSTER_NODE_LIGHT_HDR_SUPPORTED` (8.0)
+    pub(super) supports_light_header: bool,
     /// `CLUSTERMSG_FLAG0_PAUSED`
     pub(super) paused: bool,
     /// `CLUSTERMSG_FLAG0_FORCEACK`
@@ -268,8 +281,9 @@ impl BusPacketStore {
             }
             PacketBody::Fail(about) => sum.add(node(*about)),
             PacketBody::Refusal(epoch, why) => sum.add(*epoch << 8 | *why as u64),
-            PacketBody::Publish(channel, message) => {
-                sum.add(u64::from(*channel) << 32 | u64::from(message.0))
+            PacketBody::Publish(channel, message, header) => {
+                sum.add(u64::from(*channel) << 32 | u64::from(message.0));
+                sum.add(*header as u64);
             }
             PacketBody::Update(about, epoch, slots) => {
                 sum.add(node(*about));
@@ -303,6 +317,7 @@ mod tests {
             nofailover: false,
             primary_failed: false,
             multi_meet: true,
+            supports_light_header: true,
             paused: false,
             force_ack: false,
             up: true,

@@ -52,6 +52,7 @@ impl Cluster {
             nofailover: myself.nofailover,
             primary_failed: myself.primary_failed,
             multi_meet: turn.behaviour.cluster.greets_again,
+            supports_light_header: turn.behaviour.cluster.light_publish_header,
             paused: myself.is_primary() && self.manual.end.is_some(),
             force_ack: false,
             up: self.state == ClusterHealth::Ok,

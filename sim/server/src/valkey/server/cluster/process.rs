@@ -1,7 +1,7 @@
 //! Handling of incoming packets (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3069).
 
 use super::node::{BusLinkState, NodeFailureFlag};
-use super::packet::{Packet, PacketBody};
+use super::packet::{Packet, PacketBody, PublishHeader};
 use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
     BusKind, BusMessage, BusPacketId, ClusterEvent, EventLoopTurn, NodeId, RoleBroadcastTiming,
@@ -30,8 +30,7 @@ impl Cluster {
             self.process_packet_from_unknown(sender, direction, message.kind, &packet, turn);
             return;
         }
-        if matches!(packet.body, PacketBody::Publish(..))
-            && turn.behaviour.cluster.light_publish_header
+        if matches!(packet.body, PacketBody::Publish(_, _, header) if header != PublishHeader::Full)
         {
             self.node_mut(sender).data_received = turn.now;
         } else {
@@ -66,7 +65,10 @@ impl Cluster {
             (BusKind::Update, PacketBody::Update(about, epoch, slots)) => {
                 self.process_update(*about, *epoch, *slots, turn);
             }
-            (BusKind::Publish | BusKind::PublishShard, PacketBody::Publish(channel, message)) => {
+            (
+                BusKind::Publish | BusKind::PublishShard,
+                PacketBody::Publish(channel, message, _),
+            ) => {
                 self.actions
                     .push(ClusterToServerAction::Publish(*channel, *message));
             }
@@ -123,6 +125,7 @@ impl Cluster {
         let node = self.node_mut(sender);
         node.data_received = turn.now;
         node.offset = packet.offset;
+        node.supports_light_header = packet.supports_light_header;
         if packet.replicaof.is_none() && packet.config_epoch > node.config_epoch {
             node.config_epoch = packet.config_epoch;
             self.todo.save_config = true;

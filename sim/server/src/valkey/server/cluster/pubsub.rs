@@ -1,16 +1,17 @@
 //! Pub/sub in a cluster: messages on the bus, and the end of subscriptions to shard channels.
 
-use super::packet::PacketBody;
+use super::node::BusLinkState;
+use super::packet::{PacketBody, PublishHeader};
 use super::{BusDirection, Cluster, ClusterToServerAction};
 use crate::valkey::{
-    BusKind, Effect, EventLoopTurn, HashSlot, Message, MessageId, Reply, RequestTag, Server,
-    SlotRange, shard_channel_key,
+    BusKind, Effect, EventLoopTurn, HashSlot, Message, MessageId, NodeId, Reply, RequestTag,
+    Server, SlotRange, shard_channel_key,
 };
 
 impl Cluster {
     /// `clusterPropagatePublish` (8.0.1, cluster_legacy.c:4211) sends a message to every node, or
     /// for a shard channel to the nodes of this shard. A node without a link misses it.
-    fn propagate_publish(
+    pub(super) fn propagate_publish(
         &mut self,
         channel: u32,
         message: MessageId,
@@ -22,12 +23,32 @@ impl Cluster {
         } else {
             BusKind::Publish
         };
-        let packet = self.packet(PacketBody::Publish(channel, message), turn);
-        let message = turn.packets.store(kind, packet);
+        // Peers that get the same header share a packet.
+        let mut by_header = [None; 3];
         for peer in self.others() {
             if self.knows(peer) && (!sharded || self.in_my_shard(peer)) {
-                self.send_message(peer, BusDirection::Out, message, turn);
+                let header = self.publish_header(peer, turn);
+                let stored = *by_header[header as usize].get_or_insert_with(|| {
+                    let packet = self.packet(PacketBody::Publish(channel, message, header), turn);
+                    turn.packets.store(kind, packet)
+                });
+                self.send_message(peer, BusDirection::Out, stored, turn);
             }
+        }
+    }
+
+    /// Selects the header for a peer (`nodeSupportsLightMsgHdrForPubSub`, 9.1.2,
+    /// cluster_legacy.c:5126).
+    fn publish_header(&self, peer: NodeId, turn: &EventLoopTurn<'_>) -> PublishHeader {
+        let (node, rules) = (self.node(peer), &turn.behaviour.cluster);
+        let awaits_pong =
+            rules.light_header_awaits_pong && node.pong_received < node.link.opened_at;
+        if !rules.light_publish_header || !node.supports_light_header || awaits_pong {
+            PublishHeader::Full
+        } else if node.link.state == BusLinkState::Connecting && node.link.queue.is_empty() {
+            PublishHeader::LightOnNewLink
+        } else {
+            PublishHeader::Light
         }
     }
 

@@ -8,6 +8,7 @@ use crate::valkey::{
 };
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId};
 
+mod light_header;
 mod repeated_meet;
 mod slot_claims;
 mod votes;
@@ -105,6 +106,7 @@ impl TestNode {
             nofailover: false,
             primary_failed: false,
             multi_meet: true,
+            supports_light_header: true,
             paused: false,
             force_ack: false,
             up: true,
