@@ -206,7 +206,7 @@ fn a_partitioned_cluster_shows_its_failure_flags() {
     let [(_, down, [from, until])] = of_a(StateBandKind::PrimaryDown)[..] else {
         panic!("a is in the minority once");
     };
-    assert!(down.contains("cannot reach a majority"), "{down}");
+    assert!(down.contains("could not reach a majority"), "{down}");
     let fails = of_a(StateBandKind::Doubted);
     let all = fails
         .iter()
