@@ -1,4 +1,4 @@
-//! `rebound conform` in virtual time. These tests need Valkey 9.1.0, and one also 8.1.1.
+//! `rebound conform` in virtual time. These tests need Valkey 9.1.0, 8.1.1 and Redis 7.0.15.
 
 use serde_json::{Value, json};
 
@@ -95,4 +95,13 @@ fn a_forced_behaviour_does_not_decide_which_real_versions_can_be_mixed() {
     let rows = &newer.unwrap()["distributions"]["rows"];
     let link_down = find(rows, "kind", "ends as replica, link down");
     assert_eq!(link_down["differs"], true, "{report:#}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
+    let report = Workspace::new().json("conform rolling-upgrade", &server("7.0.15"));
+    assert_eq!(report["differ"], 0, "{report:#}");
+    let left_out = report["runs"][0]["left_out"].to_string();
+    assert!(left_out.contains("do.restart.behaviour"), "{left_out}");
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use rebound_conform::live::ServerBinary;
 use rebound_host::ServerBinarySelection;
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::valkey::Behaviour;
 
 use crate::commands::conform::list::LiveUnsupportedFeature;
@@ -102,8 +102,35 @@ impl VirtualTimeServerBinaries {
             let place = format!("nodes[{index}].behaviour");
             left_out.push(LiveUnsupportedFeature { place, why });
         }
+        let others = overrides.iter().map(|(_, other)| &self.binaries[*other]);
+        let running: Vec<_> = others.chain([binary]).collect();
+        left_out.extend(remove_missing_upgrades(plan, &running));
         Ok((self.behaviour((server, overrides))?, left_out))
     }
+}
+
+/// Removes from the timeline's restarts each version that none of the `running` binaries has, and
+/// returns their places. Otherwise only the model's side would change its version.
+fn remove_missing_upgrades(
+    plan: &mut Plan,
+    running: &[&ServerBinary],
+) -> Vec<LiveUnsupportedFeature> {
+    let is_running = |name: &str| {
+        (running.iter())
+            .any(|binary| Behaviour::of_server(&binary.version).is_some_and(|of| of.name == name))
+    };
+    let mut left_out = Vec::new();
+    for (index, step) in plan.timeline.iter_mut().enumerate() {
+        if let TimelineAction::RestartWith(_, changes) = &mut step.action
+            && let Some(version) = (changes.version).take_if(|to| !is_running(to.behaviour.name))
+        {
+            left_out.push(LiveUnsupportedFeature {
+                place: format!("timeline[{index}].do.restart.behaviour"),
+                why: format!("no server in this comparison has version {}", version.name),
+            });
+        }
+    }
+    left_out
 }
 
 /// Returns whether the node at `index` can sync from its primary, and its replicas from it.
