@@ -157,16 +157,8 @@ fn a_resumed_sentinel_ignores_the_events_of_connections_that_it_has_closed() {
             {"at": "1s", "do": {"crash": {"node": "a", "restart_after": "6s"}}},
             {"at": "1500ms", "do": {"pause": {"node": "sentinel/2", "lasts": "7s"}}}],
         "phases": {"faults_until": "9s", "load_until": "11s"}}"#;
-    let plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
-    let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
-    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
-    let switches = (1..=20).filter(|seed| {
-        let mut trace = Vec::new();
-        runner.run(*seed, &mut trace);
-        let switched = said(&trace, SentinelEvent::SwitchPrimary);
-        switched.iter().any(|(by, _)| *by == SentinelId(2))
-    });
-    assert!(switches.count() > 0);
+    let switches = count_runs_with_event(text, 20, SentinelId(2), SentinelEvent::SwitchPrimary);
+    assert!(switches > 0);
 }
 
 #[test]
@@ -202,15 +194,24 @@ fn a_resumed_sentinel_votes_only_if_it_reads_the_leaders_connection_first() {
             {"at": "1s", "do": {"pause": {"node": "sentinel/1", "lasts": "6s"}}},
             {"at": "2s", "do": {"crash": {"node": "a"}}}],
         "phases": {"faults_until": "8s", "load_until": "8s"}}"#;
+    let with_vote = count_runs_with_event(text, 40, SentinelId(1), SentinelEvent::VoteForLeader);
+    assert!((5..=35).contains(&with_vote), "{with_vote} of 40");
+}
+
+/// Runs seeds 1 to `runs` under 8.0.1, and counts those in which `sentinel` logs `event`.
+fn count_runs_with_event(
+    text: &str,
+    runs: u64,
+    sentinel: SentinelId,
+    event: SentinelEvent,
+) -> usize {
     let plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
     let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
-    let with_vote = (1..=40).filter(|seed| {
+    let has_event = |seed: &u64| {
         let mut trace = Vec::new();
         runner.run(*seed, &mut trace);
-        let votes = said(&trace, SentinelEvent::VoteForLeader);
-        votes.iter().any(|(by, _)| *by == SentinelId(1))
-    });
-    let with_vote = with_vote.count();
-    assert!((5..=35).contains(&with_vote), "{with_vote} of 40");
+        said(&trace, event).iter().any(|(by, _)| *by == sentinel)
+    };
+    (1..=runs).filter(has_event).count()
 }
