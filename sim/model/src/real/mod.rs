@@ -23,6 +23,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
 use crate::inspection::{InspectedNodeState, RawCommandReply};
 use crate::trace::Event;
+use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelCommand};
@@ -245,6 +246,8 @@ pub enum Effect {
     /// The Sentinel has answered an [`Input::SentinelCommand`] with this error, for which the trace
     /// has no event.
     SentinelError(SentinelCommand, String),
+    /// Report a finding that was judged from outside the process, with this explanation.
+    Violation(Cause, String),
 }
 
 /// A node at the end of a run.

@@ -148,14 +148,19 @@ impl ActiveRun<'_> {
         self.real().finals = finals;
         for effect in effects {
             if let Effect::Crashed(why) = effect {
-                self.report_crash(sched.now(), format!("During the final inspection: {why}"));
+                let why = format!("During the final inspection: {why}");
+                self.report_violation(sched.now(), Cause::ServerCrashed, why);
+            } else if let Effect::Violation(cause, why) = effect {
+                self.report_violation(sched.now(), cause, why);
             }
         }
     }
 
-    fn report_crash(&mut self, now: Time, why: String) {
-        let found = || RawFinding::of_nodes(Cause::ServerCrashed, now, why);
-        (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
+    fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
+        if self.state.plan.checks.enabled(cause.check()) {
+            let found = || RawFinding::of_nodes(cause, now, why);
+            self.state.recorder.checks.findings.add(cause, found);
+        }
     }
 
     /// Sends these entries of the plan's raw commands. The model's servers do not receive them.
@@ -434,7 +439,8 @@ impl ActiveRun<'_> {
                 self.sink.log(now, host, &text);
             }
             Effect::Trigger(trigger) => self.trigger(trigger, sched),
-            Effect::Crashed(why) => self.report_crash(now, why),
+            Effect::Crashed(why) => self.report_violation(now, Cause::ServerCrashed, why),
+            Effect::Violation(cause, why) => self.report_violation(now, cause, why),
             Effect::Replied(reply) => {
                 self.state.recorder.steps.raw_reply(&reply);
                 if let InstanceId::Node(node) = process {
