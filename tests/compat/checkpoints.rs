@@ -31,6 +31,14 @@ fn old_shards_merge_into_the_old_result_even_without_their_scenario() {
 }
 
 #[test]
+fn the_shards_of_every_release_merge_into_its_sweep() {
+    for release in Release::with("shard-1.json") {
+        let merged = release.report("merge shard-1.json shard-2.json", 1);
+        assert_eq!(merged["digest"], release.json("sweep.json")["digest"]);
+    }
+}
+
+#[test]
 fn the_checkpoints_of_every_release_keep_their_figures() {
     for release in Release::all() {
         let sweep = release.report("merge sweep-state.json --out again.json", 1);
@@ -53,7 +61,7 @@ fn the_checkpoints_of_every_release_keep_their_figures() {
             let figure = &column["figures"][name.as_str().expect("a name")];
             assert_eq!(figure["max"].as_u64(), max, "{name}");
         }
-        assert_eq!(comparison["model"], "1");
+        assert_eq!(comparison["model"], release.model());
         assert_eq!(release.report("merge again.json", 0), comparison);
     }
 }

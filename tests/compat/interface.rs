@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::release::Release;
+use crate::schema::SearchSchema;
 
 /// Fields of a sweep's report that now need `--timing`.
 const TIMING_FIELDS: [&str; 3] = [".wall_ns", ".events_per_s", ".seeds_per_s"];
@@ -17,8 +18,8 @@ const POSITIONAL: &str = "(argument)";
 type Sets = BTreeMap<String, BTreeSet<String>>;
 
 /// The contents of `offered.json`.
-#[derive(Deserialize)]
-struct Offered {
+#[derive(Deserialize, Serialize)]
+pub struct Offered {
     /// Flags by command.
     commands: BTreeMap<String, Sets>,
     /// Behaviours, remedies and policies, each as `KIND NAME`.
@@ -27,11 +28,49 @@ struct Offered {
     outputs: BTreeMap<String, Shape>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize)]
 struct Shape {
     code: i32,
     schema: Option<String>,
     paths: Sets,
+}
+
+impl Offered {
+    /// Returns what the current binary offers, with the outputs of `lines` in `release`.
+    pub fn observe<'a>(release: &Release, lines: impl Iterator<Item = &'a str>) -> Offered {
+        let help = release.expect("--help", &[0]).stdout;
+        let entries = help.lines().filter_map(|line| line.strip_prefix("  "));
+        let words = entries.filter_map(|entry| entry.split("  ").next());
+        let is_name = |word: &&str| {
+            word.starts_with(char::is_lowercase) && !word.contains(' ') && *word != "help"
+        };
+        let commands = words.filter(is_name).map(|command| {
+            let help = release.expect(&format!("{command} --help"), &[0]).stdout;
+            (command.to_owned(), parse_flags(&help))
+        });
+        let outputs = lines.map(|line| (line.to_owned(), observe(release, line)));
+        Offered {
+            commands: commands.collect(),
+            names: names(release),
+            outputs: outputs.collect(),
+        }
+    }
+}
+
+/// Returns the current names of behaviours, remedies and policies, each as `KIND NAME`.
+fn names(release: &Release) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for command in ["behaviours", "policies"] {
+        let report = release.report(command, 0);
+        for (kind, entries) in report.as_object().expect("an object") {
+            for entry in entries.as_array().into_iter().flatten() {
+                let aliases = entry["aliases"].as_array().into_iter().flatten();
+                let all = aliases.chain([&entry["name"]]).filter_map(Value::as_str);
+                names.extend(all.map(|name| format!("{kind} {name}")));
+            }
+        }
+    }
+    names
 }
 
 fn offered(release: &Release) -> Offered {
@@ -80,19 +119,8 @@ fn commands_flags_and_values_remain() {
 #[test]
 fn behaviours_remedies_and_policies_keep_their_names() {
     assert_no_breaks(|release| {
-        let mut missing = offered(release).names;
-        for command in ["behaviours", "policies"] {
-            let report = release.report(command, 0);
-            for (kind, entries) in report.as_object().expect("an object") {
-                for entry in entries.as_array().into_iter().flatten() {
-                    let aliases = entry["aliases"].as_array().into_iter().flatten();
-                    for name in aliases.chain([&entry["name"]]).filter_map(Value::as_str) {
-                        missing.remove(&format!("{kind} {name}"));
-                    }
-                }
-            }
-        }
-        missing.into_iter().collect()
+        let old = offered(release).names;
+        old.difference(&names(release)).cloned().collect()
     });
 }
 
@@ -106,6 +134,14 @@ fn outputs_keep_their_exit_codes_fields_and_types() {
                 let mut timed = observe(release, &format!("{line} --timing")).paths;
                 timed.retain(|path, _| TIMING_FIELDS.contains(&path.as_str()));
                 new.paths.extend(timed);
+            }
+            if line.contains("--swarm") {
+                let schema = SearchSchema::of(release);
+                for (path, types) in &old.paths {
+                    if !new.paths.contains_key(path) && schema.allows(path, types) {
+                        new.paths.insert(path.clone(), types.clone());
+                    }
+                }
             }
             let found = compare(&old, &new).into_iter();
             breaks.extend(found.map(|what| format!("`{line}`: {what}")));
@@ -165,23 +201,12 @@ fn compare(old: &Shape, new: &Shape) -> Vec<String> {
         // The fixture does not show the type of a field that was always null.
         let is_unknown = types.iter().eq(["null"]);
         match new.paths.get(path) {
-            None if depends_on_search(path) => {}
             None => breaks.push(format!("{path} is gone")),
             Some(now) if is_unknown || now.is_subset(types) => {}
             Some(now) => breaks.push(format!("{path} was {types:?}, is {now:?}")),
         }
     }
     breaks
-}
-
-/// Returns whether `path` exists only if a fault search happens to find a certain step or chain of
-/// redirects. Any change of the model can lead the search elsewhere.
-fn depends_on_search(path: &str) -> bool {
-    let steps = ".finds[].ways[].scenario.timeline[].";
-    let in_step = path
-        .strip_prefix(steps)
-        .is_some_and(|rest| rest.contains('.'));
-    in_step || (path.starts_with(".sweep.causes.") && path.contains(".hops."))
 }
 
 /// Runs `line` and returns the shape of what it prints, or of what it writes to a file `out.*`.

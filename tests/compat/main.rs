@@ -6,5 +6,8 @@
 mod checkpoints;
 mod interface;
 mod model_version;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod next_release;
 mod release;
+mod schema;
 mod stored;

@@ -36,7 +36,15 @@ impl Release {
         let all: Vec<_> = names
             .map(|name| Release::named(&name.to_string_lossy()))
             .collect();
-        assert!(all.len() >= 2, "fixtures are missing");
+        assert!(all.len() >= 3, "fixtures are missing");
+        all
+    }
+
+    /// Copies the fixtures of the releases that wrote `file`.
+    pub fn with(file: &str) -> Vec<Release> {
+        let mut all = Release::all();
+        all.retain(|release| release.path(file).exists());
+        assert!(!all.is_empty(), "no release has {file}");
         all
     }
 
@@ -48,6 +56,12 @@ impl Release {
             name: name.to_owned(),
             directory,
         }
+    }
+
+    /// Returns the release's model version.
+    pub fn model(&self) -> String {
+        let run = self.json("run.json");
+        run["model"].as_str().expect("a version").to_owned()
     }
 
     /// Returns the path of a file in the copy.
@@ -109,11 +123,13 @@ impl Release {
     }
 }
 
-fn fixtures() -> PathBuf {
+/// Returns the directory that has a subdirectory for each release.
+pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/releases")
 }
 
-fn copy_tree(from: &Path, to: &Path) {
+/// Copies a directory with all that is in it.
+pub fn copy_tree(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("a directory");
     for entry in fs::read_dir(from).expect("a directory") {
         let entry = entry.expect("an entry");

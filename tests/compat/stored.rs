@@ -19,10 +19,14 @@ fn scenarios_and_regression_files_run() {
     for release in Release::all() {
         assert!(has_bounce(&release.report(&format!("run {SMALL}"), 1)));
         release.expect("run scenarios/cluster.json", &[0]);
-        release.expect("run scenarios/sentinel.json", &[0, 1]);
+        // The old primary accepts writes until Sentinel demotes it.
+        let sentinel = release.report("run scenarios/sentinel.json", 1);
+        assert_eq!(checks(&sentinel), ["lost-write", "two-primaries"]);
         // Exit code 6 is the same findings with another trace, which `--bless` resolves.
         let checked = release.expect("check --scenarios scenarios -j 1", &[0, 6]);
-        let names_model = checked.stdout.contains("in model version 1");
+        let names_model = checked
+            .stdout
+            .contains(&format!("in model version {}", release.model()));
         assert_eq!(names_model, checked.code == 6, "{}", checked.stdout);
     }
 }
@@ -31,8 +35,18 @@ fn scenarios_and_regression_files_run() {
 fn large_scenarios_fit_the_default_budget() {
     let release = Release::named("d236899");
     release.expect("run ten-million-keys.json", &[0]);
-    let long = rebound_sim::scenario::load(&release.path("six-million-events.json"));
-    assert!(long.expect("a scenario").limits.max_events >= 50_000_000);
+}
+
+#[test]
+#[ignore = "slow: runs six million events"]
+fn a_long_scenario_fits_the_default_budget() {
+    let run = Release::named("d236899").report("run six-million-events.json", 0);
+    // This was the default budget of `5b112ed`.
+    assert!(
+        run["events"].as_u64() > Some(5_000_000),
+        "{}",
+        run["events"]
+    );
 }
 
 #[test]
@@ -76,8 +90,10 @@ fn a_positional_schedule_decides_the_run_and_leftovers_are_named() {
 
 #[test]
 fn results_become_pages_that_name_their_model_version() {
-    let notice = format!("is from model version 1, and this Rebound has version {MODEL}");
     for release in Release::all() {
+        let model = release.model();
+        let notice = format!("is from model version {model}, and this Rebound has version {MODEL}");
+        let is_older = model != MODEL;
         for input in [
             &format!("run.json --scenario {SMALL}"),
             "sweep.json",
@@ -88,8 +104,9 @@ fn results_become_pages_that_name_their_model_version() {
             "compare-state.json",
         ] {
             let outcome = release.expect(&format!("report {input} --out page.html"), &[0]);
-            assert!(outcome.stderr.contains(&notice), "{input}");
-            assert!(release.read("page.html").contains(&notice), "{input}");
+            assert_eq!(outcome.stderr.contains(&notice), is_older, "{input}");
+            let page = release.read("page.html");
+            assert_eq!(page.contains(&notice), is_older, "{input}");
         }
         release.expect("report pages", &[0]);
     }
@@ -114,16 +131,17 @@ fn a_finding_of_an_earlier_release_is_known_and_another_is_new() {
 
 #[test]
 fn generated_scenarios_show_their_findings() {
-    let release = Release::named("5b112ed");
-    assert!(has_bounce(&release.report("run shrunk.json", 1)));
-    release.expect("run kept.json", &[1]);
-    let find = &release.json("swarm.json")["finds"][0];
-    let way = &find["ways"][0];
-    release.write("way.json", &way["scenario"]);
-    let seed = way["run_seed"].as_str().expect("a seed");
-    let run = release.report(&format!("run way.json --seed {seed}"), 1);
-    let check = find["same"]["check"].as_str().expect("a check");
-    assert!(run["findings_total"].get(check).is_some(), "{check}");
+    for release in Release::with("swarm.json") {
+        assert!(has_bounce(&release.report("run shrunk.json", 1)));
+        release.expect("run kept.json", &[1]);
+        let find = &release.json("swarm.json")["finds"][0];
+        let way = &find["ways"][0];
+        release.write("way.json", &way["scenario"]);
+        let seed = way["run_seed"].as_str().expect("a seed");
+        let run = release.report(&format!("run way.json --seed {seed}"), 1);
+        let check = find["same"]["check"].as_str().expect("a check");
+        assert!(run["findings_total"].get(check).is_some(), "{check}");
+    }
 }
 
 #[test]
@@ -131,9 +149,30 @@ fn recordings_and_histories_open() {
     for release in Release::all() {
         release.expect("conform --recording recording.jsonl", &[0]);
     }
-    let release = Release::named("5b112ed");
-    release.expect("check-history history.edn", &[0]);
-    assert!(has_bounce(&release.report("run session.json", 1)));
+    for release in Release::with("session.json") {
+        release.expect("check-history history.edn", &[0]);
+        assert!(has_bounce(&release.report("run session.json", 1)));
+    }
+}
+
+#[test]
+fn drills_yaml_and_results_of_real_servers_open() {
+    for release in Release::with("drill.json") {
+        let drill = release.report("run drill.json", 1);
+        assert!(
+            checks(&drill).contains(&&"no-primary".to_owned()),
+            "{drill}"
+        );
+        release.expect("run typed.yaml", &[0]);
+        for input in ["vary.json", "sweep-server.json"] {
+            release.expect(&format!("report {input} --out page.html"), &[0]);
+        }
+        let merged = release.report("merge shard-server-1.json shard-server-2.json", 0);
+        let whole = release.json("sweep-server.json");
+        for field in ["digest", "verdicts", "real_servers"] {
+            assert_eq!(merged[field], whole[field], "{field}");
+        }
+    }
 }
 
 #[test]

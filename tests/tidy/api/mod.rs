@@ -1,8 +1,8 @@
 //! The public Rust API keeps everything that a release had.
 //!
 //! `releases/` holds a listing of each release. The current listing comes from rustdoc's JSON,
-//! which is unstable, so these tests run through `.ci/api` and not with `cargo test` alone. To
-//! record a release, run `.ci/api` and copy `target/api/listing.txt` to `releases/COMMIT.txt`.
+//! which is unstable, so these tests run through `.ci/api` and not with `cargo test` alone.
+//! `.ci/record-release` adds the listing of a release.
 //!
 //! The comparison is stricter than the compiler in one respect: it reports every changed
 //! signature, even one that still accepts all old callers.
@@ -25,10 +25,46 @@ fn the_public_api_keeps_what_was_released() {
     let folder = std::env::var_os("REBOUND_RUSTDOC_JSON").expect("`.ci/api` sets the variable");
     let folder = PathBuf::from(folder);
     let current = listing::of(&Crates::read(&folder));
-    let text: String = current.iter().map(|line| format!("{line}\n")).collect();
+    let released = released();
+    let stable = stable_lines(&released, &current);
+    let text: String = stable.iter().map(|line| format!("{line}\n")).collect();
     fs::write(folder.join("listing.txt"), text).expect("a writable folder");
-    let breaks = breaks(&released(), &current, &read("CHANGELOG.md"));
+    let page = read("docs/stability.md");
+    let breaks = breaks(&released, &current, &catalogues(&page));
     assert!(breaks.is_empty(), "\n{}\n", breaks.join("\n"));
+}
+
+/// Returns the enums that may gain variants: the paths in the stability page's table of catalogues.
+fn catalogues(page: &str) -> Vec<&str> {
+    let table = page
+        .lines()
+        .skip_while(|line| !line.starts_with("| Catalogue |"))
+        .take_while(|line| line.starts_with('|'));
+    let spans = table.flat_map(|row| row.split('`').skip(1).step_by(2));
+    spans.collect()
+}
+
+/// Returns the lines of `current` that a release would promise. A hidden item that no release had
+/// is internal, and so is everything inside it.
+fn stable_lines(released: &BTreeSet<String>, current: &BTreeSet<String>) -> BTreeSet<String> {
+    let aliases = Aliases::of(current);
+    let subjects = released.iter().map(|line| parts(line).0);
+    let known: BTreeSet<String> = subjects.map(|path| aliases.canonicalize(path)).collect();
+    let mut internal = subjects_with(current, "hidden");
+    internal.retain(|path| !known.contains(*path));
+    let is_stable = |line: &&String| {
+        let subject = aliases.canonicalize(parts(line).0);
+        let path = subject.split('<').next().unwrap_or_default();
+        let parents = path.match_indices("::").map(|(end, _)| &path[..end]);
+        !parents.chain([path]).any(|it| internal.contains(it))
+    };
+    current.iter().filter(is_stable).cloned().collect()
+}
+
+fn subjects_with<'a>(lines: &'a BTreeSet<String>, wanted: &str) -> BTreeSet<&'a str> {
+    let lines = lines.iter().map(|line| parts(line));
+    let matching = lines.filter(|(_, keyword, _)| *keyword == wanted);
+    matching.map(|(subject, ..)| subject).collect()
 }
 
 /// The lines of all releases.
@@ -36,8 +72,11 @@ pub fn released() -> BTreeSet<String> {
     let files = fs::read_dir(root().join("tests/tidy/api/releases")).expect("the listings");
     let mut lines = BTreeSet::new();
     for file in files {
-        let text = fs::read_to_string(file.expect("a directory entry").path());
-        lines.extend(text.expect("a listing").lines().map(str::to_owned));
+        let path = file.expect("a directory entry").path();
+        if path.extension().is_some_and(|it| it == "txt") {
+            let text = fs::read_to_string(path).expect("a listing");
+            lines.extend(text.lines().map(str::to_owned));
+        }
     }
     assert!(!lines.is_empty(), "no release is listed");
     lines
@@ -50,8 +89,13 @@ pub fn parts(line: &str) -> (&str, &str, &str) {
     (subject, keyword, details)
 }
 
-/// Describes each way in which `current` breaks the promise made by `released`.
-fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &str) -> Vec<String> {
+/// Describes each way in which `current` breaks the promise made by `released`. Among exhaustive
+/// types, only the enums in `catalogues` may grow.
+fn breaks(
+    released: &BTreeSet<String>,
+    current: &BTreeSet<String>,
+    catalogues: &[&str],
+) -> Vec<String> {
     let aliases = Aliases::of(current);
     let mut breaks = Vec::new();
     let mut promised = BTreeSet::new();
@@ -72,45 +116,38 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
         promised.insert(renamed);
     }
     let known: BTreeSet<&str> = promised.iter().map(|line| parts(line).0).collect();
-    let with_keyword = |lines: &'_ BTreeSet<String>, wanted: &str| -> BTreeSet<String> {
-        let lines = lines.iter().map(|line| parts(line));
-        let matching = lines.filter(|(_, keyword, _)| *keyword == wanted);
-        matching.map(|(subject, ..)| subject.to_owned()).collect()
-    };
-    let was_exhaustive = with_keyword(&promised, "exhaustive");
-    let is_exhaustive = with_keyword(current, "exhaustive");
-    let variants = with_keyword(current, "variant");
-    // A hidden item that no release had is internal, and so is everything inside it.
-    let hidden = with_keyword(current, "hidden");
-    let is_internal = |path: &str| {
-        let mut parents = path.match_indices("::").map(|(end, _)| &path[..end]);
-        hidden.contains(path) || parents.any(|it| hidden.contains(it) && !known.contains(it))
-    };
-    let is_new_type =
-        |path: &str| !known.contains(path) && !variants.contains(path) && !is_internal(path);
+    let was_exhaustive = subjects_with(&promised, "exhaustive");
+    let is_exhaustive = subjects_with(current, "exhaustive");
+    let variants = subjects_with(current, "variant");
+    let is_new_type = |path: &str| !known.contains(path) && !variants.contains(path);
+    let catalogues = catalogues.iter().map(|path| aliases.canonicalize(path));
+    let catalogues: BTreeSet<String> = catalogues.collect();
+    let enums = subjects_with(current, "enum");
+    let unknown = catalogues.iter().filter(|it| !enums.contains(it.as_str()));
+    breaks.extend(unknown.map(|path| format!("a catalogue that is not a public enum: {path}")));
     let mut exhaustive_new_types = BTreeSet::new();
-    for line in current.difference(&promised) {
+    for line in stable_lines(released, current).difference(&promised) {
         let (subject, keyword, _) = parts(line);
-        let Some((owner, member)) = subject.rsplit_once("::") else {
+        let Some((owner, _)) = subject.rsplit_once("::") else {
             continue;
         };
         match keyword {
             "required" if known.contains(owner) => {
                 breaks.push(format!("new trait item without a default: {subject}"));
             }
-            "variant" | "field" if was_exhaustive.contains(owner) => {
-                let is_new = !released_member(&promised, subject, keyword);
-                let short_owner = last_segment(owner);
-                let mut names = aliases.paths_of(owner).map(last_segment);
-                if is_new && !names.any(|name| is_listed(changelog, name, member)) {
-                    breaks.push(format!(
-                        "new {keyword} of an exhaustive type: {subject}; \
-                         if it cannot be avoided, list `{short_owner}::{member}` in CHANGELOG.md"
-                    ));
-                }
+            "variant" | "field" if released_member(&promised, subject, keyword) => {}
+            "field" if was_exhaustive.contains(owner) => breaks.push(format!(
+                "new field of a type that users can construct: {subject}; \
+                 put the data on a #[non_exhaustive] type"
+            )),
+            "variant" if was_exhaustive.contains(owner) && !catalogues.contains(owner) => {
+                breaks.push(format!(
+                    "new variant of an exhaustive enum: {subject}; \
+                     only the catalogues in docs/stability.md may grow"
+                ));
             }
             "variant" | "field" if is_exhaustive.contains(owner) && is_new_type(owner) => {
-                exhaustive_new_types.insert(owner);
+                exhaustive_new_types.insert(owner.to_owned());
             }
             _ => {}
         }
@@ -118,18 +155,6 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
     let new_types = exhaustive_new_types.into_iter();
     breaks.extend(new_types.map(|path| format!("new type without #[non_exhaustive]: {path}")));
     breaks
-}
-
-fn last_segment(path: &str) -> &str {
-    path.rsplit("::").next().unwrap_or(path)
-}
-
-/// Returns whether the changelog has `Owner::member` or `Owner::{other, member}`.
-fn is_listed(changelog: &str, owner: &str, member: &str) -> bool {
-    let spans = changelog.split('`');
-    let lists = spans.filter_map(|span| span.strip_prefix(owner)?.strip_prefix("::"));
-    let mut members = lists.flat_map(|list| list.trim_matches(['{', '}']).split(", "));
-    members.any(|listed| listed == member)
 }
 
 /// Whether a release had this field or variant, of any type.
@@ -158,12 +183,6 @@ impl<'a> Aliases<'a> {
         let aliases = lines.filter(|(_, keyword, _)| *keyword == "is");
         let aliases = aliases.map(|(path, _, target)| (path, target));
         Aliases(aliases.chain(UNNAMEABLE).collect())
-    }
-
-    /// Returns a type's canonical path and its other paths.
-    fn paths_of(&self, canonical: &'a str) -> impl Iterator<Item = &'a str> {
-        let others = self.0.iter().filter(move |(_, to)| **to == canonical);
-        others.map(|(path, _)| *path).chain([canonical])
     }
 
     /// Rewrites every path in `line`, so that a type compares equal after it has moved.

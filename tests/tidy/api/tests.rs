@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use crate::api::rustdoc::Crates;
-use crate::api::{breaks, listing};
+use crate::api::{breaks, catalogues, listing, stable_lines};
 
 const RELEASE: &str = "
     pub mod plan {
@@ -20,6 +20,8 @@ const RELEASE: &str = "
     pub trait Sink { fn note(&mut self); fn flush(&mut self) {} }
     pub fn run(plan: &Plan<u8>) -> Option<plan::Fault> { None }
 ";
+
+const FAULT: &str = "upper::plan::Fault";
 
 static RELEASED: LazyLock<BTreeSet<String>> = LazyLock::new(|| list("", RELEASE));
 
@@ -69,8 +71,12 @@ fn each_kind_of_break_is_reported() {
         ("#[derive(Clone)]", "", "impl std::clone::Clone"),
         ("Runner(u8)", "Runner(*mut u8)", "impl std::marker::Send"),
         ("self) {}", "self);", "default: upper::Sink::flush"),
-        ("Crash,", "Crash, Pause,", "list `Fault::Pause`"),
-        ("input: T", "input: T, pub more: u8", "list `Plan::more`"),
+        ("Crash,", "Crash, Pause,", "enum: upper::plan::Fault::Pause"),
+        (
+            "input: T",
+            "input: T, pub more: u8",
+            "construct: upper::Plan::more",
+        ),
         ("pub use", "pub enum A { B } pub use", "]: upper::A"),
         ("pub use", "pub struct C(pub u8); pub use", "]: upper::C"),
     ];
@@ -83,7 +89,7 @@ fn each_kind_of_break_is_reported() {
     let moves: &[_] = &[("pub mod plan", "mod plan", "upper::plan::Plan is")];
     for edits in [changes, removals, moves] {
         let current = edited(edits.iter().map(|(from, to, _)| (*from, *to)));
-        let breaks = breaks(&RELEASED, &current, "");
+        let breaks = breaks(&RELEASED, &current, &[]);
         for (from, to, expected) in edits {
             let is_reported = breaks.iter().any(|line| line.contains(expected));
             assert!(is_reported, "{from} -> {to}: {breaks:#?}");
@@ -107,11 +113,36 @@ fn compatible_changes_pass() {
         ),
         ("Crash,", "Crash, Pause,"),
     ]);
-    for changelog in ["Added `Fault::Pause`.", "Added `Fault::{Other, Pause}`."] {
-        let breaks = breaks(&RELEASED, &current, changelog);
-        assert!(breaks.is_empty(), "{breaks:#?}");
+    let found = breaks(&RELEASED, &current, &[FAULT]);
+    assert!(found.is_empty(), "{found:#?}");
+    assert_eq!(breaks(&RELEASED, &current, &[]).len(), 1);
+
+    // The next release promises the hidden function, which this one had, but not the hidden enum.
+    let stable = stable_lines(&RELEASED, &current);
+    let lists = |start: &str| stable.iter().any(|line| line.starts_with(start));
+    assert!(lists("upper::run fn") && lists("upper::New enum"));
+    assert!(!lists("upper::Internal"));
+}
+
+#[test]
+#[ignore = "needs rustdoc's JSON: run .ci/api"]
+fn a_catalogue_gains_no_fields_and_must_be_an_enum() {
+    let current = edited([
+        ("millis: u32", "millis: u32, both_ways: bool"),
+        ("input: T", "input: T, pub more: u8"),
+    ]);
+    let found = breaks(&RELEASED, &current, &[FAULT, "upper::plan::Plan"]);
+    let expected = ["enum: upper::Plan", "Plan::more;", "Cut::both_ways;"];
+    assert_eq!(found.len(), expected.len(), "{found:#?}");
+    for (found, expected) in found.iter().zip(expected) {
+        assert!(found.contains(expected), "{found}");
     }
-    assert!(!breaks(&RELEASED, &current, "Added `Fault::{Other, Paused}`.").is_empty());
+}
+
+#[test]
+fn catalogues_come_from_their_table_only() {
+    let page = "`a::A`\n\n| Catalogue | Enums |\n|---|---|\n| X | `a::B`, `a::C` |\n\n| `a::D` |\n";
+    assert_eq!(catalogues(page), ["a::B", "a::C"]);
 }
 
 #[test]
@@ -126,10 +157,10 @@ fn items_may_move_to_another_crate_and_be_renamed() {
             #[deprecated] pub type Fault = lower::plan::Injury;
         }
     ";
-    let found = breaks(&RELEASED, &list(&lower, upper), "");
+    let found = breaks(&RELEASED, &list(&lower, upper), &[]);
     assert!(found.is_empty(), "{found:#?}");
 
     let without_alias = upper.replace("pub type Fault", "type Fault");
-    let found = breaks(&RELEASED, &list(&lower, &without_alias), "");
+    let found = breaks(&RELEASED, &list(&lower, &without_alias), &[]);
     assert!(found.contains(&"removed or changed: upper::plan::Fault enum".to_owned()));
 }

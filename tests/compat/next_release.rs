@@ -1,0 +1,125 @@
+//! Writes the fixtures of the next release with the current binary, for `.ci/record-release`.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::json;
+
+use crate::interface::Offered;
+use crate::release::{Release, copy_tree, fixtures};
+
+/// The release whose inputs every later release uses too.
+const TEMPLATE: &str = "349da80";
+
+/// The files that people or real servers wrote. The commands below write all others.
+const INPUTS: [&str; 4] = ["scenarios", "failing", "typed.yaml", "recording.jsonl"];
+
+/// The commands that write stored files. `> FILE` keeps the standard output.
+const STORED: &str = "\
+check --scenarios scenarios -j 1 --bless
+check --scenarios scenarios -j 1 --format json > check.json
+run scenarios/small.json --seed 1 --record schedule.json --format json > run.json
+run scenarios/small.json --seed 1 --history history.edn
+sweep scenarios/small.json --seeds 0..8 -j 1 --format json > sweep.json
+sweep scenarios/small.json --seeds 0..8 -j 1 --detail --format json > sweep-detail.json
+sweep scenarios/small.json --seeds 0..6 -j 1 --resume sweep-state.json
+sweep scenarios/small.json --seeds 0..8 -j 1 --shard 1/2 --resume shard-1.json
+sweep scenarios/small.json --seeds 0..8 -j 1 --shard 2/2 --resume shard-2.json
+sweep scenarios/small.json --seeds 0..8 -j 1 --swarm --keep finds --format json > swarm.json
+sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --format json > sweep-server.json
+sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 1/2 --resume shard-server-1.json
+sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 2/2 --resume shard-server-2.json
+compare scenarios/small.json --seeds 0..4 -j 1 --behaviours 8.0.0-rc1,7.2.7 --format json > compare.json
+compare scenarios/small.json --seeds 0..6 -j 1 --behaviours 8.0.0-rc1,8.0.1 --resume compare-state.json
+compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json > vary.json
+shrink scenarios/small.json -j 1 --out shrunk.json
+serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
+init --clients 2 --drill primary-crash --out drill.json
+report sweep.json --out pages/sweep.html";
+
+/// The commands whose outputs are pinned in addition to those that the template pins.
+const MORE_OUTPUTS: [&str; 1] = ["merge shard-1.json shard-2.json --format json"];
+
+/// Keeps the fixtures only if `REBOUND_RELEASE` names the release.
+#[test]
+#[ignore = "needs a real server: run .ci/record-release"]
+fn the_current_binary_writes_all_fixtures() {
+    let release = Release::named(TEMPLATE);
+    let template = release.json("offered.json");
+    let expected_files = names(&release.path(""));
+    write_stored_files(&release);
+    let pinned = template["outputs"].as_object().expect("an object").keys();
+    let offered = Offered::observe(&release, pinned.map(String::as_str).chain(MORE_OUTPUTS));
+    let text = serde_json::to_string_pretty(&offered).expect("JSON");
+    fs::write(release.path("offered.json"), text).expect("a writable copy");
+    remove(&release.path("page.html"));
+
+    let files = names(&release.path(""));
+    assert!(
+        expected_files.iter().all(|it| files.contains(it)),
+        "{files:?}"
+    );
+    let offered = release.json("offered.json");
+    for (command, flags) in template["commands"].as_object().expect("an object") {
+        for flag in flags.as_object().expect("an object").keys() {
+            assert!(
+                offered["commands"][command][flag].is_array(),
+                "{command} {flag}"
+            );
+        }
+    }
+    for (line, shape) in offered["outputs"].as_object().expect("an object") {
+        assert_ne!(shape["paths"], json!({}), "`{line}` printed nothing");
+    }
+    if let Some(name) = std::env::var_os("REBOUND_RELEASE") {
+        copy_tree(&release.path(""), &fixtures().join(name));
+    }
+}
+
+/// Replaces all files but the inputs with those that the current binary writes.
+fn write_stored_files(release: &Release) {
+    let servers = std::env::var("REBOUND_SERVERS").expect("REBOUND_SERVERS lists real servers");
+    let server = fs::canonicalize(servers.split(':').next().unwrap_or_default());
+    // A relative link keeps the paths of this machine out of the results.
+    let link = release.path("valkey-server");
+    for name in names(&release.path("")) {
+        if !INPUTS.contains(&name.as_str()) {
+            remove(&release.path(&name));
+        }
+    }
+    std::os::unix::fs::symlink(server.expect("a server"), &link).expect("a link");
+    let write = |file, text: &str| fs::write(release.path(file), text).expect("a writable copy");
+    write("action.yml", include_str!("../../action.yml"));
+    write("client.py", include_str!("client.py"));
+    fs::create_dir(release.path("pages")).expect("a directory");
+    for line in STORED.lines() {
+        let (command, file) = line.split_once(" > ").unzip();
+        let command = command.unwrap_or(line).replace("SERVER", "./valkey-server");
+        let outcome = release.expect(&command, &[0, 1]);
+        if let Some(file) = file {
+            write(file, &outcome.stdout);
+        }
+    }
+    let mut kept = release.path("finds");
+    while kept.is_dir() {
+        kept = kept.join(&names(&kept)[0]);
+    }
+    fs::rename(kept, release.path("kept.json")).expect("a scenario of the search");
+    for temporary in [release.path("finds"), release.path("client.py"), link] {
+        remove(&temporary);
+    }
+}
+
+/// Returns the sorted names in a directory.
+fn names(directory: &Path) -> Vec<String> {
+    let entries = fs::read_dir(directory).expect("a directory");
+    let names = entries.map(|entry| entry.expect("an entry").file_name());
+    let mut names: Vec<String> = names.map(|it| it.to_string_lossy().into_owned()).collect();
+    names.sort();
+    names
+}
+
+fn remove(path: &Path) {
+    let removed = fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
+    removed.unwrap_or_else(|error| panic!("{path:?}: {error}"));
+}
