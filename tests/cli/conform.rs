@@ -1,13 +1,12 @@
-//! `rebound conform`: fake servers, clean-up, and real servers if any are available.
+//! `rebound conform` with fake servers, and its clean-up.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab, wait_until};
 
 /// The `--version` output of a real server.
@@ -35,13 +34,13 @@ fn executable(path: &Path) {
 }
 
 /// Returns a private temporary directory, so that the test can see leftover files.
-fn temporary(lab: &Lab) -> PathBuf {
+pub fn temporary(lab: &Lab) -> PathBuf {
     let folder = lab.path("temporary");
     std::fs::create_dir_all(&folder).expect("a folder");
     folder
 }
 
-fn left_in(folder: &Path) -> Vec<PathBuf> {
+pub fn left_in(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).expect("a folder");
     entries
         .map(|entry| entry.expect("an entry").path())
@@ -388,7 +387,7 @@ fn status_of(pid: u32) -> Option<Vec<String>> {
 }
 
 #[cfg(target_os = "linux")]
-fn children_of(parent: u32) -> Vec<u32> {
+pub fn children_of(parent: u32) -> Vec<u32> {
     let entries = std::fs::read_dir("/proc").expect("proc").flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     pids.filter(|pid| {
@@ -402,164 +401,4 @@ fn children_of(parent: u32) -> Vec<u32> {
 fn has_ended(pid: u32) -> bool {
     // A zombie has ended as well.
     status_of(pid).is_none_or(|status| status.first().is_some_and(|state| state == "Z"))
-}
-
-/// Returns the colon-separated server paths from the environment, if any.
-fn real_servers() -> Vec<String> {
-    let named = std::env::var("REBOUND_SERVERS").unwrap_or_default();
-    let servers: Vec<String> = named
-        .split(':')
-        .filter(|path| !path.is_empty())
-        .map(str::to_owned)
-        .collect();
-    if servers.is_empty() {
-        eprintln!("!! NO REAL SERVER: REBOUND_SERVERS names none; live comparison SKIPPED");
-    }
-    servers
-}
-
-/// Covers scenarios whose result is sensitive to the way the servers are driven.
-#[test]
-fn the_live_driver_causes_no_differences() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/live");
-    let scenarios = left_in(&folder);
-    let lab = Lab::new();
-    for server in real_servers() {
-        let mut command =
-            lab.rebound(&["conform", "--real-time", "--jobs", "1", "--server", &server]);
-        let ended = command.args(&scenarios).output().expect("an end");
-        let said = String::from_utf8_lossy(&ended.stdout);
-        assert_eq!(ended.status.code(), Some(0), "{said}");
-    }
-}
-
-/// A server that is killed from outside ends the run with an error that quotes its log. It does not
-/// count as a difference.
-#[cfg(target_os = "linux")]
-#[test]
-fn a_server_that_dies_during_a_run_is_reported() {
-    let lab = Lab::new();
-    for server in real_servers() {
-        let child = Command::new(env!("CARGO_BIN_EXE_rebound"))
-            .current_dir(lab.path(""))
-            .args(["conform", "--real-time", "--server", &server, CLEAN])
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("a program to run");
-        let parent = child.id();
-        wait_until("its servers run", || children_of(parent).len() >= 2);
-        // By then the servers are synchronised and the scenario is still running.
-        std::thread::sleep(std::time::Duration::from_secs(3));
-        let one = i32::try_from(children_of(parent)[0]).expect("a pid");
-        kill_process(Pid::from_raw(one).expect("a pid"), Signal::KILL).expect("a signal");
-        let ended = child.wait_with_output().expect("an end");
-        let said = String::from_utf8_lossy(&ended.stderr);
-        assert_eq!(ended.status.code(), Some(2), "{said}");
-        assert!(said.contains("ended unexpectedly"), "{said}");
-    }
-}
-
-/// Agreements are reported. A reproducible difference is shrunk and saved.
-#[test]
-fn random_scenarios_are_generated_run_live_and_shrunk() {
-    let lab = Lab::new();
-    for server in real_servers() {
-        let random = |seeds: &str, more: &[&str]| {
-            let mut arguments = vec![
-                "conform",
-                "--real-time",
-                "--server",
-                &server,
-                "--random",
-                seeds,
-            ];
-            arguments.extend(["--format", "json", "--out", "kept"]);
-            arguments.extend(more);
-            let ended = lab.run(&arguments);
-            let report: Value = serde_json::from_str(&ended.stdout).expect("one object");
-            (ended.code, report)
-        };
-        let (code, report) = random("0..2", &[]);
-        assert_eq!((code, &report["agree"]), (0, &Value::from(2)), "{report:#}");
-        // No real server has the bug of the first release candidate, even if it redirects.
-        let (code, report) = random("0..1", &["--behaviour", "8.0.0-rc1", "--tries", "3"]);
-        assert_eq!(code, 1, "{report:#}");
-        let smallest = &report["runs"][0]["random"]["smallest"];
-        let file = smallest["file"].as_str().expect("a file");
-        let (drawn, smaller) = (lab.read("kept/random-0.json"), lab.read(file));
-        assert!(smaller.len() < drawn.len(), "{smaller}");
-        assert_eq!(lab.run(&["conform", "--list", file]).code, 0);
-        let account = lab.read(&file.replace(".json", ".txt"));
-        for part in ["differ", "Real servers:", "The model, seed 0:"] {
-            assert!(account.contains(part), "{part}: {account}");
-        }
-    }
-}
-
-#[test]
-fn a_clean_failover_of_real_servers_agrees() {
-    let lab = Lab::new();
-    let folder = temporary(&lab);
-    for server in real_servers() {
-        let mut command = lab.rebound(&[
-            "conform",
-            "--real-time",
-            "--server",
-            &server,
-            CLEAN,
-            "--format",
-            "json",
-            "--record",
-            "kept",
-        ]);
-        let ended = command
-            .env("TMPDIR", &folder)
-            .output()
-            .expect("a program to run");
-        let errors = String::from_utf8_lossy(&ended.stderr);
-        let report: Value = serde_json::from_slice(&ended.stdout).expect("one object");
-        assert_eq!(ended.status.code(), Some(0), "{errors}{report:#}");
-        assert_eq!(report["agree"], 1, "{report:#}");
-        assert_eq!(left_in(&folder), Vec::<PathBuf>::new());
-        // The recording can be read back.
-        let kept = report["runs"][0]["recording"]
-            .as_str()
-            .expect("a recording");
-        assert!(lab.read(kept).lines().count() > 100, "{kept}");
-    }
-}
-
-#[test]
-fn a_fixed_server_differs_from_the_buggy_model_in_real_time() {
-    let lab = Lab::new();
-    for server in real_servers() {
-        let buggy = ["handover-slow", "--behaviour", "8.0.0-rc1"];
-        let ended =
-            lab.run(&[&["conform", "--real-time", "--server", &server], &buggy[..]].concat());
-        assert_eq!(ended.code, 1, "{}", ended.stdout);
-    }
-}
-
-/// Distributions are compared if there are enough runs. Otherwise the report says so.
-#[test]
-fn several_runs_of_real_servers_are_aggregated() {
-    let lab = Lab::new();
-    for server in real_servers() {
-        for (repeat, code) in [("2", "not_compared"), ("5", "agrees")] {
-            let line = [
-                "conform",
-                "--real-time",
-                "--server",
-                &server,
-                CLEAN,
-                "--repeat",
-                repeat,
-            ];
-            let (ended, report) = lab.json(&line);
-            assert_eq!(ended, 0, "{report:#}");
-            assert_valid(&lab, "conform", &report);
-            let outcome = &report["together"][0]["observations"][0]["outcome"];
-            assert!(outcome == code || outcome[code].is_object(), "{outcome}");
-        }
-    }
 }

@@ -1,7 +1,6 @@
 //! `rebound check-history` on every input format, on histories of runs, and on public histories
 //! with published verdicts.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
@@ -257,13 +256,10 @@ fn the_history_of_a_run_gets_the_verdict_of_the_run() {
 /// Checks the published verdicts of the histories in `REBOUND_HISTORIES`: Porcupine's tests in
 /// `porcupine`, with `VERDICTS.tsv`, and Knossos's in `knossos/data`.
 #[test]
+#[ignore = "needs the public histories in REBOUND_HISTORIES: run .ci/full histories"]
 fn published_verdicts_are_reproduced() {
-    let Some(folder) = std::env::var_os("REBOUND_HISTORIES").map(PathBuf::from) else {
-        // `eprintln!` is captured, and hidden when the test passes.
-        let said = "!! REBOUND_HISTORIES is not set: public histories are NOT CHECKED";
-        let _ = writeln!(std::io::stderr(), "{said}");
-        return;
-    };
+    let folder = std::env::var_os("REBOUND_HISTORIES").expect("REBOUND_HISTORIES names a folder");
+    let folder = PathBuf::from(folder);
     let verdicts = folder.join("porcupine/VERDICTS.tsv");
     let verdicts = std::fs::read_to_string(verdicts).expect("published verdicts");
     let published = verdicts.lines().skip(1).map(|line| {

@@ -17,6 +17,8 @@ mod init;
 mod inputs;
 mod library;
 mod listed;
+#[cfg(target_os = "linux")]
+mod live_servers;
 mod manual;
 mod mistakes;
 mod mutants;

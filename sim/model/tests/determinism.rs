@@ -154,11 +154,22 @@ fn streams_are_independent_of_rates_and_of_each_other() {
 
 #[test]
 fn seeded_ties_are_reproducible_too() {
-    let text = r#"{"name": "ties", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-        "network": {"latency": "100us"}, "tie_break": "seeded",
-        "clients": [{"name": "c", "count": 10, "policy": "warm"}],
-        "phases": {"faults_until": "300ms", "load_until": "500ms"}}"#;
-    let plan = Arc::new(scenario::parse(text, "ties.json").unwrap_or_else(|e| panic!("{e}")));
-    assert_eq!(run(&plan, 1), run(&plan, 1));
-    assert_ne!(run(&plan, 1).trace_hash, run(&plan, 2).trace_hash);
+    let plan = |tie_break: &str| {
+        let text = format!(
+            r#"{{"name": "ties", "nodes": [{{"name": "a"}}, {{"name": "b", "replica_of": "a"}}],
+            "network": {{"latency": "100us"}}, "tie_break": "{tie_break}",
+            "clients": [{{"name": "c", "count": 10, "policy": "warm"}}],
+            "phases": {{"faults_until": "300ms", "load_until": "500ms"}}}}"#
+        );
+        Arc::new(scenario::parse(&text, "ties.json").unwrap_or_else(|e| panic!("{e}")))
+    };
+    let (seeded, fifo) = (plan("seeded"), plan("fifo"));
+    assert_eq!(run(&seeded, 1), run(&seeded, 1));
+    // All other streams draw the same values, so only the order of ties can change the records.
+    let records = |plan: &Arc<Plan>| {
+        let mut records: Vec<Record> = Vec::new();
+        ScenarioRunner::new(plan.clone(), behaviour("8.0.1")).run(1, &mut records);
+        records
+    };
+    assert!(records(&seeded) != records(&fifo));
 }

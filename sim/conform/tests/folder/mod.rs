@@ -1,4 +1,5 @@
-//! Recordings in an external directory, which `REBOUND_RECORDINGS` names.
+//! Complete recordings of clusters and Sentinels: those of Valkey 9.1.2 in `tests/folder/9.1.2`, or
+//! those in the directory that `REBOUND_RECORDINGS` names.
 
 use std::fs::File;
 use std::io::Read;
@@ -9,12 +10,13 @@ use flate2::read::MultiGzDecoder;
 use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ModelAgreement, parse};
 
-/// Returns all recordings below the directory, sorted, or `None` if no directory is named.
-pub fn files() -> Option<Vec<PathBuf>> {
-    let folder = std::env::var_os("REBOUND_RECORDINGS").map(PathBuf::from)?;
+/// Returns all recordings below the directory, sorted.
+pub fn files() -> Vec<PathBuf> {
+    let own = || Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/folder");
+    let folder = std::env::var_os("REBOUND_RECORDINGS").map_or_else(own, PathBuf::from);
     let mut files = Vec::new();
     found(&folder, &mut files);
-    Some(files)
+    files
 }
 
 fn found(folder: &Path, files: &mut Vec<PathBuf>) {
@@ -52,11 +54,15 @@ pub fn for_each(files: &[PathBuf], each: impl Fn(&Path) + Sync) {
     });
 }
 
-/// Asserts that every file agrees with the model. `compare` returns `None` to skip a file.
+/// Asserts that every file agrees with the model. `compare` returns `None` to skip a file, but
+/// must not skip all.
 pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<ModelAgreement> + Sync) {
-    let differ = AtomicUsize::new(0);
+    let (agree, differ) = (AtomicUsize::new(0), AtomicUsize::new(0));
     for_each(files, |path| match compare(path) {
-        Some(agreement) if agreement.agrees() => println!("{}: agrees", agreement.title()),
+        Some(agreement) if agreement.agrees() => {
+            println!("{}: agrees", agreement.title());
+            agree.fetch_add(1, Ordering::Relaxed);
+        }
         Some(agreement) => {
             println!("{}", agreement.table());
             differ.fetch_add(1, Ordering::Relaxed);
@@ -64,4 +70,5 @@ pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<ModelAgree
         None => {}
     });
     assert_eq!(differ.into_inner(), 0, "of {} files", files.len());
+    assert!(agree.into_inner() > 0, "no recording was compared");
 }

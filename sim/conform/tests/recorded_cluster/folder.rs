@@ -1,4 +1,4 @@
-//! Comparison of the cluster recordings in an external directory with the model of their version.
+//! Comparison of the cluster recordings of `crate::folder` with the model of their version.
 
 use rebound_conform::compare_recording;
 use rebound_conform::recording::RecordedEvent;
@@ -6,11 +6,10 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{all_agree, files, read};
 
-/// Does nothing unless `REBOUND_RECORDINGS` names a directory.
 #[test]
+#[ignore = "slow: runs the model many times for each recording"]
 fn recordings_of_a_folder_agree() {
-    let Some(files) = files() else { return };
-    all_agree(&files, |path| {
+    all_agree(&files(), |path| {
         let lines = read(path);
         if !lines
             .iter()

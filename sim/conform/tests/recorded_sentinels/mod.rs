@@ -1,4 +1,4 @@
-//! Comparison of the Sentinel recordings in an external directory with the model of their version.
+//! Comparison of the Sentinel recordings of `crate::folder` with the model of their version.
 
 mod broken;
 mod scripts;
@@ -17,10 +17,11 @@ use rebound_sim::valkey::Behaviour;
 use crate::folder::{self, all_agree, for_each, read};
 
 /// Returns all recordings that have Sentinels.
-fn recordings() -> Option<Vec<PathBuf>> {
-    let mut files = folder::files()?;
+fn recordings() -> Vec<PathBuf> {
+    let mut files = folder::files();
     files.retain(|path| path.to_string_lossy().contains("S10-"));
-    Some(files)
+    assert!(!files.is_empty(), "no recording has Sentinels");
+    files
 }
 
 fn behaviour(recording: &[RecordingFileLine]) -> (&'static Behaviour, String) {
@@ -35,10 +36,10 @@ fn behaviour(recording: &[RecordingFileLine]) -> (&'static Behaviour, String) {
 /// The real and the modelled histories of a script.
 type Both = (Vec<SentinelHistory>, Vec<SentinelHistory>);
 
-/// Does nothing unless `REBOUND_RECORDINGS` names a directory.
 #[test]
+#[ignore = "slow: runs the model many times for each recording"]
 fn recordings_of_a_folder_agree() {
-    let Some(files) = recordings() else { return };
+    let files = recordings();
     all_agree(&files, |path| {
         let recording = read(path);
         let agreement = compare_recording(&recording, behaviour(&recording).0);
@@ -48,8 +49,9 @@ fn recordings_of_a_folder_agree() {
 
 /// Three recordings of each version detect the broken rules of their script.
 #[test]
-fn external_recordings_detect_broken_rules() {
-    let Some(files) = recordings() else { return };
+#[ignore = "slow: runs the model many times for each recording"]
+fn recordings_detect_broken_rules() {
+    let files = recordings();
     let recordings = files.iter().map(|path| {
         let recording = read(path);
         (behaviour(&recording).1, recording)
@@ -62,8 +64,9 @@ fn external_recordings_detect_broken_rules() {
 /// Prints the times of real Sentinels beside the model's, by script, and compares them as
 /// distributions.
 #[test]
+#[ignore = "slow: runs the model many times for each recording"]
 fn times_are_distributed_alike() {
-    let Some(files) = recordings() else { return };
+    let files = recordings();
     let scripts: Mutex<BTreeMap<String, Both>> = Mutex::default();
     for_each(&files, |path| {
         let recording = read(path);
