@@ -6,7 +6,12 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 mkdir -p "$target"
 scratch=$(mktemp -d)
 current_step=setup
+# A step appends the checks that it could not run.
 skipped=()
+failed_steps=()
+summary=()
+# Steps that run only when they are named.
+optional_steps=()
 
 # Each crate is compiled once, so incremental state would only cost time and disk space.
 if [ -n "${CI:-}" ]; then
@@ -14,31 +19,40 @@ if [ -n "${CI:-}" ]; then
 fi
 
 finish() {
-    local code=$?
+    local code=$? absent=
+    [ ! -s "$scratch/skipped" ] ||
+        absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$scratch/skipped")
     rm -rf "$scratch"
+    [ "${#summary[@]}" -eq 0 ] || printf '%s\n' "" "${summary[@]}"
     # A killed script can exit with code 0, so success also requires that the last step ended.
-    if [ "$code" -ne 0 ] || [ -n "$current_step" ]; then
-        echo "ci: FAILED in step \"$current_step\" after $SECONDS s, with $(free_disk) of disk free"
-    elif [ "${#skipped[@]}" -gt 0 ]; then
-        echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: ${skipped[*]}"
+    if [ -n "$current_step" ]; then
+        echo "ci: FAILED, stopped in step \"$current_step\" after $SECONDS s, with $(free_disk) of disk free"
+    elif [ "$code" -ne 0 ]; then
+        echo "ci: FAILED after $SECONDS s in: ${failed_steps[*]}${absent:+; NOT CHECKED: $absent}"
+    elif [ -n "$absent" ]; then
+        echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent"
     else
         echo "ci: PASSED in $SECONDS s"
     fi
 }
 trap finish EXIT
+# Cargo and Rebound catch an interrupt and exit, after which Bash would go on to the next step.
+trap 'exit 130' INT
 
 free_disk() {
     df -Ph . | awk 'NR == 2 { print $4 }'
 }
 
-# Runs the named steps, or all of those in the array `steps`.
+# Runs the named steps, or all of those in the array `steps`. A failure does not stop later steps.
+# Do not call this in a condition, which would disable `set -e` in every step.
 run_steps() { # [STEP…]
-    local name started
+    local name
     # shellcheck disable=SC2154 # The calling script defines it.
+    local known=("${steps[@]}" "${optional_steps[@]}")
     [ $# -gt 0 ] || set -- "${steps[@]}"
     for name in "$@"; do
-        if [[ " ${steps[*]} " != *" $name "* ]]; then
-            echo "unknown step \"$name\"; the steps are: ${steps[*]}" >&2
+        if [[ " ${known[*]} " != *" $name "* ]]; then
+            echo "unknown step \"$name\"; the steps are: ${known[*]}" >&2
             exit 2
         fi
     done
@@ -46,13 +60,32 @@ run_steps() { # [STEP…]
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
     for name in "$@"; do
-        current_step=$name
-        started=$SECONDS
-        printf '\n== %s (%s s so far, %s of disk free)\n' "$name" "$SECONDS" "$(free_disk)"
-        "step_$name"
-        echo "== $name took $((SECONDS - started)) s"
+        run_step "$name"
     done
     current_step=
+    [ "${#failed_steps[@]}" -eq 0 ] || exit 1
+}
+
+# Runs one step in a subshell, which ends at the step's first failing command.
+run_step() { # NAME
+    local code result=passed started=$SECONDS
+    current_step=$1
+    printf '\n== %s (%s s so far, %s of disk free)\n' "$1" "$SECONDS" "$(free_disk)"
+    # Bash ignores `set -e` on the left of `||`, even in a subshell that sets it again.
+    set +e
+    (
+        set -e
+        trap '[ "${#skipped[@]}" -eq 0 ] || printf "%s\n" "${skipped[@]}" >> "$scratch/skipped"' EXIT
+        "step_$1"
+    )
+    code=$?
+    set -e
+    if [ "$code" -ne 0 ]; then
+        result="FAILED with exit code $code"
+        failed_steps+=("$1")
+    fi
+    echo "== $1 $result after $((SECONDS - started)) s"
+    summary+=("$(printf '%-18s %6s s  %s' "$1" $((SECONDS - started)) "$result")")
 }
 
 # Runs a command that exits with 3 if it cannot get a tool. The last line then names the check.

@@ -13,3 +13,5 @@ mod modules;
 mod pages;
 mod paths;
 mod repository;
+#[cfg(unix)]
+mod steps;
