@@ -21,11 +21,14 @@
 //! their replies and logs. Both need Linux on x86-64; elsewhere `behaviour` returns an error.
 
 pub mod config_files;
+pub mod coverage;
+mod debug_info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod hosted;
 pub mod info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
+mod program;
 pub mod reply;
 pub mod resp;
 mod selection;

@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use rebound_engine::Time;
 
+use crate::coverage::WatchedLines;
+
 /// The binaries of a run.
 ///
 /// A program is a path, or a bare name that is looked up in `PATH`. It may be a wrapper script.
@@ -25,6 +27,8 @@ pub struct ServerBinarySelection {
     pub breakpoint: Option<DebuggerAttachPoint>,
     /// Receives warnings for the user.
     pub warn: fn(&str),
+    /// The lines whose coverage each run measures, in the processes that run their binary.
+    pub watched_lines: Option<Arc<WatchedLines>>,
 }
 
 impl ServerBinarySelection {
@@ -37,6 +41,7 @@ impl ServerBinarySelection {
             logs: None,
             breakpoint: None,
             warn: |_| {},
+            watched_lines: None,
         }
     }
 }

@@ -7,7 +7,7 @@
 
 use core::cell::UnsafeCell;
 use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
-use core::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64};
+use core::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU8, AtomicU32, AtomicU64};
 
 /// The maximum number of live threads in a server and its children.
 pub const MAX_THREADS: usize = 64;
@@ -17,6 +17,8 @@ pub const FIRST_VIRTUAL_FD: usize = 32;
 pub const MAX_FDS: usize = 1 << 16;
 /// The capacity of [`SharedMemoryLayout::journal`], in bytes.
 pub const JOURNAL_BYTES: usize = 1 << 18;
+/// The capacity of [`SharedMemoryLayout::breakpoints`].
+pub const MAX_BREAKPOINTS: usize = 1 << 19;
 /// The size of `struct epoll_event`, in bytes.
 pub const EPOLL_EVENT_BYTES: usize = 12;
 /// The path under which a server sees its private directory.
@@ -167,6 +169,18 @@ pub struct SharedFdFastPathState {
     pub peer: AtomicU64,
 }
 
+/// A breakpoint that each process removes from its code at the first hit.
+#[repr(C)]
+#[non_exhaustive]
+pub struct SharedBreakpoint {
+    /// Its distance from `aeMain`, in bytes.
+    pub offset: AtomicI32,
+    /// The byte of code that it has replaced.
+    pub original: AtomicU8,
+    /// True if a process has hit it.
+    pub hit: AtomicBool,
+}
+
 /// The memory that one server, its children and the simulator share. All zeros is a valid value.
 #[repr(C)]
 #[non_exhaustive]
@@ -209,4 +223,16 @@ pub struct SharedMemoryLayout {
     /// descriptor and a length, both `u32`, followed by the bytes unless the length has
     /// [`JOURNAL_READ`] set.
     pub journal: SharedByteBuffer<JOURNAL_BYTES>,
+    /// The number of `breakpoints` in use. It does not change after [`request::HELLO`] returns.
+    pub breakpoint_count: AtomicU32,
+    /// The breakpoints, by ascending offset.
+    pub breakpoints: [SharedBreakpoint; MAX_BREAKPOINTS],
+}
+
+impl SharedMemoryLayout {
+    /// Returns the breakpoints in use.
+    pub fn active_breakpoints(&self) -> &[SharedBreakpoint] {
+        let count = self.breakpoint_count.load(Relaxed) as usize;
+        &self.breakpoints[..count.min(MAX_BREAKPOINTS)]
+    }
 }

@@ -1,6 +1,6 @@
 //! Spawns a server process with the library preloaded, and sets the child up before `exec`.
 
-use std::ffi::{CStr, CString, OsStr, c_char, c_int, c_void};
+use std::ffi::{CStr, CString, OsStr, OsString, c_char, c_int, c_void};
 use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
@@ -16,6 +16,9 @@ const LIBRARY_FD: u64 = CHANNEL_FD + 1;
 /// The size of the stack on which the child runs until `exec`.
 const STACK_BYTES: usize = 64 << 10;
 const SIG_SETMASK: u64 = 2;
+/// The leak checker and the symbolizer each start a process of their own, which is not simulated.
+/// The link order is wrong until the simulator has learned that the server has a sanitizer.
+const SANITIZER_OPTIONS: &str = "ASAN_OPTIONS=detect_leaks=0:symbolize=0:verify_asan_link_order=0";
 
 unsafe extern "C" {
     fn clone(
@@ -40,6 +43,7 @@ pub struct PreloadProcessBuilder<'a> {
     program: &'a Path,
     arguments: &'a [&'a str],
     directory: &'a Path,
+    first_library: Option<&'a Path>,
 }
 
 /// The data of the child, which shares the parent's memory until `exec`.
@@ -62,7 +66,16 @@ impl<'a> PreloadProcessBuilder<'a> {
             program,
             arguments,
             directory,
+            first_library: None,
         }
+    }
+
+    /// Preloads `library` ahead of the guest. `AddressSanitizer` needs that place: behind the guest,
+    /// it would set up a new thread before the simulator has scheduled that thread.
+    #[must_use]
+    pub fn preload_first(mut self, library: Option<&'a Path>) -> Self {
+        self.first_library = library;
+        self
     }
 
     /// Starts the program and returns its process ID, which the caller must wait for. The program
@@ -86,8 +99,12 @@ impl<'a> PreloadProcessBuilder<'a> {
         let inherited = ["LD_LIBRARY_PATH", "PATH"].into_iter().filter_map(|name| {
             Some([name.as_ref(), std::env::var_os(name)?.as_os_str()].join(OsStr::new("=")))
         });
-        let preload = format!("LD_PRELOAD=/proc/self/fd/{LIBRARY_FD}");
-        let environment = c_strings(inherited.chain([preload.into()]))?;
+        let mut preload = OsString::from("LD_PRELOAD=");
+        if let Some(library) = self.first_library {
+            preload.extend([library.as_os_str(), ":".as_ref()]);
+        }
+        preload.push(format!("/proc/self/fd/{LIBRARY_FD}"));
+        let environment = c_strings(inherited.chain([preload, SANITIZER_OPTIONS.into()]))?;
         let arguments = c_strings(self.arguments)?;
         let paths = c_strings([self.program, self.directory])?;
         let null = std::fs::File::open("/dev/null")?;

@@ -1,13 +1,53 @@
 /* A program that passes for a server and then misbehaves as the macro MODE says. */
 #include <arpa/inet.h>
+#include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 /* Rebound recognizes a server by this exported symbol. */
 void aeMain(void) {}
+
+static void *read_freed(void *text) {
+    printf("%d\n", *(char *)text);
+    return NULL;
+}
+
+/* Forks once, and then answers every command on one connection with the INFO of an idle primary. */
+static void serve(void) {
+    static const char reply[] = "$52\r\nrole:master\r\nmaster_replid:a\r\nmaster_repl_offset:0\r\n\r\n";
+    if (fork() == 0) {
+        _exit(0); /* in the child */
+    }
+    int listener = socket(AF_INET, SOCK_STREAM, 0); /* in the parent */
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(6379)};
+    if (bind(listener, (struct sockaddr *)&address, sizeof address) || listen(listener, 2)) {
+        puts("cannot listen"); /* never */
+        exit(1);
+    }
+    puts("1:M 01 Jan 2026 00:00:00.000 * Ready");
+    fflush(stdout);
+    int epoll = epoll_create(1);
+    struct epoll_event event = {.events = EPOLLIN, .data.fd = listener};
+    epoll_ctl(epoll, EPOLL_CTL_ADD, listener, &event);
+    while (epoll_wait(epoll, &event, 1, -1) > 0) {
+        if (event.data.fd == listener) {
+            event.data.fd = accept(listener, NULL, NULL);
+            epoll_ctl(epoll, EPOLL_CTL_ADD, event.data.fd, &event);
+            continue;
+        }
+        char request[4096] = "";
+        if (read(event.data.fd, request, sizeof request - 1) <= 0) return;
+        /* Each command starts with `*` and a digit. REPLCONF gets no reply. */
+        for (char *at = request; (at = strchr(at, '*')); at++)
+            if (at[1] != '\r' && strncmp(at + 8, "REPLCONF", 8))
+                send(event.data.fd, reply, sizeof reply - 1, 0);
+    }
+}
 
 int main(int argc, char **argv) {
     if (argc > 1 && !strcmp(argv[1], "--version")) {
@@ -17,6 +57,19 @@ int main(int argc, char **argv) {
     if (!strcmp(MODE, "exit")) {
         puts("cannot read the moon phase");
         return 3;
+    }
+    if (!strcmp(MODE, "serve")) serve();
+    if (!strcmp(MODE, "deadlock")) {
+        static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+        fputs("taking the lock\n", stderr);
+        for (;;) pthread_mutex_lock(&lock);
+    }
+    if (!strcmp(MODE, "use-after-free")) {
+        pthread_t thread;
+        char *volatile text = malloc(8);
+        free(text);
+        pthread_create(&thread, NULL, read_freed, text);
+        pthread_join(thread, NULL);
     }
     if (!strcmp(MODE, "spin"))
         for (volatile unsigned turns = 0;; turns++) {}

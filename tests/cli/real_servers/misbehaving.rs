@@ -10,18 +10,6 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::Workspace;
 
-/// Builds the fake server. Rust links through `cc`, so every machine that runs this test has it.
-fn fake(workspace: &Workspace, mode: &str, link: &str) -> PathBuf {
-    workspace.write("fake.c", include_str!("fake_server.c"));
-    let built = Command::new("cc")
-        .current_dir(workspace.path())
-        .args(["-Wall", "-Wextra", "-Werror", link, "fake.c", "-o", mode])
-        .arg(format!("-DMODE=\"{mode}\""))
-        .status();
-    assert!(built.unwrap().success());
-    workspace.path().join(mode)
-}
-
 /// Runs a scenario that must fail with one message, and returns that.
 fn refusal(workspace: &Workspace, server: &Path) -> String {
     let output = workspace.run("run handover-slow", server);
@@ -44,7 +32,7 @@ fn refusal(workspace: &Workspace, server: &Path) -> String {
 
 fn refusal_of(mode: &str, link: &str) -> String {
     let workspace = Workspace::new();
-    refusal(&workspace, &fake(&workspace, mode, link))
+    refusal(&workspace, &workspace.fake_server(mode, link))
 }
 
 #[test]
@@ -90,9 +78,33 @@ fn a_server_that_spins_is_stopped() {
 }
 
 #[test]
+fn a_server_that_waits_forever_at_start_up_is_reported() {
+    let message = refusal_of("deadlock", "-rdynamic");
+    assert!(
+        message.contains("did not answer INFO") && message.contains("taking the lock"),
+        "{message}"
+    );
+}
+
+#[test]
+#[ignore = "needs the C compiler's AddressSanitizer"]
+fn a_sanitizer_report_is_quoted_with_named_frames() {
+    let flags = "-rdynamic -g -fsanitize=address -fno-omit-frame-pointer";
+    for flags in [flags, &format!("{flags} -static-libasan")] {
+        let message = refusal_of("use-after-free", flags);
+        assert!(
+            message.contains("AddressSanitizer: heap-use-after-free on address")
+                && message.contains("Stack: read_freed (fake.c:")
+                && message.contains("Freed in main (fake.c:"),
+            "{message}"
+        );
+    }
+}
+
+#[test]
 fn a_search_keeps_the_scenario_of_a_failed_run() {
     let workspace = Workspace::new();
-    let server = fake(&workspace, "exit", "-rdynamic");
+    let server = workspace.fake_server("exit", "-rdynamic");
     let search = "sweep handover-slow --swarm --seeds 7..9 --keep finds";
     for (command, expected) in [
         (search, "rebound run finds/failed-run.json --seed 7"),
@@ -116,7 +128,7 @@ fn a_call_that_is_not_simulated_is_named() {
 #[test]
 fn raw_system_calls_reach_nothing_real() {
     let workspace = Workspace::new();
-    let server = fake(&workspace, "raw", "-rdynamic");
+    let server = workspace.fake_server("raw", "-rdynamic");
     let message = refusal(&workspace, &server);
     // 20,454 days after 1970 is 1 January 2026.
     assert!(
@@ -130,8 +142,10 @@ fn raw_system_calls_reach_nothing_real() {
 #[test]
 fn a_temporary_directory_that_cannot_be_written_is_named() {
     let workspace = Workspace::new();
-    let mut command =
-        workspace.command("run handover-slow", &fake(&workspace, "exit", "-rdynamic"));
+    let mut command = workspace.command(
+        "run handover-slow",
+        &workspace.fake_server("exit", "-rdynamic"),
+    );
     let output = command
         .env("TMPDIR", workspace.path().join("missing"))
         .output()
@@ -176,7 +190,10 @@ fn wait_until(what: &str, holds: impl Fn() -> bool) {
 
 /// Starts a run whose server spins, and sends Rebound a signal.
 fn signalled(workspace: &Workspace, signal: Signal) -> Child {
-    let mut command = workspace.command("run handover-slow", &fake(workspace, "spin", "-rdynamic"));
+    let mut command = workspace.command(
+        "run handover-slow",
+        &workspace.fake_server("spin", "-rdynamic"),
+    );
     let child = command.stderr(Stdio::piped()).spawn().unwrap();
     // The probe with `--version` runs in the run's directory itself, and a node one below it.
     let has_node = |run: PathBuf| ["old", "new"].iter().any(|node| run.join(node).exists());

@@ -1,9 +1,11 @@
 //! `--server`: real binaries in virtual time.
 //!
-//! The tests in `misbehaving` build their own programs. The others need real servers, are ignored
-//! by default, and use those in `REBOUND_SERVERS`, which `.ci/servers` provides.
+//! The tests in `coverage` and `misbehaving` build their own programs.
+//! The others need real servers, are ignored by default, and use those in `REBOUND_SERVERS`, which
+//! `.ci/servers` provides.
 
 mod conform;
+mod coverage;
 mod library;
 mod misbehaving;
 mod runs;
@@ -27,6 +29,21 @@ impl Workspace {
 
     fn write(&self, name: &str, text: &str) {
         std::fs::write(self.path().join(name), text).unwrap();
+    }
+
+    /// Builds the fake server. Rust links through `cc`, so every machine that runs this test has it.
+    fn fake_server(&self, mode: &str, flags: &str) -> PathBuf {
+        self.write("fake.c", include_str!("fake_server.c"));
+        let built = Command::new("cc")
+            .current_dir(self.path())
+            .args([
+                "-Wall", "-Wextra", "-Werror", "-pthread", "fake.c", "-o", mode,
+            ])
+            .args(flags.split(' '))
+            .arg(format!("-DMODE=\"{mode}\""))
+            .status();
+        assert!(built.unwrap().success());
+        self.path().join(mode)
     }
 
     /// Returns the program with these space-separated arguments and `--server`.

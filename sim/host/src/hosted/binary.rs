@@ -1,24 +1,26 @@
 //! Finding and identifying server binaries.
 
 use std::fs;
-use std::io::{self, Read};
+use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, RandomChooser, Time};
+use rebound_preload::abi::MAX_BREAKPOINTS;
 use rebound_sim::real::{RealServerProcesses, ServerBuild, ServerError, ServerLauncher};
 use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
-use xxhash_rust::xxh3::Xxh3;
 
 use super::deployment::RealServerDeployment;
 use super::directory::{RunTempDir, unwritable};
+use crate::coverage::WatchedLines;
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
     OpenFileTable, ProcessExit,
 };
+use crate::program::{find, hash};
 use crate::{DebuggerAttachPoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
@@ -33,51 +35,17 @@ pub(super) struct VerifiedServerBinary {
     pub(super) program: PathBuf,
     pub(super) build: ServerBuild,
     /// The file that was hashed, which differs from `program` behind a wrapper.
-    executable: PathBuf,
+    pub(super) executable: PathBuf,
+    /// The shared library of `AddressSanitizer`, if the server is linked to it.
+    pub(super) sanitizer_runtime: Option<PathBuf>,
+    /// The lines whose coverage its processes measure.
+    pub(super) watched_lines: Option<Arc<WatchedLines>>,
     modified: Option<SystemTime>,
     fixed_addresses: bool,
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {
     fs::metadata(path).and_then(|file| file.modified()).ok()
-}
-
-/// Resolves a path, or a bare name through `PATH`.
-fn find(given: &Path) -> Result<PathBuf, String> {
-    let bare = given.parent() == Some(Path::new(""));
-    let path = if bare {
-        let directories = std::env::var_os("PATH").unwrap_or_default();
-        let mut candidates =
-            std::env::split_paths(&directories).map(|directory| directory.join(given));
-        candidates
-            .find(|candidate| candidate.is_file())
-            .ok_or_else(|| {
-                format!(
-                    "is not in PATH; for a file in this directory write ./{}",
-                    given.display()
-                )
-            })?
-    } else {
-        given.to_owned()
-    };
-    match fs::metadata(&path) {
-        Ok(file) if file.is_file() => std::path::absolute(path).map_err(|error| error.to_string()),
-        Ok(_) => {
-            Err("is not a file; expected the path of valkey-server or redis-server".to_owned())
-        }
-        Err(error) => Err(format!("cannot be read: {error}")),
-    }
-}
-
-fn hash(path: &Path) -> io::Result<String> {
-    let (mut file, mut hash) = (fs::File::open(path)?, Xxh3::new());
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        match file.read(&mut buffer)? {
-            0 => return Ok(format!("{:032x}", hash.digest128())),
-            count => hash.update(&buffer[..count]),
-        }
-    }
 }
 
 /// Parses a line such as `Valkey server v=9.1.0 sha=…` into the product and the version.
@@ -131,7 +99,10 @@ const NOT_LOADED: &str = "cannot load Rebound's library; it must be dynamically 
 
 impl VerifiedServerBinary {
     /// Runs `--version` under the simulated kernel.
-    fn probe(given: &Path) -> Result<VerifiedServerBinary, ServerError> {
+    fn probe(
+        given: &Path,
+        watched_lines: Option<&Arc<WatchedLines>>,
+    ) -> Result<VerifiedServerBinary, ServerError> {
         let problem = |why: String| {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
@@ -156,6 +127,7 @@ impl VerifiedServerBinary {
         let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &program,
             arguments: &["--version"],
+            sanitizer_runtime: None,
             directory: directory.path(),
             seed: 0,
             files: OpenFileTable::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
@@ -164,6 +136,7 @@ impl VerifiedServerBinary {
         .map_err(failed)?;
         machine.set_wall_clock(EPOCH);
         let executable = machine.executable().unwrap_or_else(|| program.clone());
+        let sanitizer_runtime = machine.sanitizer_runtime();
         let fixed_addresses = machine.has_fixed_addresses();
         let mut now = Time::ZERO;
         while now < Time::ZERO + Duration::secs(1) {
@@ -186,11 +159,16 @@ impl VerifiedServerBinary {
             .ok_or_else(|| problem(not_a_server(&output)))?;
         let mut build = ServerBuild::default();
         (build.product, build.version) = (product.to_owned(), version.to_owned());
-        build.hash =
-            hash(&executable).map_err(|error| problem(format!("cannot be read: {error}")))?;
+        build.hash = fs::File::open(&executable)
+            .and_then(hash)
+            .map_err(|error| problem(format!("cannot be read: {error}")))?;
         let binary = VerifiedServerBinary {
             given: given.to_owned(),
             program,
+            sanitizer_runtime,
+            watched_lines: watched_lines
+                .filter(|lines| lines.hash == build.hash)
+                .cloned(),
             build,
             modified: modified(&executable),
             executable,
@@ -233,7 +211,10 @@ impl VerifiedBinarySet {
     pub(crate) fn probe(
         selection: ServerBinarySelection,
     ) -> Result<VerifiedBinarySet, ServerError> {
-        let default = Arc::new(VerifiedServerBinary::probe(&selection.default)?);
+        let watched_lines = selection.watched_lines.as_ref();
+        let probe =
+            |program: &Path| VerifiedServerBinary::probe(program, watched_lines).map(Arc::new);
+        let default = probe(&selection.default)?;
         if !default.fixed_addresses {
             (selection.warn)(
                 "this system does not let Rebound turn off address randomization (Docker's default \
@@ -242,18 +223,42 @@ impl VerifiedBinarySet {
             );
         }
         let overrides = (selection.overrides.into_iter())
-            .map(|(name, program)| Ok((name, Arc::new(VerifiedServerBinary::probe(&program)?))))
+            .map(|(name, program)| Ok((name, probe(&program)?)))
             .collect::<Result<_, ServerError>>()?;
         let alternatives = (selection.alternatives.iter())
-            .map(|program| VerifiedServerBinary::probe(program).map(Arc::new))
+            .map(|program| probe(program))
             .collect::<Result<_, ServerError>>()?;
-        Ok(VerifiedBinarySet {
+        let binaries = VerifiedBinarySet {
             alternatives,
             default,
             overrides,
             logs: selection.logs,
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
-        })
+        };
+        watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
+        Ok(binaries)
+    }
+
+    fn check_watchable(&self, lines: &WatchedLines) -> Result<(), ServerError> {
+        if !self.watches_lines() {
+            return Err(ServerError::new(
+                "the binary that was read for line coverage has changed, or is not one of the servers; run the command again",
+            ));
+        }
+        if lines.offsets.len() > MAX_BREAKPOINTS {
+            return Err(ServerError::new(format!(
+                "the watched lines need {} breakpoints, and the limit is {MAX_BREAKPOINTS}; watch fewer files",
+                lines.offsets.len()
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns whether any binary measures line coverage.
+    pub(super) fn watches_lines(&self) -> bool {
+        let overrides = self.overrides.iter().map(|(_, binary)| binary);
+        let mut all = overrides.chain(&self.alternatives).chain([&self.default]);
+        all.any(|binary| binary.watched_lines.is_some())
     }
 
     /// Returns the binary that is nearest to a version, or `None` if there is no choice.

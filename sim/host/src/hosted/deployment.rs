@@ -534,4 +534,15 @@ impl RealServerProcesses for RealServerDeployment {
         self.end()?;
         Ok(finals)
     }
+
+    fn reached_lines(&self) -> Option<Vec<u32>> {
+        let servers = self.servers.iter();
+        let mut lines: Vec<u32> = servers
+            .flat_map(|server| &server.reached_lines)
+            .copied()
+            .collect();
+        lines.sort_unstable();
+        lines.dedup();
+        self.binaries.watches_lines().then_some(lines)
+    }
 }

@@ -22,6 +22,7 @@ mod log;
 mod monitor;
 mod operator;
 mod padding;
+mod sanitizer;
 mod server;
 mod status;
 mod stream_arrivals;

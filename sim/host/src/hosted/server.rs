@@ -19,13 +19,14 @@ use super::admin::AdminConnection;
 use super::binary::VerifiedServerBinary;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
-use super::log::LogLine;
+use super::log::{self, LogLine};
 use super::monitor::NodeStateTracker;
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{
     LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, has_load_step_setting,
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
 };
+use super::sanitizer;
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
 };
@@ -67,6 +68,8 @@ pub(super) struct ServerRandomStreams {
 /// A running server, and the state that ends with it.
 pub(super) struct RunningServerHandles {
     pub(super) machine: EmulatedKernel,
+    /// The binary that it runs. The server's may already be that of the next process.
+    pub(super) binary: Arc<VerifiedServerBinary>,
     pub(super) observer: AdminConnection<StatusQueryKind>,
     pub(super) operator: AdminConnection<InFlightOperatorCommand>,
     pub(super) session: WaitCommandContext,
@@ -108,6 +111,8 @@ pub(super) struct RealServerInstance {
     pub(super) log: String,
     /// True if any of its processes has listened in this run.
     pub(super) has_listened: bool,
+    /// The IDs of the watched lines that its killed processes have reached in this run.
+    pub(super) reached_lines: Vec<u32>,
     first_file: FileId,
     next_file: FileId,
     boots: u32,
@@ -145,6 +150,7 @@ impl RealServerInstance {
             clock_error: 0,
             log: String::new(),
             has_listened: false,
+            reached_lines: Vec::new(),
             first_file,
             next_file: first_file,
             boots: 0,
@@ -155,6 +161,7 @@ impl RealServerInstance {
     pub(super) fn reset(&mut self) {
         self.process = None;
         self.log.clear();
+        self.reached_lines.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
         (self.clock_error, self.has_listened) = (0, false);
@@ -236,12 +243,16 @@ impl RealServerInstance {
         let machine = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &self.binary.program,
             arguments: &arguments,
+            sanitizer_runtime: self.binary.sanitizer_runtime.as_deref(),
             directory: &directory,
             seed,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
             watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
+        if let Some(lines) = &self.binary.watched_lines {
+            machine.set_breakpoints(&lines.offsets);
+        }
         let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
         let mut observer = AdminConnection::new(self.address.port(), password.clone());
         let mut operator = AdminConnection::new(self.address.port(), password);
@@ -253,6 +264,7 @@ impl RealServerInstance {
         }
         self.process = Some(RunningServerHandles {
             machine,
+            binary: Arc::clone(&self.binary),
             observer,
             operator,
             session: WaitCommandContext::default(),
@@ -272,6 +284,10 @@ impl RealServerInstance {
     /// Kills the process and returns what was observed of it.
     pub(super) fn kill(&mut self) -> Option<(NodeStateTracker, u64)> {
         let process = self.process.take()?;
+        if let Some(lines) = &process.binary.watched_lines {
+            let hits = process.machine.breakpoint_hits().zip(&lines.lines_at);
+            (self.reached_lines).extend(hits.filter(|(hit, _)| *hit).flat_map(|(_, ids)| ids));
+        }
         self.next_file = process.machine.files.next_id();
         Some((process.monitor, process.streamed))
     }
@@ -297,6 +313,12 @@ impl RealServerInstance {
             .collect();
         last.reverse();
         last.join(" | ")
+    }
+
+    /// Returns the reason and the stack in a crash report of the server or of its sanitizer.
+    pub(super) fn crash_summary(&self, report: &[String]) -> String {
+        let binary = (self.process.as_ref()).map_or(&self.binary, |process| &process.binary);
+        sanitizer::summary(report, &binary.executable).unwrap_or_else(|| log::crash_summary(report))
     }
 
     /// Returns an error that names the server and its binary.

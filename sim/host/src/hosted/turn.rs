@@ -20,6 +20,7 @@ use super::final_state::operator_changes_keys;
 use super::log::{self, LogLine};
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
+use super::sanitizer;
 use super::server::{RunningServerHandles, StatusQueryKind};
 use super::status::{self, NodeStatus};
 use crate::kernel::{EmulatedKernelError, FileId, KernelOutput, ProcessExit, ServerDiskOrLogEvent};
@@ -283,9 +284,11 @@ impl RealServerDeployment {
             KernelOutput::Exited { child: false, exit } => turn.exit = Some(exit),
             KernelOutput::Exited { child: true, exit } => {
                 // `SIGKILL` and `SIGUSR1` are how a server cancels a child.
-                if let (ProcessExit::Signal(..9 | 11..) | ProcessExit::Unknown, report) =
-                    (exit, process.crash_report.take())
-                {
+                let is_fatal =
+                    matches!(exit, ProcessExit::Signal(..9 | 11..) | ProcessExit::Unknown);
+                // A sanitizer reports an error and then exits with a code.
+                let report = process.crash_report.take();
+                if is_fatal || (report.is_some() && matches!(exit, ProcessExit::Code(_))) {
                     let what = format!("A child process of {} {exit}.", self.servers[index].name);
                     context.effects.push(self.crashed(index, &what, report));
                 }
@@ -310,6 +313,8 @@ impl RealServerDeployment {
         };
         if line.text.contains("BUG REPORT START") {
             process.crash_report = Some(Vec::new());
+        } else if sanitizer::error_line(raw).is_some() {
+            process.crash_report.get_or_insert_default();
         }
         if let Some(report) = &mut process.crash_report {
             report.push(line.text.to_owned());
@@ -556,7 +561,7 @@ impl RealServerDeployment {
     }
 
     fn crashed(&self, index: usize, what: &str, report: Option<Vec<String>>) -> Effect {
-        let why = match report.map(|report| log::crash_summary(&report)) {
+        let why = match report.map(|report| self.servers[index].crash_summary(&report)) {
             Some(summary) if !summary.is_empty() => {
                 format!(
                     "{what} Its crash report says: {summary} `rebound replay --kind log` prints all of it."
@@ -582,7 +587,7 @@ impl RealServerDeployment {
         );
         let server = &self.servers[index];
         if !self.in_run || !server.has_listened {
-            let summary = report.map(|report| log::crash_summary(&report));
+            let summary = report.map(|report| server.crash_summary(&report));
             return Err(match summary {
                 Some(summary) => server.failure(&format!("crashed at start-up: {summary}")),
                 None => server.failure_with_log(&format!("{exit} at start-up")),

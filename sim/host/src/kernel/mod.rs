@@ -4,6 +4,7 @@
 //! thread at a time, each until it blocks. It knows nothing of Valkey or of the simulated network:
 //! bytes come in through [`EmulatedKernel::files`] and leave as [`KernelOutput`].
 
+mod breakpoints;
 mod calls;
 mod files;
 mod guest_cache;
@@ -111,6 +112,8 @@ pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerDiskOrLogEvent<'_>) -> Dura
 pub(crate) struct EmulatedKernelOptions<'a> {
     pub(crate) program: &'a Path,
     pub(crate) arguments: &'a [&'a str],
+    /// A library that must be loaded before Rebound's.
+    pub(crate) sanitizer_runtime: Option<&'a Path>,
     /// The working directory, and the only one that the server can change.
     pub(crate) directory: &'a Path,
     /// Decides the process IDs and the output of the random devices.
@@ -222,7 +225,15 @@ impl EmulatedKernel {
     /// Returns the path of the server's executable, which a wrapper script may have chosen.
     pub(crate) fn executable(&self) -> Option<PathBuf> {
         let server = self.processes.get(&self.server_pid)?;
-        server.file_mapped_at(self.code_address)
+        server.mapped_file(|range, _| range.contains(&self.code_address))
+    }
+
+    /// Returns the shared library of `AddressSanitizer`, if the server has loaded GCC's or Clang's.
+    pub(crate) fn sanitizer_runtime(&self) -> Option<PathBuf> {
+        let server = self.processes.get(&self.server_pid)?;
+        server.mapped_file(|_, path| {
+            path.contains("/libasan.so") || path.contains("/libclang_rt.asan")
+        })
     }
 
     /// Returns whether the server runs without address randomization.

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
+use std::ops::Range;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -29,7 +30,8 @@ pub(super) fn spawn(boot: &EmulatedKernelOptions<'_>) -> io::Result<(Pid, Shared
     let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
     // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
     let arguments = [&["server"], boot.arguments].concat();
-    let command = PreloadProcessBuilder::new(boot.program, &arguments, boot.directory);
+    let command = PreloadProcessBuilder::new(boot.program, &arguments, boot.directory)
+        .preload_first(boot.sanitizer_runtime);
     let pid = command.spawn(library.as_fd(), memory.as_fd(), output.as_fd())?;
     Ok((Pid::from_raw(pid).expect("a child has an ID"), channel))
 }
@@ -176,13 +178,14 @@ impl SandboxedServerProcess {
         Some((name, fs::metadata(link).ok()?.len()))
     }
 
-    pub(super) fn file_mapped_at(&self, address: u64) -> Option<PathBuf> {
+    /// Returns the file of the first mapping that `wanted` accepts by its addresses and its path.
+    pub(super) fn mapped_file(&self, wanted: impl Fn(Range<u64>, &str) -> bool) -> Option<PathBuf> {
         let maps = fs::read_to_string(self.proc("maps")).ok()?;
         maps.lines().find_map(|line| {
             let (start, end) = line.split(' ').next()?.split_once('-')?;
             let [start, end] = [start, end].map(|bound| u64::from_str_radix(bound, 16).ok());
             let path = &line[line.find('/')?..];
-            (start?..end?).contains(&address).then(|| path.into())
+            wanted(start?..end?, path).then(|| path.into())
         })
     }
 

@@ -126,6 +126,12 @@ pub trait RealServerProcesses: Send {
     /// # Errors
     /// If a process fails during the inspection, or its log cannot be saved.
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError>;
+
+    /// Returns the IDs of the watched source lines that the finished run has reached, in ascending
+    /// order, or `None` if no lines are watched.
+    fn reached_lines(&self) -> Option<Vec<u32>> {
+        None
+    }
 }
 
 /// A socket of a real process. The network keeps it as the cookie of a connection's end.

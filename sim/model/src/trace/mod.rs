@@ -51,6 +51,10 @@ pub trait Sink {
 
     /// Receives the index of a timeline step when it is due.
     fn step(&mut self, _at: Time, _index: usize) {}
+
+    /// Receives the IDs of the watched source lines that real servers have reached, in ascending
+    /// order. A run that watches lines calls this once at its end, at every level of detail.
+    fn reached_lines(&mut self, _lines: &[u32]) {}
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
@@ -95,6 +99,10 @@ impl<'a> SinkWithTraceLevel<'a> {
 
     pub(crate) fn step(&mut self, at: Time, index: usize) {
         self.sink.step(at, index);
+    }
+
+    pub(crate) fn reached_lines(&mut self, lines: &[u32]) {
+        self.sink.reached_lines(lines);
     }
 
     pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {

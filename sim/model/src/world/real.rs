@@ -146,6 +146,9 @@ impl ActiveRun<'_> {
         let (finals, effects) =
             self.with_servers(sched, |servers, context| servers.finish(context));
         self.real().finals = finals;
+        if let Some(lines) = self.real().servers().reached_lines() {
+            self.sink.reached_lines(&lines);
+        }
         for effect in effects {
             if let Effect::Crashed(why) = effect {
                 let why = format!("During the final inspection: {why}");

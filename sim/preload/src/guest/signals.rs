@@ -3,12 +3,12 @@
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::request;
-use super::{dispatch, start};
+use super::{breakpoints, dispatch, start};
 use crate::abi::{SharedMemoryLayout, request::KILLED};
 use crate::syscall::{self as sys, Arguments, syscall};
 
-/// The kernel kills a process that traps while `SIGSYS` is blocked, so no mask may contain it.
-const SIGSYS_BIT: u64 = 1 << (sys::SIGSYS - 1);
+/// The kernel kills a process that traps while the signal is blocked, so no mask may contain these.
+const TRAP_SIGNALS: u64 = 1 << (sys::SIGSYS - 1) | 1 << (sys::SIGTRAP - 1);
 
 const SIG_DFL: u64 = 0;
 const SIG_IGN: u64 = 1;
@@ -33,6 +33,7 @@ struct KernelUcontext {
 
 // Indexes into `KernelUcontext::registers`.
 const RAX: usize = 13;
+const RIP: usize = 16;
 /// `rdi`, `rsi`, `rdx`, `r10`, `r8`, `r9`.
 const ARGUMENT_REGISTERS: [usize; 6] = [8, 9, 12, 2, 0, 1];
 
@@ -59,7 +60,7 @@ fn swap_action(signal: u64, new: Option<&KernelSigaction>) -> KernelSigaction {
     old
 }
 
-/// Installs the handler for trapped calls.
+/// Installs the handlers for trapped calls and for breakpoints.
 pub(super) fn install() {
     const SA_SIGINFO: u64 = 4;
     const SA_RESTORER: u64 = 0x0400_0000;
@@ -72,6 +73,8 @@ pub(super) fn install() {
         mask: 0,
     };
     swap_action(sys::SIGSYS, Some(&trap));
+    let handler = on_breakpoint as *const () as u64;
+    swap_action(sys::SIGTRAP, Some(&KernelSigaction { handler, ..trap }));
     // `wait4` is simulated, so the real kernel must reap the children.
     let ignore = KernelSigaction {
         handler: SIG_IGN,
@@ -97,6 +100,18 @@ unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut KernelUcont
     context.registers[RAX] = result as u64;
 }
 
+unsafe extern "C" fn on_breakpoint(_signal: i32, _info: u64, context: &mut KernelUcontext) {
+    let Some(shared) = start::shared() else {
+        return;
+    };
+    // The kernel reports the address after the `int3`.
+    context.registers[RIP] -= 1;
+    // SAFETY: The initializer has inserted the breakpoints before any code of the server ran.
+    if !unsafe { breakpoints::remove(shared, start::event_loop(), context.registers[RIP]) } {
+        request(shared, KILLED, [sys::SIGTRAP]);
+    }
+}
+
 /// Changes `mask`, which the kernel restores when the trap returns.
 ///
 /// A new thread calls this before it is first scheduled, so it must not touch shared state.
@@ -115,7 +130,7 @@ unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
                 SIG_UNBLOCK => previous & !set,
                 _ => set,
             };
-            *mask = wanted & !SIGSYS_BIT;
+            *mask = wanted & !TRAP_SIGNALS;
         }
         if let Some(old) = (old as *mut u64).as_mut() {
             *old = previous;
@@ -124,16 +139,16 @@ unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
     0
 }
 
-/// Changes a signal's action, but keeps the handler for trapped calls working.
+/// Changes a signal's action, but keeps the handlers of this module working.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
 pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
     // SAFETY: The pointer is null or refers to an action.
     let mut action = unsafe { (new as *const KernelSigaction).as_ref() }.copied();
-    action.take_if(|_| signal == sys::SIGSYS);
+    action.take_if(|_| matches!(signal, sys::SIGSYS | sys::SIGTRAP));
     let new = action.as_mut().map_or(0, |action| {
-        action.mask &= !SIGSYS_BIT;
+        action.mask &= !TRAP_SIGNALS;
         core::ptr::from_mut(action) as u64
     });
     // SAFETY: `new` is null or a copy of the caller's action.

@@ -3,7 +3,7 @@
 use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
-use super::{runtime, scheduling, signals};
+use super::{breakpoints, runtime, scheduling, signals};
 use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout, request::HELLO};
 use crate::seccomp::{ALLOW, SeccompFilter, TRAP, fail_with};
 use crate::syscall::{self as sys, syscall, trusted_address};
@@ -53,7 +53,7 @@ pub(super) fn shared() -> Option<&'static SharedMemoryLayout> {
 ///
 /// Valkey and Redis link with `-rdynamic`, so even a stripped binary exports `aeMain`. A wrapper
 /// script's shell, and the tools that it runs, load the guest too and must behave as usual.
-fn event_loop() -> u64 {
+pub(super) fn event_loop() -> u64 {
     let address: u64;
     // SAFETY: The instruction only reads this library's global offset table.
     unsafe {
@@ -65,6 +65,26 @@ fn event_loop() -> u64 {
         );
     }
     address
+}
+
+/// Initializes `AddressSanitizer`, if the server has it. It would do that itself a moment later,
+/// when the filter hides the files in `/proc` that hold its options and the bounds of the stack.
+fn initialize_sanitizer() {
+    // SAFETY: The instruction only reads this library's global offset table. The function takes no
+    // arguments, and is written to run before libc's initializer and to be called again.
+    unsafe {
+        let address: u64;
+        core::arch::asm!(
+            ".weak __asan_init",
+            "mov {}, qword ptr [rip + __asan_init@GOTPCREL]",
+            out(reg) address,
+            options(nostack, readonly),
+        );
+        let initialize = core::mem::transmute::<u64, Option<unsafe extern "C" fn()>>(address);
+        if let Some(initialize) = initialize {
+            initialize();
+        }
+    }
 }
 
 /// The server's only environment variable. `setproctitle` writes to it while copying it.
@@ -84,6 +104,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     if event_loop() == 0 {
         return;
     }
+    initialize_sanitizer();
     let bytes = size_of::<SharedMemoryLayout>() as u64;
     // SAFETY: The environment has at least `LD_PRELOAD` and its terminator, and nothing has read
     // it yet. The mapping is new, and the server has not opened any descriptor.
@@ -118,5 +139,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     }
     if let Some(shared) = shared() {
         scheduling::request(shared, HELLO, [pid as u64, event_loop()]);
+        // SAFETY: The simulator has filled the table from this executable, and no thread exists yet.
+        unsafe { breakpoints::insert(shared, event_loop()) };
     }
 }

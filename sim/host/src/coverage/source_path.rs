@@ -1,0 +1,84 @@
+//! Matches the path of a file in a diff against the paths in a binary's line table.
+
+use std::cmp::Reverse;
+
+fn components_from_end(path: &str) -> impl Iterator<Item = &str> {
+    path.rsplit('/').filter(|part| !matches!(*part, "" | "."))
+}
+
+fn common_suffix(one: &str, other: &str) -> usize {
+    let pairs = components_from_end(one).zip(components_from_end(other));
+    pairs.take_while(|(one, other)| one == other).count()
+}
+
+/// The path of a source file, which may begin with directories that the compiler did not see.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct SourcePath {
+    pub(super) text: String,
+    /// The number of trailing components that must match.
+    significant: usize,
+}
+
+impl SourcePath {
+    /// Creates a path that must match as a whole.
+    pub(super) fn suffix(text: &str) -> SourcePath {
+        SourcePath {
+            text: text.to_owned(),
+            significant: components_from_end(text).count(),
+        }
+    }
+
+    /// Creates the path of the new side of a diff. `old` is `None` for a new file.
+    pub(super) fn of_diff(old: Option<&str>, new: &str) -> SourcePath {
+        if let Some(in_repository) = new.strip_prefix("b/") {
+            return SourcePath::suffix(in_repository);
+        }
+        // The parent directory tells `src/cluster.c` from `tests/modules/cluster.c`, unless it is
+        // the root of one of the two trees.
+        let is_below_root = old.is_none_or(|old| common_suffix(old, new) != 1);
+        let mut path = SourcePath::suffix(new);
+        path.significant = path.significant.min(1 + usize::from(is_below_root));
+        path
+    }
+
+    /// Returns the index of the best match. Among equals, the file nearest to the root wins, so
+    /// `src/dict.c` does not mean the file of that name below `deps`.
+    pub(super) fn find_in(&self, sources: &[String]) -> Option<usize> {
+        let candidates = sources.iter().enumerate().filter_map(|(index, source)| {
+            let common = common_suffix(&self.text, source);
+            let depth = components_from_end(source).count();
+            // `-fdebug-prefix-map` can leave fewer directories than the diff has.
+            let is_match = common >= self.significant.min(depth).max(1);
+            is_match.then_some((Reverse(common), depth, index))
+        });
+        candidates.min().map(|(.., index)| index)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_prefix_matches_but_another_directory_does_not() {
+        let sources = ["/v/deps/client/src/dict.c", "/v/src/dict.c"].map(str::to_owned);
+        for (old, new, expected) in [
+            ("a/src/dict.c", "b/src/dict.c", Some(1)),
+            (
+                "a/deps/client/src/dict.c",
+                "b/deps/client/src/dict.c",
+                Some(0),
+            ),
+            ("a/deps/other/src/dict.c", "b/deps/other/src/dict.c", None),
+            ("a/tests/dict.c", "b/tests/dict.c", None),
+            ("tests/dict.c", "tests/dict.c", None),
+            ("/x/old/src/dict.c", "/y/new/src/dict.c", Some(1)),
+            ("old/dict.c", "new/dict.c", Some(1)),
+            ("dict.c.orig", "./dict.c", Some(1)),
+            ("a/src/ict.c", "b/src/ict.c", None),
+        ] {
+            let path = SourcePath::of_diff(Some(old), new);
+            assert_eq!(path.find_in(&sources), expected, "{new}");
+        }
+    }
+}

@@ -1,0 +1,259 @@
+//! The source lines that runs watch, and the addresses of their breakpoints.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use super::diff::{ChangedFile, ChangedLines};
+use super::error::CoverageError;
+use super::source_path::SourcePath;
+use super::summary::FileCoverage;
+use crate::debug_info::{Executable, LineRow, LineTable};
+use crate::program;
+
+/// The source lines to watch. Both kinds can be combined.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct LineSelection {
+    /// The lines of a patch. The binary must have been built with the patch applied.
+    pub changed: Option<ChangedLines>,
+    /// Whole files, each by the end of its path, such as `replication.c`.
+    pub files: Vec<String>,
+}
+
+/// The index of a file in the line table, and a line number.
+type SourceLine = (usize, u32);
+
+/// A file of a [`LineSelection`], resolved against the line table.
+#[derive(Debug)]
+struct WatchedFile {
+    path: String,
+    /// Its index in the line table.
+    source: Option<usize>,
+    /// The selected lines that have code, each with its position among all such lines of the file.
+    lines: BTreeMap<u32, usize>,
+    without_code: u32,
+}
+
+impl WatchedFile {
+    /// Selects every line with code.
+    fn whole(path: &SourcePath, table: &LineTable) -> WatchedFile {
+        let source = path.find_in(&table.files);
+        let rows = table.rows.iter().filter(|row| Some(row.file) == source);
+        let lines: BTreeSet<u32> = rows.map(|row| row.line).collect();
+        WatchedFile {
+            path: path.text.clone(),
+            source,
+            lines: lines.into_iter().zip(0..).collect(),
+            without_code: 0,
+        }
+    }
+
+    /// Selects the added lines, and for each deletion the nearest line with code.
+    fn changed(change: &ChangedFile, table: &LineTable) -> WatchedFile {
+        let mut file = WatchedFile::whole(&change.path, table);
+        let has_code = |line: &u32| file.lines.contains_key(line);
+        let neighbours: BTreeSet<u32> = (change.after_deletions.iter())
+            .filter_map(|after| {
+                let nearby = [0, -1, 1, -2, 2, -3].map(|step| after.saturating_add_signed(step));
+                nearby.into_iter().find(has_code)
+            })
+            .collect();
+        file.without_code = change.added.iter().filter(|line| !has_code(line)).count() as u32;
+        (file.lines).retain(|line, _| change.added.contains(line) || neighbours.contains(line));
+        file
+    }
+}
+
+/// The lines of a [`LineSelection`] that have code in one binary. Their IDs are `0..len()`.
+#[derive(Debug)]
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    allow(dead_code, reason = "no server runs on this platform")
+)]
+pub struct WatchedLines {
+    /// The hash of the binary, as in its [`ServerBuild`](rebound_sim::real::ServerBuild).
+    pub(crate) hash: String,
+    /// The distance of each breakpoint from `aeMain`, in ascending order.
+    pub(crate) offsets: Vec<i32>,
+    /// For each breakpoint, the IDs of the lines that start there.
+    pub(crate) lines_at: Vec<Vec<u32>>,
+    sources: Vec<String>,
+    /// By ID, in ascending order.
+    lines: Vec<SourceLine>,
+    changes: Vec<WatchedFile>,
+    whole_files: Vec<WatchedFile>,
+}
+
+/// Returns the line table of a server, and the address of its `aeMain`.
+fn read_line_table(bytes: &[u8]) -> Result<(LineTable, u64), String> {
+    if bytes.starts_with(b"#!") {
+        return Err("is a script; for line coverage, name the binary that it runs".to_owned());
+    }
+    let executable = Executable::parse(bytes).ok_or("is not an ELF executable")?;
+    let event_loop = executable.exported("aeMain").ok_or(
+        "does not export aeMain; for line coverage, name the server itself and not a wrapper",
+    )?;
+    if executable.has_compressed_lines() {
+        let fix = "for line coverage, run `objcopy --decompress-debug-sections` on it";
+        return Err(format!("has compressed debug information; {fix}"));
+    }
+    let table = (executable.line_table())
+        .map_err(|error| format!("has debug information that cannot be read: {error}"))?;
+    if table.rows.is_empty() {
+        let fix = "for line coverage, build it with -g, as `make` does, and do not strip it";
+        return Err(format!("has no debug information; {fix}"));
+    }
+    Ok((table, event_loop))
+}
+
+/// Fails unless one of `files` is a source of the binary.
+fn require_source(files: &[WatchedFile], what: &str) -> Result<(), String> {
+    if files.iter().any(|file| file.source.is_some()) {
+        return Ok(());
+    }
+    let names = files.iter().take(3).map(|file| format!("{:?}", file.path));
+    let names = match (names.collect::<Vec<_>>().join(", "), files.len()) {
+        (_, 0) => "it only deletes files".to_owned(),
+        (names, 1..=3) => names,
+        (names, count) => format!("{names} and {} more", count - 3),
+    };
+    Err(format!(
+        "was not built from any of {what} ({names}); expected a path such as src/replication.c"
+    ))
+}
+
+impl WatchedLines {
+    /// Finds the selected lines in `program`, which is a path or a bare name in `PATH`.
+    ///
+    /// # Errors
+    /// If the program is a wrapper or has no debug information, or if the diff or the list of files
+    /// names none of its source files.
+    pub fn load(program: &Path, selection: &LineSelection) -> Result<WatchedLines, CoverageError> {
+        let load = || {
+            let bytes = fs::read(program::find(program)?);
+            let bytes = bytes.map_err(|error| format!("cannot be read: {error}"))?;
+            WatchedLines::resolve(&bytes, selection)
+        };
+        load().map_err(|why| {
+            CoverageError(format!("--server {}: the program {why}", program.display()))
+        })
+    }
+
+    fn resolve(bytes: &[u8], selection: &LineSelection) -> Result<WatchedLines, String> {
+        let (table, event_loop) = read_line_table(bytes)?;
+        let changes: Vec<WatchedFile> = (selection.changed.iter())
+            .flat_map(|changed| &changed.files)
+            .map(|change| WatchedFile::changed(change, &table))
+            .collect();
+        let whole_files: Vec<WatchedFile> = (selection.files.iter())
+            .map(|name| WatchedFile::whole(&SourcePath::suffix(name), &table))
+            .collect();
+        if selection.changed.is_some() {
+            require_source(&changes, "the files in the diff")?;
+        } else if !whole_files.is_empty() {
+            require_source(&whole_files, "the files to watch")?;
+        }
+        let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
+        for file in changes.iter().chain(&whole_files) {
+            let lines = (file.lines.keys()).filter_map(|line| Some((file.source?, *line)));
+            rows_by_line.extend(lines.map(|line| (line, Vec::new())));
+        }
+        for row in &table.rows {
+            if let Some(rows) = rows_by_line.get_mut(&(row.file, row.line)) {
+                rows.push(*row);
+            }
+        }
+        let mut breakpoints: BTreeMap<i32, Vec<u32>> = BTreeMap::new();
+        for (id, rows) in (0..).zip(rows_by_line.values()) {
+            // An optimizer moves a line's other instructions to places that run without it. They
+            // count only where there is no statement, as in the second line of a condition.
+            let has_statement = rows.iter().any(|row| row.is_statement);
+            for row in rows.iter().filter(|row| row.is_statement == has_statement) {
+                let offset = i32::try_from(row.address.wrapping_sub(event_loop).cast_signed());
+                let offset = offset.map_err(|_| "has more than 2 GiB of code")?;
+                breakpoints.entry(offset).or_default().push(id);
+            }
+        }
+        Ok(WatchedLines {
+            hash: program::hash(bytes).map_err(|error| error.to_string())?,
+            offsets: breakpoints.keys().copied().collect(),
+            lines_at: breakpoints.into_values().collect(),
+            sources: table.files,
+            lines: rows_by_line.into_keys().collect(),
+            changes,
+            whole_files,
+        })
+    }
+
+    /// Returns the number of watched lines.
+    pub fn len(&self) -> usize {
+        self.lines.len()
+    }
+
+    /// Returns whether no selected line has code, as in a patch that only changes comments.
+    pub fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
+    /// Returns whether the diff has selected a line.
+    ///
+    /// # Panics
+    /// If no line has this ID.
+    pub fn is_changed(&self, id: u32) -> bool {
+        let (source, line) = self.lines[id as usize];
+        (self.changes.iter())
+            .any(|file| file.source == Some(source) && file.lines.contains_key(&line))
+    }
+
+    /// Returns the path of a line's file, as the compiler saw it, and the line's number.
+    ///
+    /// # Panics
+    /// If no line has this ID.
+    pub fn location(&self, id: u32) -> (&str, u32) {
+        let (source, line) = self.lines[id as usize];
+        (&self.sources[source], line)
+    }
+
+    /// Returns the coverage of the changed lines in each file of the diff, given the reached IDs.
+    pub fn summarize_changes(&self, reached: impl IntoIterator<Item = u32>) -> Vec<FileCoverage> {
+        self.summarize(&self.changes, reached)
+    }
+
+    /// Returns the coverage of each of [`LineSelection::files`], given the reached IDs.
+    pub fn summarize_files(&self, reached: impl IntoIterator<Item = u32>) -> Vec<FileCoverage> {
+        self.summarize(&self.whole_files, reached)
+    }
+
+    fn summarize(
+        &self,
+        files: &[WatchedFile],
+        reached: impl IntoIterator<Item = u32>,
+    ) -> Vec<FileCoverage> {
+        let reached: BTreeSet<&SourceLine> = (reached.into_iter())
+            .filter_map(|id| self.lines.get(id as usize))
+            .collect();
+        let summarize = |file: &WatchedFile| {
+            let mut coverage = FileCoverage {
+                path: file.path.clone(),
+                compiled: file.source.is_some(),
+                with_code: file.lines.len() as u32,
+                without_code: file.without_code,
+                ..FileCoverage::default()
+            };
+            let mut continues_at = None;
+            for (&line, &position) in &file.lines {
+                if (file.source).is_some_and(|source| reached.contains(&(source, line))) {
+                    coverage.reached += 1;
+                    continue;
+                }
+                let previous = (coverage.not_reached).pop_if(|_| continues_at == Some(position));
+                let first = previous.map_or(line, |range| *range.start());
+                coverage.not_reached.push(first..=line);
+                continues_at = Some(position + 1);
+            }
+            coverage
+        };
+        files.iter().map(summarize).collect()
+    }
+}

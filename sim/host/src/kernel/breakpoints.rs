@@ -1,0 +1,22 @@
+//! The simulator's side of the one-shot breakpoints that measure line coverage.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use super::EmulatedKernel;
+
+impl EmulatedKernel {
+    /// Sets breakpoints at ascending distances from `aeMain`, before the server's first turn. The
+    /// caller keeps to [`MAX_BREAKPOINTS`](rebound_preload::abi::MAX_BREAKPOINTS).
+    pub(crate) fn set_breakpoints(&self, offsets: &[i32]) {
+        for (breakpoint, offset) in self.channel.breakpoints.iter().zip(offsets) {
+            breakpoint.offset.store(*offset, Relaxed);
+        }
+        (self.channel.breakpoint_count).store(offsets.len() as u32, Relaxed);
+    }
+
+    /// Returns, for each breakpoint, whether the server or one of its children has hit it.
+    pub(crate) fn breakpoint_hits(&self) -> impl Iterator<Item = bool> {
+        let breakpoints = self.channel.active_breakpoints().iter();
+        breakpoints.map(|breakpoint| breakpoint.hit.load(Relaxed))
+    }
+}

@@ -1,0 +1,126 @@
+//! Line coverage, through the library's interface.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_host::ServerBinarySelection;
+use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
+use rebound_sim::trace::{Record, Sink};
+use rebound_sim::{ScenarioRunner, scenario};
+
+use super::Workspace;
+
+const SOURCE: &str = include_str!("fake_server.c");
+
+/// Returns the number of the fake server's line that ends with this comment.
+fn line(comment: &str) -> u32 {
+    let ending = format!("/* {comment} */");
+    let index = SOURCE.lines().position(|line| line.ends_with(&ending));
+    index.unwrap() as u32 + 1
+}
+
+/// Selects the lines of a diff of `path` with these hunks.
+fn diff(path: &str, hunks: &str) -> LineSelection {
+    let mut selection = LineSelection::default();
+    let text = format!("--- a/{path}\n+++ b/{path}\n{hunks}");
+    selection.changed = Some(ChangedLines::parse(&text).unwrap());
+    selection
+}
+
+#[derive(Default)]
+struct ReachedLineSink(Option<Vec<u32>>);
+
+impl Sink for ReachedLineSink {
+    fn record(&mut self, _: &Record) {}
+
+    fn reached_lines(&mut self, lines: &[u32]) {
+        self.0 = Some(lines.to_vec());
+    }
+}
+
+/// Runs one idle node twice, and returns the trace hash and the reached lines of the second run.
+fn run(server: &Path, watched: Option<&Arc<WatchedLines>>) -> (String, Option<Vec<u32>>) {
+    let plan = scenario::parse(r#"{"name": "s", "nodes": [{"name": "a"}]}"#, "s.json").unwrap();
+    let mut selection = ServerBinarySelection::new(server);
+    selection.watched_lines = watched.cloned();
+    let mut runner = ScenarioRunner::new(plan.into(), selection.behaviour().unwrap());
+    let [first, second] = [(); 2].map(|()| {
+        let mut sink = ReachedLineSink::default();
+        (runner.run(1, &mut sink).trace_hash, sink.0)
+    });
+    assert_eq!(first, second);
+    second
+}
+
+#[test]
+fn a_run_reports_the_lines_of_the_server_and_its_child_and_keeps_its_trace() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("serve", "-rdynamic -g");
+    let mut selection = LineSelection::default();
+    selection.files.push("fake.c".to_owned());
+    let watched = Arc::new(WatchedLines::load(&server, &selection).unwrap());
+    let (hash, reached) = run(&server, Some(&watched));
+    assert_eq!(run(&server, None), (hash, None));
+    let reached = reached.unwrap().into_iter();
+    let lines: BTreeSet<u32> = reached.map(|id| watched.location(id).1).collect();
+    assert_eq!(
+        ["in the parent", "in the child", "never"].map(|comment| lines.contains(&line(comment))),
+        [true, true, false]
+    );
+}
+
+#[test]
+fn the_summary_of_a_diff_lists_the_lines_that_were_not_reached() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("serve", "-rdynamic -g");
+    let (parent, child, never) = (line("in the parent"), line("in the child"), line("never"));
+    // A comment, a deletion, a line that runs, and two that do not.
+    let hunks = format!(
+        "@@ -1 +1 @@\n-x\n+y\n@@ -{child} +{},0 @@\n-x\n\
+         @@ -{parent} +{parent} @@\n-x\n+y\n@@ -{never} +{never},2 @@\n-x\n+y\n+z\n",
+        child - 1
+    );
+    let watched = Arc::new(WatchedLines::load(&server, &diff("fake.c", &hunks)).unwrap());
+    let reached = run(&server, Some(&watched)).1.unwrap();
+    assert!(reached.iter().all(|id| watched.is_changed(*id)));
+    assert_eq!(
+        watched.summarize_changes(reached)[0].to_string(),
+        format!(
+            "fake.c: 2 of 4 lines reached, 1 more has no code; not reached: {never}-{}",
+            never + 1
+        )
+    );
+}
+
+#[test]
+fn a_program_or_a_diff_that_cannot_be_watched_is_refused() {
+    let workspace = Workspace::new();
+    let stripped = workspace.fake_server("exit", "-rdynamic");
+    let server = workspace.fake_server("serve", "-rdynamic -g");
+    workspace.write("wrapper", "#!/bin/sh\nexec ./serve \"$@\"\n");
+    let hunk = "@@ -1 +1 @@\n-x\n+y\n";
+    for (program, path, expected) in [
+        (&stripped, "fake.c", "has no debug information"),
+        (&workspace.path().join("wrapper"), "fake.c", "is a script"),
+        (
+            &server,
+            "tests/fake.c",
+            "any of the files in the diff (\"tests/fake.c\")",
+        ),
+    ] {
+        let error = WatchedLines::load(program, &diff(path, hunk)).unwrap_err();
+        assert!(error.to_string().contains(expected), "{error}");
+    }
+    let mut other = ServerBinarySelection::new(stripped);
+    other.watched_lines = Some(
+        WatchedLines::load(&server, &diff("fake.c", hunk))
+            .unwrap()
+            .into(),
+    );
+    let error = other.behaviour().unwrap_err();
+    assert!(
+        error.to_string().contains("is not one of the servers"),
+        "{error}"
+    );
+}
