@@ -5,6 +5,7 @@
 //! - A block marked `file=NAME` is saved under that name.
 //! - In a `console` block, a line that starts with `$ ` is a command, and the lines after it are
 //!   its output. A line with only `…` stands for omitted lines.
+//! - A command of the README must not print a warning, even in its omitted lines.
 //! - Commands with `--server` run only if `REBOUND_SERVERS` is set.
 //!
 //! `REBOUND_BLESS=1` rewrites the output shown. Excerpts keep their position and length.
@@ -33,13 +34,18 @@ pages! {
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
+    unvoted_election: "docs/checks/unvoted-election.md",
 }
 
 fn check_page(page: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
     let shown = std::fs::read_to_string(&path).expect("a page");
     assert!(shown.contains("```console\n$ "), "{page} shows no command");
-    let actual = run_page(&shown);
+    let (actual, warnings) = run_page(&shown);
+    assert!(
+        page != "README.md" || warnings.is_empty(),
+        "{page}: {warnings:#?}"
+    );
     if std::env::var_os("REBOUND_BLESS").is_some() {
         std::fs::write(&path, actual).expect("a writable page");
         return;
@@ -50,10 +56,11 @@ fn check_page(page: &str) {
     }
 }
 
-/// Returns the page with the real output in its `console` blocks.
-fn run_page(page: &str) -> String {
+/// Returns the page with the real output in its `console` blocks, and the warnings printed.
+fn run_page(page: &str) -> (String, Vec<String>) {
     let lab = Lab::empty();
     let mut result = Vec::new();
+    let mut warnings = Vec::new();
     let mut lines = page.lines();
     while let Some(line) = lines.next() {
         result.push(line.to_owned());
@@ -67,18 +74,18 @@ fn run_page(page: &str) -> String {
         if info == "console" {
             for example in body.chunk_by(|_, next| !next.starts_with("$ ")) {
                 result.push(example[0].to_owned());
-                result.extend(run_example(&lab, example[0], &example[1..]));
+                result.extend(run_example(&lab, example[0], &example[1..], &mut warnings));
             }
         } else {
             result.extend(body.into_iter().map(str::to_owned));
         }
         result.push("```".to_owned());
     }
-    result.join("\n") + "\n"
+    (result.join("\n") + "\n", warnings)
 }
 
 /// Runs a command, and returns the lines that the page should show for it.
-fn run_example(lab: &Lab, line: &str, shown: &[&str]) -> Vec<String> {
+fn run_example(lab: &Lab, line: &str, shown: &[&str], warnings: &mut Vec<String>) -> Vec<String> {
     let command = line.strip_prefix("$ ").expect("a command after ```console");
     if command.contains("--server") && std::env::var_os("REBOUND_SERVERS").is_none() {
         eprintln!("skipped, because REBOUND_SERVERS is not set: {command}");
@@ -86,6 +93,12 @@ fn run_example(lab: &Lab, line: &str, shown: &[&str]) -> Vec<String> {
     }
     let ended = lab.shell(command);
     assert!(ended.code <= 1, "{command}: {}", ended.stderr);
+    let printed = ended.stdout.lines().chain(ended.stderr.lines());
+    warnings.extend(
+        printed
+            .filter(|line| line.contains("warning:"))
+            .map(str::to_owned),
+    );
     let output: Vec<&str> = ended.stdout.lines().map(str::trim_end).collect();
     let lines = excerpt(&output, shown);
     lines.into_iter().map(str::to_owned).collect()

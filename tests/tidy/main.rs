@@ -8,6 +8,7 @@
 mod api;
 mod complaint;
 mod cycles;
+mod fragments;
 mod manifests;
 mod modules;
 mod pages;
@@ -15,3 +16,4 @@ mod paths;
 mod repository;
 #[cfg(unix)]
 mod steps;
+mod word_budget;

@@ -75,6 +75,13 @@ pub fn sources(extension: &str) -> Vec<Source> {
     found
 }
 
+/// Returns the README and the pages under `docs/`.
+pub fn manual() -> Vec<Source> {
+    let mut pages = sources("md");
+    pages.retain(|page| page.path == "README.md" || page.path.starts_with("docs/"));
+    pages
+}
+
 fn relative(path: &Path) -> String {
     let path = path.strip_prefix(root()).expect("below the root");
     let parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
