@@ -128,7 +128,7 @@ impl<'m> TransitionExecutor<'m> {
             }
             SearchStep::Crash(node) => {
                 self.state.left.crashes -= 1;
-                self.kill(node, CloseReason::Reset);
+                self.kill(node);
             }
             SearchStep::Restart(node) => self.restart(node),
         }
@@ -166,7 +166,7 @@ impl<'m> TransitionExecutor<'m> {
                     }
                 }
             }
-            UntimedTimelineStep::Crash(node) => self.kill(node, CloseReason::Reset),
+            UntimedTimelineStep::Crash(node) => self.kill(node),
             UntimedTimelineStep::Restart(node) => self.restart(node),
         }
     }
@@ -277,8 +277,7 @@ impl<'m> TransitionExecutor<'m> {
                     self.close(wire, ConnectionDirection::Forward);
                 }
             }
-            Effect::Panic => self.kill(node, CloseReason::Reset),
-            Effect::Exit => self.kill(node, CloseReason::Fin),
+            Effect::Panic | Effect::Exit => self.kill(node),
             Effect::Note(_) => {}
             Effect::BusDial(_) | Effect::BusSend(..) | Effect::BusClose(..) => {
                 unreachable!("standalone servers have no bus")
@@ -441,7 +440,7 @@ impl<'m> TransitionExecutor<'m> {
     }
 
     /// Ends a process and closes its connections.
-    fn kill(&mut self, node: NodeId, how: CloseReason) {
+    fn kill(&mut self, node: NodeId) {
         self.busy = true;
         let index = usize::from(node.0);
         if !std::mem::replace(&mut self.state.nodes[index].up, false) {
@@ -458,7 +457,7 @@ impl<'m> TransitionExecutor<'m> {
             ];
             for (direction, own) in ends {
                 if own && self.state.wires[index].has[direction as usize] {
-                    self.put_end(index, direction, how);
+                    self.put_end(index, direction, CloseReason::Fin);
                     self.state.wires[index].leave(direction);
                 }
             }

@@ -717,3 +717,37 @@ fn resynchronizations_are_counted_by_their_reason() {
     assert_eq!(report.resyncs["new"].full["no-history"], 1);
     assert_eq!(report.resyncs["new"].full(), 1);
 }
+
+#[test]
+fn a_dead_primary_still_delivers_what_it_wrote_during_a_cut() {
+    let (report, _) = run(
+        r#""clients": [{"name": "app", "policy": "warm", "workload": {"mix": {"set": 1},
+            "keys": 1000, "commands": 108, "pace": {"closed": {"workers": 1, "think": "10ms"}}}}],
+        "timeline": [
+            {"at": "1s", "do": {"cut": {"from": "new", "to": "old", "lasts": "150ms"}}},
+            {"at": "1140ms", "do": {"crash": {"node": "old"}}},
+            {"at": "3s", "do": {"command": {"node": "new", "run": ["REPLICAOF NO ONE"]}}}],
+        "phases": {"faults_until": "3500ms", "load_until": "4s"}"#,
+    );
+    assert_eq!((report.commands.served, report.writes.lost), (108, 0));
+}
+
+#[test]
+fn a_crash_resets_only_the_connections_with_unread_input() {
+    // The client's next command reaches the stopped process, which never reads it.
+    let pause = r#"{"at": "900ms", "do": {"pause": {"node": "old", "lasts": "1s"}}},"#;
+    for (first_step, expected) in [("", CloseReason::Fin), (pause, CloseReason::Reset)] {
+        let (_, trace) = run(&format!(
+            r#""clients": [{{"name": "app", "policy": "warm",
+                "workload": {{"pace": {{"closed": {{"workers": 1, "think": "50ms"}}}}}}}}],
+            "timeline": [{first_step} {{"at": "1s", "do": {{"crash": {{"node": "old"}}}}}}]"#
+        ));
+        let seen_by_client = trace.iter().find_map(|record| {
+            let Event::Net(TcpEvent::Closed { to, how, .. }) = record.event else {
+                return None;
+            };
+            (to == HostId(2)).then_some(how)
+        });
+        assert_eq!(seen_by_client, Some(expected));
+    }
+}

@@ -20,7 +20,39 @@ impl<M: Copy> Network<M> {
         &self.listening
     }
 
-    /// Aborts all connections of `host`, as its kernel does when the process dies.
+    /// Closes all connections of `host`, as its kernel does when the process dies (`__tcp_close`,
+    /// Linux 6.18).
+    ///
+    /// The kernel goes on transmitting what the process wrote, and then sends a FIN. It aborts an
+    /// end instead if `has_unread_input` returns `true` for the connection, the side and its cookie.
+    pub fn close_all<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        host: HostId,
+        mut has_unread_input: impl FnMut(ConnId, ConnectionSide, u32) -> bool,
+    ) {
+        self.each_open_end_of_host(host, |network, index, side| {
+            let (conn, connection) = (network.id(index), &network.connections[index]);
+            let last_write = connection.pipes[side.sends().index()].last_sent_at;
+            let at = last_write.max(sched.now());
+            if has_unread_input(conn, side, connection.ends[side.index()].cookie) {
+                network.abort(sched, at, conn, side);
+            } else {
+                network.close(sched, at, conn, side);
+            }
+        });
+    }
+
+    /// Takes back the writes of `host` that were announced for a time after `now`, because its
+    /// process dies before it makes them. The caller must then close its connections.
+    pub fn cancel_future_writes(&mut self, now: Time, host: HostId) {
+        self.each_open_end_of_host(host, |network, index, side| {
+            let pipe = &mut network.connections[index].pipes[side.sends().index()];
+            network.in_flight -= pipe.cancel_writes_after(&mut network.items, now) as u64;
+        });
+    }
+
+    /// Aborts all connections of `host`.
     ///
     /// Calls `gone` for each end that was still open. A host that is down sends no resets, but its
     /// connections are reported too.
@@ -30,16 +62,7 @@ impl<M: Copy> Network<M> {
         host: HostId,
         mut gone: impl FnMut(ConnId, ConnectionSide),
     ) {
-        self.each_connection_of_host(host, |network, index, side| {
-            let connection = &network.connections[index];
-            let early = match connection.phase {
-                TcpState::Free => unreachable!("a path's connections have begun"),
-                TcpState::Connecting | TcpState::Refusing => true,
-                TcpState::Accepted | TcpState::Established => false,
-            };
-            if connection.ends[side.index()].done || (early && side == ConnectionSide::Acceptor) {
-                return;
-            }
+        self.each_open_end_of_host(host, |network, index, side| {
             let conn = network.id(index);
             network.abort(sched, sched.now(), conn, side);
             gone(conn, side);
@@ -398,6 +421,26 @@ impl<M: Copy> Network<M> {
                 act(self, HostId(from), host);
             }
         }
+    }
+
+    /// Calls `act` with each end that the process at `host` has and has not closed. It may free
+    /// that connection, but no other.
+    fn each_open_end_of_host(
+        &mut self,
+        host: HostId,
+        mut act: impl FnMut(&mut Self, usize, ConnectionSide),
+    ) {
+        self.each_connection_of_host(host, |network, index, side| {
+            let connection = &network.connections[index];
+            let exists = match connection.phase {
+                TcpState::Free => unreachable!("a path's connections have begun"),
+                TcpState::Connecting | TcpState::Refusing => side == ConnectionSide::Initiator,
+                TcpState::Accepted | TcpState::Established => true,
+            };
+            if exists && !connection.ends[side.index()].done {
+                act(network, index, side);
+            }
+        });
     }
 
     /// Calls `act` with each end at `host` of each connection. It may free that connection, but

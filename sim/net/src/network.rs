@@ -7,8 +7,7 @@
 //!
 //! The simplifications all concern the start or end of a connection:
 //! - A reset is retransmitted like a lost segment. A real one is sent once, but the peer would
-//!   provoke another with its next send, and the kernel of a dying process often sends a FIN, which
-//!   is retransmitted.
+//!   provoke another with its next send.
 //! - Data that reaches a normally closed end is dropped silently. The peer learns of the close from
 //!   the FIN.
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.

@@ -505,6 +505,12 @@ impl RealServerProcesses for RealServerDeployment {
         }
     }
 
+    fn has_unread_input(&self, socket: SocketId) -> bool {
+        let socket = FileId(socket.0);
+        let running = self.servers[owner(socket)].process.as_ref();
+        running.is_some_and(|process| process.machine.files.resets_on_close(socket))
+    }
+
     fn kill(&mut self, process: InstanceId) {
         let index = self.index(process);
         let observed: Option<(NodeStateTracker, u64)> = self.servers[index].kill();

@@ -546,6 +546,16 @@ impl OpenFileTable {
         self.stream(id).is_some_and(|stream| stream.available() > 0)
     }
 
+    /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input, or
+    /// still waits to be accepted.
+    pub(crate) fn resets_on_close(&self, id: FileId) -> bool {
+        let mut listeners = self.listeners.values().filter_map(|id| self.open(*id));
+        self.has_input(id)
+            || listeners.any(|listener| {
+                matches!(&listener.kind, EmulatedFileKind::Listener(queue) if queue.contains(&id))
+            })
+    }
+
     /// Completes a connection attempt.
     pub(crate) fn connected(&mut self, id: FileId) {
         self.update(id, |stream| stream.connecting = false);

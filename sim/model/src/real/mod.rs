@@ -118,6 +118,12 @@ pub trait RealServerProcesses: Send {
     /// Returns when a process needs its next turn. The time may be in the past.
     fn next_turn(&self, process: InstanceId) -> Time;
 
+    /// Returns whether closing a socket resets its connection, because its process has not accepted
+    /// it or has not read all of its input.
+    fn has_unread_input(&self, _socket: SocketId) -> bool {
+        false
+    }
+
     /// Kills a process without giving it a chance to react.
     fn kill(&mut self, process: InstanceId);
 

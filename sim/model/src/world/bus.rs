@@ -35,6 +35,13 @@ impl BusLinks {
         self.accepted.fill(None);
     }
 
+    pub(super) fn link(&self, peer: NodeId, way: BusDirection) -> Option<ConnId> {
+        match way {
+            BusDirection::Out => self.out[usize::from(peer.0)],
+            BusDirection::In => self.accepted[usize::from(peer.0)],
+        }
+    }
+
     fn link_mut(&mut self, peer: NodeId, way: BusDirection) -> &mut Option<ConnId> {
         let conns = match way {
             BusDirection::Out => &mut self.out,

@@ -1,11 +1,11 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
 use super::slowdown::Slowdown;
-use super::{ActiveRun, ScheduledEvent, Scheduler};
+use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
-use rebound_net::{ConnectionSide, Direction, HostId};
+use rebound_net::{ConnId, ConnectionSide, Direction, HostId};
 use rebound_scenario::scenario::{PathFault, Paths, Plan, TimelineAction, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{BusDirection, NodeId};
@@ -337,13 +337,33 @@ impl ActiveRun<'_> {
         sched.schedule(sched.now() + lasts, ScheduledEvent::FaultOver(index).into());
     }
 
-    /// Kills a process. Its kernel survives and resets its connections.
+    /// Kills a process. Its kernel survives and closes its connections.
     pub(super) fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
+        let unread = self.node(id).connections_with_unread_input();
         for host in self.hosts_of(id) {
-            self.state.net.listen(host, false);
-            self.state.net.abort_all(sched, host, |_, _| {});
+            self.close_sockets_of_dead_process(host, &unread, sched);
         }
         self.forget_process(id);
+    }
+
+    /// Closes the sockets at `host`. `unread` lists the connections whose input a modelled process
+    /// has not read.
+    pub(super) fn close_sockets_of_dead_process(
+        &mut self,
+        host: HostId,
+        unread: &[ConnId],
+        sched: &mut Scheduler,
+    ) {
+        let WorldState { net, real, .. } = &mut *self.state;
+        net.listen(host, false);
+        if let Some(real) = real {
+            // A real turn has already changed the server's files, so its output stands too.
+            net.close_all(sched, host, |_, _, cookie| real.has_unread_input(cookie));
+        } else {
+            // A modelled server writes at the end of its turn, which it does not live to see.
+            net.cancel_future_writes(sched.now(), host);
+            net.close_all(sched, host, |conn, _, _| unread.contains(&conn));
+        }
     }
 
     /// Handles a server's panic. The process is not restarted.

@@ -25,9 +25,9 @@ use rebound_net::{ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
-    Addr, AddressBook, Behaviour, Command, Config, ConnSlot, Effect, EventLoopTurn, FailoverState,
-    HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag, Role, Server,
-    ServerEvent, ServerStartMode,
+    Addr, AddressBook, Behaviour, BusLinkEvent, Command, Config, ConnSlot, Effect, EventLoopTurn,
+    FailoverState, HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag,
+    Role, Server, ServerEvent, ServerStartMode,
 };
 
 /// The cookie of a connection in [`NodeProcess::excess`], which has no [`ConnSlot`].
@@ -106,6 +106,25 @@ impl NodeProcess {
         links
             .find(|(number, _)| *number == link)
             .map(|(_, conn)| *conn)
+    }
+
+    /// Returns the connections on which data has arrived that the server has not read.
+    pub(super) fn connections_with_unread_input(&self) -> Vec<ConnId> {
+        let inputs = self.server.unread_input().iter();
+        let unread = inputs.filter_map(|input| match *input {
+            Input::Request(slot, _) => *self.slots.get(slot.0 as usize)?,
+            Input::LinkMessage(link, _) => self.link(link),
+            Input::Bus(peer, BusLinkEvent::Message(way, _)) => self.bus.as_ref()?.link(peer, way),
+            Input::Closed(..)
+            | Input::LinkConnected(_)
+            | Input::LinkFailed(..)
+            | Input::LinkClosed(_)
+            | Input::Bus(..)
+            | Input::Terminate => None,
+        });
+        let mut unread: Vec<ConnId> = unread.chain(self.excess.iter().copied()).collect();
+        unread.dedup();
+        unread
     }
 
     /// Removes an outgoing connection and returns it.

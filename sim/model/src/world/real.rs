@@ -17,8 +17,8 @@ use crate::real::{
     ServerLauncher, SocketId,
 };
 use rebound_scenario::results::Cause;
-use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::ExternalClients;
+use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{Command, NodeId};
 
@@ -72,6 +72,11 @@ impl RealServerDriver {
         self.timers.fill(RealProcessSchedule::IDLE);
         self.ends.clear();
         self.finals.clear();
+    }
+
+    /// Returns whether the socket with this cookie has input that its process has not read.
+    pub(super) fn has_unread_input(&mut self, cookie: u32) -> bool {
+        self.servers().has_unread_input(SocketId(cookie))
     }
 
     fn servers(&mut self) -> &mut dyn RealServerProcesses {
@@ -188,7 +193,7 @@ impl ActiveRun<'_> {
         self.real_input(process, Input::Start, sched);
     }
 
-    /// Kills a process. The caller resets its connections.
+    /// Kills a process. The caller closes its connections.
     pub(super) fn kill_real(&mut self, process: InstanceId) {
         let timers = self.timers(process);
         *timers = RealProcessSchedule {
@@ -276,9 +281,21 @@ impl ActiveRun<'_> {
                 takes = self.node(node).slow_down(now, takes);
             }
             self.timers(process).busy_until = now + takes;
-            self.apply_real(process, effects, now + takes, sched);
+            // A step that waits for a log line or a file runs now, and must find the output that
+            // preceded its condition on the wire.
+            let is_cut_short = effects.iter().any(|effect| self.starts_a_step(effect, now));
+            let leaves_at = if is_cut_short { now } else { now + takes };
+            self.apply_real(process, effects, leaves_at, sched);
         }
         self.arm_real(process, sched);
+    }
+
+    /// Returns whether an effect reports a log line or a file for which a step waits.
+    fn starts_a_step(&self, effect: &Effect, now: Time) -> bool {
+        let Effect::Trigger(trigger @ Trigger::Real(_)) = effect else {
+            return false;
+        };
+        (self.state.waiting.iter()).any(|step| step.trigger == *trigger && step.not_before <= now)
     }
 
     /// Handles an event of the network.

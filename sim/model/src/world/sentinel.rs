@@ -118,6 +118,21 @@ impl SimulatedSentinel {
         });
     }
 
+    /// Returns the connections on which data has arrived that the Sentinel has not read.
+    fn connections_with_unread_input(&self) -> Vec<ConnId> {
+        let unread = self.inbox.iter().filter_map(|input| match *input {
+            Input::Reply(slot, ..) => *self.slots.get(slot.0 as usize)?,
+            Input::Request(peer, _) => *self.accepted.get(peer.0 as usize)?,
+            Input::Start
+            | Input::Wake
+            | Input::Command(_)
+            | Input::Connected(_)
+            | Input::Disconnected(_)
+            | Input::Left(_) => None,
+        });
+        unread.collect()
+    }
+
     fn forget_process(&mut self) {
         let SimulatedSentinel {
             sentinel: _,
@@ -515,12 +530,12 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Kills a Sentinel. Its kernel survives and resets its connections.
+    /// Kills a Sentinel. Its kernel survives and closes its connections.
     pub(super) fn kill_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
         self.trace_sentinel(id, Note::Dies, sched.now());
-        self.state.net.listen(host, false);
-        self.state.net.abort_all(sched, host, |_, _| {});
+        let unread = self.port(id).connections_with_unread_input();
+        self.close_sockets_of_dead_process(host, &unread, sched);
         self.end_process(id);
     }
 

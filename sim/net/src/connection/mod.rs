@@ -348,10 +348,30 @@ impl TcpHalfConnection {
     /// Drops the items that still await a transmission or retransmission at `at`, and returns their
     /// number.
     pub(crate) fn lose_unsent<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> usize {
-        let unsent =
-            |item: &InFlightTcpItem<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
-        let sent = items.iter(self.first).take_while(|(_, item)| !unsent(item));
-        let kept = sent.last().map(|(id, _)| id);
+        self.drop_from(items, |item| {
+            item.timing.is_stuck() || item.timing.transmitted_at > at
+        })
+    }
+
+    /// Drops the messages that are written after `at`, and returns their number. A pipe that has
+    /// been reset is left alone.
+    pub(crate) fn cancel_writes_after<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> usize {
+        if self.ended {
+            return 0;
+        }
+        self.drop_from(items, |item| item.timing.sent_at > at)
+    }
+
+    /// Drops the first item for which `is_lost` is `true` and all later ones. Returns their number.
+    fn drop_from<M>(
+        &mut self,
+        items: &mut PipeItems<M>,
+        is_lost: impl Fn(&InFlightTcpItem<M>) -> bool,
+    ) -> usize {
+        let before = items
+            .iter(self.first)
+            .take_while(|(_, item)| !is_lost(item));
+        let kept = before.last().map(|(id, _)| id);
         let count = self.drop_after(items, kept);
         if count > 0 {
             self.ended = false;

@@ -100,7 +100,36 @@ fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
 }
 
 #[test]
-fn a_dying_process_resets_its_connections_and_loses_unsent_data() {
+fn a_dead_process_delivers_what_it_wrote_unless_it_left_input_unread() {
+    // The write at 198 is retransmitted 210 ms later, after the cut and after the process's death.
+    let fin = vec![
+        (413, Got(Initiator, 1)),
+        (413, Closed(Initiator, CloseReason::Fin)),
+    ];
+    let reset = vec![(415, Closed(Initiator, CloseReason::Reset))];
+    for (unread, expected) in [(false, fin), (true, reset)] {
+        let (mut bench, conn) = Bench::connected();
+        bench.at(190, |wire, sched| {
+            (wire.network).cut(sched, CLIENT, SERVER, Direction::Backward);
+        });
+        bench.send_at(198, conn, Acceptor, 1);
+        bench.at(200, move |wire, sched| {
+            // The end of a turn that the process does not live to see.
+            let later = sched.now() + Duration::millis(1);
+            wire.network.send(sched, later, conn, Acceptor, &2);
+            wire.network.cancel_future_writes(sched.now(), SERVER);
+            wire.network.close_all(sched, SERVER, |_, _, _| unread);
+        });
+        bench.at(250, |wire, sched| {
+            (wire.network).uncut(sched, CLIENT, SERVER, Direction::Backward);
+        });
+        assert_eq!(bench.run(), expected);
+        assert_eq!(bench.wire.network.open_connections(), 0);
+    }
+}
+
+#[test]
+fn aborting_all_connections_resets_them_and_loses_unsent_data() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1);
     bench.at(200, move |wire, sched| {

@@ -254,7 +254,10 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
             let host = HostId(host);
             bench.at(ms, move |wire, sched| {
                 wire.network.listen(host, false);
-                wire.network.abort_all(sched, host, |_, _| {});
+                wire.network.cancel_future_writes(sched.now(), host);
+                // Half of the crashes find unread input.
+                wire.network
+                    .close_all(sched, host, |_, _, _| ms.is_multiple_of(2));
             });
             bench.at(ms + lasts, move |wire, _| wire.network.listen(host, true));
         }

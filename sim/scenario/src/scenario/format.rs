@@ -507,7 +507,7 @@ pub enum ActionSpec {
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
-    /// A process dies; its kernel resets its connections.
+    /// A process dies; its kernel closes its connections.
     Crash {
         /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,

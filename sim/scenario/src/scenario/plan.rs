@@ -312,7 +312,7 @@ pub enum TimelineAction {
     Refuse(NodeId, Duration),
     /// A process is slower by this factor for a while.
     Slow(NodeId, u32, Duration),
-    /// A process dies (its kernel resets its connections), and is started again after a while
+    /// A process dies (its kernel closes its connections), and is started again after a while
     /// if a time is given.
     Crash(NodeId, Option<Duration>),
     /// A machine goes silent, and comes back after a while with its process restarted.

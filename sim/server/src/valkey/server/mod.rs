@@ -270,6 +270,11 @@ impl Server {
         !self.inbox.is_empty()
     }
 
+    /// Returns the inputs that wait for the next turn, oldest first.
+    pub fn unread_input(&self) -> &[Input] {
+        &self.inbox
+    }
+
     /// Returns the number of queued inputs and postponed commands, for budgets.
     pub fn waiting(&self) -> usize {
         self.inbox.len() + self.postponed.len()
