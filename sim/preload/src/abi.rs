@@ -86,6 +86,11 @@ impl HandOffFutex {
         self.0.swap(Self::GRANTED, Release) == Self::SLEEPING
     }
 
+    /// Returns whether a grant is pending, without announcing a sleep.
+    pub fn is_granted(&self) -> bool {
+        self.0.load(Relaxed) == Self::GRANTED
+    }
+
     /// Consumes a pending grant. On `false`, the caller must wait on the futex and retry.
     #[must_use]
     pub fn try_take(&self) -> bool {

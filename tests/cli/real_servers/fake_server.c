@@ -1,10 +1,12 @@
 /* A program that passes for a server and then misbehaves as the macro MODE says. */
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -64,6 +66,8 @@ int main(int argc, char **argv) {
         fputs("taking the lock\n", stderr);
         for (;;) pthread_mutex_lock(&lock);
     }
+    if (!strcmp(MODE, "flock"))
+        for (;;) flock(open("lock", O_CREAT | O_RDWR, 0600), LOCK_EX);
     if (!strcmp(MODE, "use-after-free")) {
         pthread_t thread;
         char *volatile text = malloc(8);

@@ -84,6 +84,8 @@ fn a_server_that_waits_forever_at_start_up_is_reported() {
         message.contains("did not answer INFO") && message.contains("taking the lock"),
         "{message}"
     );
+    // This wait is in the real kernel.
+    assert!(refusal_of("flock", "-rdynamic").contains("hangs: all of its threads wait"));
 }
 
 #[test]

@@ -2,15 +2,31 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
-use std::sync::Once;
+use std::path::{Path, PathBuf};
+use std::sync::{LazyLock, Once};
 
 use rebound_sim::real::ServerError;
+use rustix::fs::{Access, access, statvfs};
 use tempfile::TempDir;
 
 const PREFIX: &str = "rebound-run-";
 /// The file that a live run keeps locked. The kernel releases the lock however the run ends.
 const LOCK: &str = ".lock";
+
+/// The parent of all runs' directories. Files are cheaper in memory, so without `TMPDIR` it is
+/// `/dev/shm`, unless that is as small as a container's.
+static PARENT: LazyLock<PathBuf> = LazyLock::new(|| {
+    const IN_MEMORY: &str = "/dev/shm";
+    const MIN_FREE_BYTES: u64 = 2 << 30;
+    let has_room = statvfs(IN_MEMORY)
+        .is_ok_and(|space| space.f_bavail.saturating_mul(space.f_frsize) >= MIN_FREE_BYTES);
+    let is_writable = access(IN_MEMORY, Access::WRITE_OK).is_ok();
+    if std::env::var_os("TMPDIR").is_none() && has_room && is_writable {
+        IN_MEMORY.into()
+    } else {
+        std::env::temp_dir()
+    }
+});
 
 /// A directory that is removed when it is dropped, or else by a later run.
 pub(super) struct RunTempDir {
@@ -21,9 +37,8 @@ pub(super) struct RunTempDir {
 impl RunTempDir {
     pub(super) fn create() -> Result<RunTempDir, ServerError> {
         static SWEEP: Once = Once::new();
-        let parent = std::env::temp_dir();
-        SWEEP.call_once(|| remove_abandoned(&parent));
-        RunTempDir::create_in(&parent).map_err(|error| unwritable(&error))
+        SWEEP.call_once(|| remove_abandoned(&PARENT));
+        RunTempDir::create_in(&PARENT).map_err(|error| unwritable(&error))
     }
 
     fn create_in(parent: &Path) -> io::Result<RunTempDir> {
@@ -48,7 +63,7 @@ impl RunTempDir {
 pub(super) fn unwritable(error: &io::Error) -> ServerError {
     ServerError::new(format!(
         "cannot write the servers' files in {}: {error}; free some space, or set TMPDIR to another directory",
-        std::env::temp_dir().display()
+        PARENT.display()
     ))
 }
 

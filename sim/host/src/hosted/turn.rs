@@ -3,7 +3,7 @@
 //! Observation uses only the server's own commands, on a loopback connection. Any change of role,
 //! link or failover state writes a log line, so after a turn that has logged, the server runs one
 //! more iteration at the same virtual instant to answer `INFO`. Triggers therefore fire before the
-//! turn's output reaches the network.
+//! turn's output reaches the network. The warm-up has no triggers, and polls the status instead.
 
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
@@ -255,11 +255,12 @@ impl RealServerDeployment {
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let is_node = matches!(self.servers[index].party, InstanceId::Node(_));
+        let in_run = self.in_run;
         let process = self.running(index);
         let (observer, operator) = (process.observer.socket(), process.operator.socket());
         match output {
             KernelOutput::Log(line) => self.handle_log_line(index, &line, context),
-            KernelOutput::Renamed => process.status_is_stale |= is_node,
+            KernelOutput::Renamed => process.status_is_stale |= is_node && in_run,
             KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 for (query, reply) in process.observer.receive(&bytes)? {
@@ -334,7 +335,7 @@ impl RealServerDeployment {
         let event = match server.party {
             _ if !line.is_notice || process.crash_report.is_some() => None,
             InstanceId::Node(node) => {
-                process.status_is_stale = true;
+                process.status_is_stale |= self.in_run;
                 let fact = log::node_event(plan, node, line.text);
                 (fact.and_then(|fact| process.monitor.read(plan, fact)))
                     .map(|note| Event::Node(node, note))

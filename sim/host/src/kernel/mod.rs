@@ -76,6 +76,10 @@ pub(crate) enum EmulatedKernelError {
     Busy(u64),
     #[error("has not responded for {0} seconds of real time")]
     Stalled(u64),
+    #[error(
+        "hangs: all of its threads wait for something outside the simulation, such as a file lock"
+    )]
+    Asleep,
     #[error("wrote more than {0} MiB to its log; lower its loglevel, or look for a loop that logs")]
     LogFlood(usize),
     #[error(

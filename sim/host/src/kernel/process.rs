@@ -73,6 +73,19 @@ pub(super) fn processor_seconds(pid: i32) -> Option<u64> {
     Some(ticks? / TICKS_PER_SECOND)
 }
 
+/// Returns whether all threads of a process are in an interruptible sleep. A thread that waits for
+/// a processor or for the disk is not.
+pub(super) fn is_asleep(pid: i32) -> bool {
+    let sleeps = |thread: io::Result<fs::DirEntry>| {
+        let stat = thread.and_then(|thread| fs::read_to_string(thread.path().join("stat")));
+        stat.is_ok_and(|stat| {
+            stat.rsplit_once(") ")
+                .is_some_and(|(_, rest)| rest.starts_with('S'))
+        })
+    };
+    fs::read_dir(format!("/proc/{pid}/task")).is_ok_and(|mut threads| threads.all(sleeps))
+}
+
 /// A server or one of its children. Dropping it kills the real process.
 pub(super) struct SandboxedServerProcess {
     pid: Pid,

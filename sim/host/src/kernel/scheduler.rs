@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use rebound_engine::Time;
 use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART};
 use rustix::io::Errno;
-use rustix::thread::futex;
+use rustix::thread::{futex, sched_yield};
 
 use super::calls::{Syscall, SyscallOutcome};
 use super::{
@@ -21,6 +21,8 @@ const CHECKS_PER_SECOND: u64 = 50;
 const SPIN_SECONDS: u64 = 10;
 /// The real time that a thread may take between two system calls, however loaded the machine is.
 const STALL_SECONDS: u64 = 60;
+/// The real time for which all threads of the running process may sleep.
+const SLEEP_SECONDS: u64 = 2;
 /// The system calls that a machine may make in one turn.
 const CALLS_PER_TURN: u64 = 500_000;
 
@@ -281,8 +283,12 @@ impl EmulatedKernel {
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
         };
         let turn = &self.channel.to_simulator;
+        // The server shares this processor. Yielding to it saves a sleep and a wake-up.
+        if !turn.is_granted() {
+            sched_yield();
+        }
         // Checks are counted instead of timed, so that suspending Rebound does not end the run.
-        let (mut checks, mut first_seconds) = (0, None);
+        let (mut checks, mut asleep, mut first_seconds) = (0, 0, None);
         while !turn.try_take() {
             let flags = futex::Flags::empty();
             let waited = futex::wait(turn.word(), flags, HandOffFutex::SLEEPING, Some(&CHECK));
@@ -302,6 +308,12 @@ impl EmulatedKernel {
             checks += u64::from(!self.debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
                 return Err(EmulatedKernelError::Stalled(STALL_SECONDS));
+            }
+            // Until the server is hosted, a wrapper script may be waiting for its own children.
+            let sleeps = checks > 0 && pid.is_some() && process::is_asleep(real_pid);
+            asleep = if sleeps { asleep + 1 } else { 0 };
+            if asleep > SLEEP_SECONDS * CHECKS_PER_SECOND {
+                return Err(EmulatedKernelError::Asleep);
             }
             if checks > 0
                 && let Some(seconds) = process::processor_seconds(real_pid)
