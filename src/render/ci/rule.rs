@@ -99,6 +99,8 @@ impl CiRule {
                 CheckId::FalseQuorum => {
                     "A Sentinel replaced a primary that no quorum considered down."
                 }
+                CheckId::UnsafeElection => "A real server broke a safety rule of elections.",
+                CheckId::BrokenInvariant => "A real server logged a broken invariant.",
                 CheckId::ServerCrash => "A real server crashed or failed an assertion.",
                 CheckId::DivergedReplica => "A replica had other data than its primary.",
                 CheckId::OverstatedWait => "WAIT counted more replicas than had the write.",

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, RandomChooser, Time};
@@ -205,6 +205,8 @@ pub(crate) struct VerifiedBinarySet {
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
     breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
+    warn: fn(&str),
+    warned: Arc<Once>,
 }
 
 impl VerifiedBinarySet {
@@ -234,6 +236,8 @@ impl VerifiedBinarySet {
             overrides,
             logs: selection.logs,
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
+            warn: selection.warn,
+            warned: Arc::new(Once::new()),
         };
         watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
         Ok(binaries)
@@ -259,6 +263,11 @@ impl VerifiedBinarySet {
         let overrides = self.overrides.iter().map(|(_, binary)| binary);
         let mut all = overrides.chain(&self.alternatives).chain([&self.default]);
         all.any(|binary| binary.watched_lines.is_some())
+    }
+
+    /// Shows a warning, unless a run of these binaries has already shown one.
+    pub(super) fn warn_once(&self, text: &str) {
+        self.warned.call_once(|| (self.warn)(text));
     }
 
     /// Returns the binary that is nearest to a version, or `None` if there is no choice.

@@ -485,6 +485,7 @@ impl RealServerDeployment {
         op: ReplOp,
         replies: &mut DecodedReplyBatch,
     ) {
+        self.watch_acknowledgement(node, replies.beliefs);
         self.writes.executed(now, op);
         if let (WriteDuplicateStatus::Again { changed }, Some(write)) =
             (self.ledger.execute(node, op), op.write())

@@ -30,6 +30,7 @@ use super::monitor::{NodeStateTracker, ReplIdAndShardMap};
 use super::operator::{
     InFlightOperatorCommand, OperatorCommandSource, PendingWaitReplyCheck, pauses_all_clients,
 };
+use super::safety::SafetyRuleMonitor;
 use super::server::{RealServerInstance, owner};
 use super::{addresses, config, warm_up};
 use crate::DebuggerAttachPoint;
@@ -49,12 +50,13 @@ struct RunOsResources {
 /// The servers of one scenario, for one run after another.
 pub(super) struct RealServerDeployment {
     pub(super) plan: Arc<Plan>,
-    binaries: VerifiedBinarySet,
+    pub(super) binaries: VerifiedBinarySet,
     /// The nodes, then the Sentinels.
     pub(super) servers: Vec<RealServerInstance>,
     pub(super) links: BTreeMap<FileId, PeerConnectionEnd>,
     pub(super) clients: BTreeMap<FileId, Box<ServerSideClientConnection>>,
     pub(super) ids: ReplIdAndShardMap,
+    pub(super) safety: SafetyRuleMonitor,
     pub(super) ledger: ReplicatedWriteTracker,
     pub(super) writes: ClientSetCommandTracker,
     pub(super) waits: Vec<PendingWaitReplyCheck>,
@@ -94,6 +96,7 @@ impl RealServerDeployment {
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
             ids: ReplIdAndShardMap::default(),
+            safety: SafetyRuleMonitor::default(),
             ledger: ReplicatedWriteTracker::default(),
             writes: ClientSetCommandTracker::default(),
             waits: Vec::new(),
@@ -179,6 +182,8 @@ impl RealServerDeployment {
         if let Some(process) = &mut server.process {
             process.machine.debugged = self.debugged;
         }
+        let directory = resources.directory.path().join(server.file_name());
+        self.watch_boot(index, &directory, context.now);
         Ok(())
     }
 
@@ -202,6 +207,7 @@ impl RealServerDeployment {
     }
 
     fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: OperatorCommandSource) {
+        self.safety.note_command(index, words);
         if let Some(process) = &mut self.servers[index].process {
             if pauses_all_clients(words) {
                 process.observer.set_exempt_from_pauses(true);
@@ -262,6 +268,7 @@ impl RealServerDeployment {
             }
         };
         let Some(bytes) = bytes else { return };
+        self.watch_arrival(socket, &bytes);
         let stream = self.servers[owner(socket)].streams.reads;
         let split = self.in_run && context.chooser.happens(stream, "split", SPLIT_READ);
         // A second draw would shift the stream, so the bytes choose the place.
@@ -333,6 +340,7 @@ impl RealServerProcesses for RealServerDeployment {
         self.end()?;
         self.check_plan()?;
         self.servers.iter_mut().for_each(RealServerInstance::reset);
+        self.safety = SafetyRuleMonitor::new(&self.plan, self.servers.len());
         self.links.clear();
         self.clients.clear();
         self.waits.clear();
@@ -388,6 +396,7 @@ impl RealServerProcesses for RealServerDeployment {
                 .iter_mut()
                 .for_each(|process| process.machine.interrupt()),
             Input::JumpClock(nanos) => {
+                self.safety.clock_has_jumped = true;
                 self.servers[index].clock_error += nanos;
                 self.servers[index].set_clock(self.epoch);
             }

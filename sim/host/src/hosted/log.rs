@@ -70,7 +70,7 @@ pub(super) enum ParsedServerLogEvent {
 /// The first RDB version whose signature is `VALKEY` instead of `REDIS`.
 const FIRST_VALKEY_RDB_VERSION: u8 = 80;
 
-fn number_after(text: &str, marker: &str) -> Option<u64> {
+pub(super) fn number_after(text: &str, marker: &str) -> Option<u64> {
     let rest = text.split_once(marker)?.1;
     rest.split(|c: char| !c.is_ascii_digit())
         .next()?

@@ -22,6 +22,7 @@ mod log;
 mod monitor;
 mod operator;
 mod padding;
+mod safety;
 mod sanitizer;
 mod server;
 mod status;

@@ -116,6 +116,7 @@ impl RealServerDeployment {
             self.iterate(index, false, &mut turn, context)?;
             self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
         }
+        self.report_violations(index, context);
         let Some(process) = &self.servers[index].process else {
             return Ok(Duration::ZERO);
         };
@@ -218,12 +219,15 @@ impl RealServerDeployment {
         };
         let result = process.machine.run(context.now + self.origin, &mut delays);
         let mut outputs = std::mem::take(&mut process.machine.files.output);
+        self.watch_run(index, context.now);
         for output in outputs.drain(..) {
+            self.watch_output(index, &output);
             let handled = self.route_output(index, output, asked_offset, turn, context);
             handled.map_err(|why| {
                 self.servers[index].failure(&format!("broke the protocol: {why}"))
             })?;
         }
+        self.watch_pause(index);
         match result {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.running(index).crash_report.is_some() => {
@@ -394,11 +398,13 @@ impl RealServerDeployment {
                 {
                     turn.statuses
                         .extend((!status.loading).then(|| status.clone()));
-                    let notes = process
-                        .monitor
-                        .update(&self.plan, node, status, &mut self.ids);
+                    let notes =
+                        process
+                            .monitor
+                            .update(&self.plan, node, status.clone(), &mut self.ids);
                     let events = notes.into_iter().map(|note| Event::Node(node, note));
                     context.effects.extend(events.map(Effect::Record));
+                    self.watch_status(node, &status);
                 }
             }
             StatusQueryKind::WaitProbe(wait) => self.waits[wait].answer(node, &reply),

@@ -480,7 +480,8 @@ macro_rules! checks {
         /// Fails to compile if a `CheckId` has no check. The runner and undecided checks report
         /// `BudgetExceeded`, and the world reports `ServerCrash`.
         const _: fn(CheckId) = |check| match check {
-            $(CheckId::$Id)|* | CheckId::BudgetExceeded | CheckId::ServerCrash => {}
+            $(CheckId::$Id)|* | CheckId::BudgetExceeded | CheckId::ServerCrash
+                | CheckId::UnsafeElection | CheckId::BrokenInvariant => {}
         };
     };
 }

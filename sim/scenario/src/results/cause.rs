@@ -174,6 +174,86 @@ pub enum Cause {
 
     /// The client asked the same node again after a redirect.
     RepeatedRedirect,
+
+    /// A node or Sentinel voted twice in one epoch.
+    DoubleVote,
+    /// A vote was sent that was not on disk.
+    UnsavedVote,
+    /// A cluster node's vote left with other output of its connection, ahead of the save.
+    VoteOvertakesSave,
+    /// A vote answered a request of an older epoch.
+    StaleVote,
+    /// A cluster node voted that was not a primary with slots.
+    IneligibleVoter,
+    /// A cluster node voted to replace a primary that it had not marked as failed.
+    VoteWithoutFailure,
+    /// A cluster node voted for a candidate whose slots had a newer owner.
+    VoteForStaleClaim,
+    /// An election began without `FAIL`, ODOWN or a request.
+    ElectionWithoutFailure,
+    /// A Sentinel began a failover too soon after its last attempt or vote.
+    EarlyRetry,
+    /// A replica that must not be promoted stood for election or was selected.
+    IneligibleCandidate,
+    /// A cluster replica did not wait for another with a higher offset.
+    RankIgnored,
+    /// A Sentinel did not promote the best replica that it knew.
+    WorseReplicaSelected,
+    /// A manual failover went ahead before the replica had the primary's offset.
+    FailoverBeforeCatchUp,
+    /// A replica or Sentinel won an election with too few votes.
+    LeaderWithoutMajority,
+    /// A Sentinel took a replica as promoted before the replica reported it.
+    UnconfirmedPromotion,
+    /// An epoch went back.
+    EpochDecreased,
+    /// A configuration was announced that was not on disk.
+    UnsavedEpoch,
+    /// The winner of an election did not take the election's epoch.
+    StaleConfigEpoch,
+    /// A slot or a Sentinel moved to a primary without a higher epoch.
+    OlderConfigAdopted,
+    /// A node or Sentinel did not adopt a higher epoch or its configuration.
+    NewerConfigIgnored,
+    /// A cluster node marked another as `FAIL` with too few reports.
+    FailWithoutMajority,
+    /// A cluster primary did so during the delay after its start.
+    FailMarkAtStartup,
+    /// A cluster node cleared a primary's `FAIL` flag too soon.
+    FailClearedEarly,
+    /// A Sentinel marked a primary as SDOWN that had answered in time.
+    EarlySdown,
+    /// A Sentinel called a primary down without SDOWN, or in TILT mode.
+    FalseDownReport,
+    /// A Sentinel marked a primary as ODOWN with too few reports.
+    OdownWithoutQuorum,
+    /// A Sentinel advanced a failover when it had to be in TILT mode.
+    ActionInTilt,
+    /// A Sentinel reconfigured more replicas at once than `parallel-syncs` allows.
+    TooManySyncs,
+    /// A Sentinel reconfigured a node without waiting for a newer configuration.
+    EarlyReconfiguration,
+    /// A cluster primary was writable during the delay after its start.
+    WritableAfterStart,
+    /// A cluster primary accepted a write too soon after it was in a minority.
+    WritableAfterRejoin,
+    /// A cluster primary accepted a write although it could not reach a majority.
+    WriteInMinority,
+    /// A primary replicated a write during the pause of a manual failover.
+    WriteWhilePaused,
+    /// A read-only replica accepted a write.
+    WriteAtReplica,
+
+    /// A command from a replication link or an append-only file returned an error.
+    ReplicatedCommandFailed,
+    /// A replication link carried bytes that broke the protocol.
+    CorruptStream,
+    /// A snapshot had invalid contents.
+    CorruptSnapshot,
+    /// An append-only file or its manifest had invalid contents.
+    CorruptAof,
+    /// A cluster bus message was malformed.
+    CorruptBusMessage,
 }
 
 impl Cause {
@@ -228,6 +308,45 @@ impl Cause {
             Cause::NoOrder => CheckId::Linearizability,
             Cause::Stopped | Cause::Undecided => CheckId::BudgetExceeded,
             Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,
+            Cause::DoubleVote
+            | Cause::UnsavedVote
+            | Cause::VoteOvertakesSave
+            | Cause::StaleVote
+            | Cause::IneligibleVoter
+            | Cause::VoteWithoutFailure
+            | Cause::VoteForStaleClaim
+            | Cause::ElectionWithoutFailure
+            | Cause::EarlyRetry
+            | Cause::IneligibleCandidate
+            | Cause::RankIgnored
+            | Cause::WorseReplicaSelected
+            | Cause::FailoverBeforeCatchUp
+            | Cause::LeaderWithoutMajority
+            | Cause::UnconfirmedPromotion
+            | Cause::EpochDecreased
+            | Cause::UnsavedEpoch
+            | Cause::StaleConfigEpoch
+            | Cause::OlderConfigAdopted
+            | Cause::NewerConfigIgnored
+            | Cause::FailWithoutMajority
+            | Cause::FailMarkAtStartup
+            | Cause::FailClearedEarly
+            | Cause::EarlySdown
+            | Cause::FalseDownReport
+            | Cause::OdownWithoutQuorum
+            | Cause::ActionInTilt
+            | Cause::TooManySyncs
+            | Cause::EarlyReconfiguration
+            | Cause::WritableAfterStart
+            | Cause::WritableAfterRejoin
+            | Cause::WriteInMinority
+            | Cause::WriteWhilePaused
+            | Cause::WriteAtReplica => CheckId::UnsafeElection,
+            Cause::ReplicatedCommandFailed
+            | Cause::CorruptStream
+            | Cause::CorruptSnapshot
+            | Cause::CorruptAof
+            | Cause::CorruptBusMessage => CheckId::BrokenInvariant,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,

@@ -87,7 +87,10 @@ impl AllChecksConfig {
             CheckId::OverstatedWait => self.overstated_wait.enabled,
             CheckId::InconsistentSlots => self.inconsistent_slots.enabled,
             CheckId::MissingRedirect => self.missing_redirect.enabled,
-            CheckId::BudgetExceeded | CheckId::ServerCrash => true,
+            CheckId::BudgetExceeded
+            | CheckId::ServerCrash
+            | CheckId::UnsafeElection
+            | CheckId::BrokenInvariant => true,
         }
     }
 

@@ -76,6 +76,10 @@ pub enum CheckId {
     InconsistentSlots,
     /// A replica in a cluster refused a command with `READONLY` instead of redirecting it.
     MissingRedirect,
+    /// A real node or Sentinel broke a safety rule of elections and failovers.
+    UnsafeElection,
+    /// A real server logged that it was given corrupt data or a command that failed.
+    BrokenInvariant,
 }
 
 impl CheckId {
@@ -94,17 +98,32 @@ impl CheckId {
 
     /// Returns `true` if the check has no settings and cannot be turned off.
     pub const fn is_always_on(self) -> bool {
-        matches!(self, CheckId::BudgetExceeded | CheckId::ServerCrash)
+        matches!(
+            self,
+            CheckId::BudgetExceeded
+                | CheckId::ServerCrash
+                | CheckId::UnsafeElection
+                | CheckId::BrokenInvariant
+        )
     }
 
     /// Returns `true` if the check can have findings only on real servers.
     pub const fn needs_real_servers(self) -> bool {
-        matches!(self, CheckId::ServerCrash)
+        matches!(
+            self,
+            CheckId::ServerCrash | CheckId::UnsafeElection | CheckId::BrokenInvariant
+        )
     }
 
     /// Returns `true` if a finding of this check usually causes the run's other findings, so that
     /// reports show it first.
     pub const fn is_root_cause(self) -> bool {
-        matches!(self, CheckId::ServerCrash | CheckId::FalseQuorum)
+        matches!(
+            self,
+            CheckId::ServerCrash
+                | CheckId::FalseQuorum
+                | CheckId::UnsafeElection
+                | CheckId::BrokenInvariant
+        )
     }
 }

@@ -1,0 +1,247 @@
+//! The safety rules of a cluster node, judged from its bus connections and its `nodes.conf`.
+//!
+//! A node can read many messages in one iteration, and Rebound sees its view only between
+//! iterations. A rule therefore reports a decision only if the views on both sides forbid it.
+//! Section names refer to the Valkey cluster specification.
+
+mod bus;
+mod candidate;
+mod epochs;
+mod failures;
+mod nodes_conf;
+mod voter;
+mod writes;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::valkey::{ClusterEvent, Config};
+
+pub(super) use self::bus::SIGNATURE;
+use self::bus::{BusFramer, BusMessageBody, ClusterNodeName, ParsedBusMessage, SlotBitmap};
+use self::candidate::CandidateState;
+use self::epochs::EpochState;
+use self::failures::FailureReportState;
+use self::nodes_conf::SavedClusterView;
+use self::voter::ReadVoteRequest;
+use self::writes::WriteGateState;
+use super::context::RuleContext;
+use crate::kernel::FileId;
+
+/// `CLUSTER_WRITABLE_DELAY` (9.1.2, cluster_legacy.c).
+const WRITABLE_DELAY: Duration = Duration::secs(2);
+
+/// The promises that a node has made on the bus. They outlast its process.
+#[derive(Debug, Default)]
+pub(super) struct ClusterNodePromises {
+    /// The ID under which it has made them. `CLUSTER RESET HARD` makes a new node.
+    name: Option<ClusterNodeName>,
+    votes: BTreeSet<u64>,
+    /// The highest epoch of a vote that was in `nodes.conf` when it was sent.
+    saved_vote: u64,
+}
+
+/// One of the node's bus connections.
+#[derive(Debug, Default)]
+struct BusConnectionState {
+    input: BusFramer,
+    output: BusFramer,
+    peer: Option<ClusterNodeName>,
+    /// The iteration in which the node last wrote a message.
+    written_in: Option<u64>,
+}
+
+/// The latest header that the node has read from a peer.
+#[derive(Debug)]
+struct LatestBusHeader {
+    primary: Option<ClusterNodeName>,
+    offset: u64,
+    no_failover: bool,
+}
+
+/// The rules' state for one process of a cluster node.
+#[derive(Debug)]
+pub(super) struct ClusterNodeRules {
+    config: Config,
+    /// True before Valkey 8.0, where a primary without slots also reports failures.
+    empty_primaries_report: bool,
+    started: Time,
+    /// The number of event-loop iterations that have ended.
+    iteration: u64,
+    /// The file at the end of the last iteration.
+    view: Arc<SavedClusterView>,
+    /// The file now.
+    saved: Arc<SavedClusterView>,
+    pub(super) promises: ClusterNodePromises,
+    connections: BTreeMap<FileId, BusConnectionState>,
+    headers: BTreeMap<ClusterNodeName, LatestBusHeader>,
+    /// The slots whose owner has stopped claiming them at some time. Any node may take those.
+    disclaimed: SlotBitmap,
+    requests: Vec<ReadVoteRequest>,
+    candidate: CandidateState,
+    epochs: EpochState,
+    failures: FailureReportState,
+    writes: WriteGateState,
+}
+
+impl ClusterNodeRules {
+    /// Starts to judge a process that loads `file`. Returns `None` if that is no `nodes.conf`.
+    pub(super) fn new(
+        config: &Config,
+        empty_primaries_report: bool,
+        file: &str,
+        promises: ClusterNodePromises,
+        context: &mut RuleContext,
+    ) -> Option<ClusterNodeRules> {
+        let view = Arc::new(SavedClusterView::parse(file)?);
+        let mut rules = ClusterNodeRules {
+            config: config.clone(),
+            empty_primaries_report,
+            started: context.now,
+            iteration: 0,
+            saved: Arc::clone(&view),
+            promises,
+            connections: BTreeMap::new(),
+            headers: BTreeMap::new(),
+            disclaimed: SlotBitmap::EMPTY,
+            requests: Vec::new(),
+            candidate: CandidateState::default(),
+            epochs: EpochState::default(),
+            failures: FailureReportState::default(),
+            writes: WriteGateState::new(view.myself().is_primary),
+            view,
+        };
+        rules.judge_loaded_file(context);
+        Some(rules)
+    }
+
+    /// Takes in bytes that the node has read from a bus connection.
+    pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+        let mut connection = self.connections.remove(&socket).unwrap_or_default();
+        connection.input.push(bytes);
+        while let Some(message) = connection.input.next_message() {
+            if let Some(message) = message {
+                connection.peer = Some(message.sender);
+                self.read_message(socket, message, context);
+            }
+            if let Some(peer) = connection.peer {
+                self.writes.hear_from(peer, context.now);
+            }
+        }
+        self.connections.insert(socket, connection);
+    }
+
+    fn read_message(
+        &mut self,
+        socket: FileId,
+        message: ParsedBusMessage,
+        context: &mut RuleContext,
+    ) {
+        let header = LatestBusHeader {
+            primary: message.primary,
+            offset: message.offset,
+            no_failover: message.no_failover,
+        };
+        self.headers.insert(message.sender, header);
+        self.read_epochs(&message, context);
+        self.candidate.read(&message);
+        match &message.body {
+            BusMessageBody::Heartbeat(gossip) => {
+                self.read_failure_reports(&message, gossip, context.now);
+                self.writes.read_gossip(gossip, context.now);
+            }
+            BusMessageBody::Fail(node) => self.failures.read_fail(*node),
+            BusMessageBody::ManualFailoverStart => self.writes.start_pause(socket, context.now),
+            BusMessageBody::VoteRequest => self.read_vote_request(message),
+            BusMessageBody::Vote | BusMessageBody::Update(..) | BusMessageBody::Other => {}
+        }
+    }
+
+    /// Takes in bytes that the node has written to a bus connection.
+    pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+        let mut connection = self.connections.remove(&socket).unwrap_or_default();
+        connection.output.push(bytes);
+        while let Some(message) = connection.output.next_message() {
+            // A message normally waits for the next iteration, and so for the save in `beforeSleep`.
+            // It leaves at once if its connection has just been made or has other output
+            // (`clusterWriteHandler`, 9.1.2, cluster_legacy.c:4512).
+            let last = connection.written_in.replace(self.iteration);
+            let may_overtake_save = last.is_none_or(|last| last == self.iteration);
+            let Some(message) = message else { continue };
+            if !may_overtake_save {
+                self.judge_announced_epoch(&message, context);
+            }
+            self.judge_announced_state(socket, &message, context);
+            if message.body == BusMessageBody::Vote {
+                self.judge_vote(&message, connection.peer, may_overtake_save, context);
+            } else if message.body == BusMessageBody::VoteRequest {
+                self.judge_vote_request(&message, context);
+            } else if message.body == BusMessageBody::ManualFailoverStart {
+                self.candidate.ask_for_pause();
+            }
+        }
+        self.connections.insert(socket, connection);
+    }
+
+    pub(super) fn closed(&mut self, socket: FileId) {
+        self.connections.remove(&socket);
+    }
+
+    /// Takes in the file after the node has replaced it.
+    pub(super) fn saved(&mut self, file: &str) {
+        if let Some(saved) = SavedClusterView::parse(file) {
+            self.saved = Arc::new(saved);
+            self.epochs.note_save();
+        }
+    }
+
+    /// Takes in a log line, and the event that it stands for.
+    pub(super) fn logged(
+        &mut self,
+        text: &str,
+        event: Option<ClusterEvent>,
+        context: &mut RuleContext,
+    ) {
+        self.candidate.logged(text, event);
+        if let Some(ClusterEvent::ElectionPlanned { rank, .. }) = event {
+            self.judge_rank(text, rank, context);
+        }
+    }
+
+    /// Takes in a `CLUSTER FAILOVER` that the operator sends to the node.
+    pub(super) fn request_failover(&mut self, words: &[&str]) {
+        self.candidate.request_failover(words);
+    }
+
+    /// Notes that the node's replication link is up, or has been until now.
+    pub(super) fn note_replication(&mut self, now: Time) {
+        self.candidate.replicated_at = Some(now);
+    }
+
+    /// Judges what has changed in the file, once the node waits for events again.
+    pub(super) fn end_iteration(&mut self, context: &mut RuleContext) {
+        self.iteration += 1;
+        self.failures.was_interrupted |= context.running_since.is_none();
+        if !Arc::ptr_eq(&self.view, &self.saved) {
+            if self.view.me == self.saved.me {
+                self.judge_saved_epochs(context);
+                self.judge_slot_moves(context);
+                self.judge_fail_flags(context);
+                self.judge_promotion(context);
+            }
+            self.writes.note_view(&self.view, &self.saved, context.now);
+            for request in &mut self.requests {
+                request.note_view(&self.saved);
+            }
+            self.epochs.note_view();
+            self.view = Arc::clone(&self.saved);
+        }
+        self.track_minority(context);
+    }
+
+    /// Returns the smaller number of voters in the two views.
+    fn voter_count(&self) -> usize {
+        (self.view.voters().count()).min(self.saved.voters().count())
+    }
+}

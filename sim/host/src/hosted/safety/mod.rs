@@ -1,0 +1,469 @@
+//! The `unsafe-election` and `broken-invariant` checks, which watch each real server from outside.
+//!
+//! The rules see what one process has read, written, saved and logged, in the order in which it did
+//! so. They send it nothing, so they cannot change a run. This module feeds them: [`cluster`] and
+//! [`sentinel`] have the rules of the two election protocols, and [`failover`] those of `FAILOVER`.
+
+mod cluster;
+mod context;
+mod failover;
+mod invariants;
+mod log_coverage;
+mod sentinel;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::{Plan, truncate};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus};
+
+use self::cluster::ClusterNodeRules;
+use self::context::{RuleContext, has_word};
+use self::failover::FailoverCommandRules;
+use self::log_coverage::RoleChangeLogCoverage;
+use self::sentinel::SentinelRules;
+use super::addresses;
+use super::config::CONFIG_FILE;
+use super::deployment::RealServerDeployment;
+use super::log::{self, LogLine, ParsedServerLogEvent};
+use super::server::owner;
+use super::status::NodeStatus;
+use crate::kernel::{FileId, KernelOutput};
+
+/// A server may miss this many announcements of a newer configuration, because it drops the rest of
+/// a connection's input when it closes the connection.
+const IGNORED_ANNOUNCEMENTS: usize = 3;
+/// A process that has not run for this long was stopped. Its cron runs every 100 ms.
+const LONGEST_IDLE: Duration = Duration::millis(250);
+
+/// Returns whether the rules depend on a setting of a node.
+fn is_assumed_setting(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let parts = [
+        "node-timeout",
+        "failover-timeout",
+        "validity-factor",
+        "ping-",
+        "read-only",
+    ];
+    name == "hz" || parts.iter().any(|part| name.contains(part))
+}
+
+/// The state of the rules for one server.
+#[derive(Debug, Default)]
+struct WatchedServerState {
+    context: RuleContext,
+    /// `nodes.conf` or the Sentinel's configuration file.
+    file: PathBuf,
+    cluster: Option<ClusterNodeRules>,
+    sentinel: Option<SentinelRules>,
+    failover: FailoverCommandRules,
+    log_coverage: RoleChangeLogCoverage,
+    /// The bytes that have arrived on each decoded connection, and that the process has not read.
+    unread: BTreeMap<FileId, Vec<u8>>,
+    bus_sockets: BTreeSet<FileId>,
+    link_is_up: bool,
+    last_run: Option<Time>,
+    /// The start of an iteration that the process has not finished.
+    suspended_at: Option<Time>,
+    /// True if a setting that the rules depend on may differ from the scenario's `config`.
+    is_reconfigured: bool,
+    /// The causes that have been reported for this server. Each is reported once in a run.
+    reported: BTreeSet<Cause>,
+}
+
+/// The state of the rules for one run.
+#[derive(Debug, Default)]
+pub(super) struct SafetyRuleMonitor {
+    servers: Vec<WatchedServerState>,
+    /// True if any clock has jumped. Gossip carries wall-clock times from node to node.
+    pub(super) clock_has_jumped: bool,
+    resharded: bool,
+    /// The findings that wait for the end of the warm-up.
+    unreported: Vec<Effect>,
+}
+
+impl SafetyRuleMonitor {
+    pub(super) fn new(plan: &Plan, servers: usize) -> SafetyRuleMonitor {
+        // Rebound does not see the commands of real clients.
+        let has_real_clients = plan.visit.is_some();
+        let server = |index: usize| {
+            let mut settings = plan.real.node_settings.get(index).into_iter().flatten();
+            let mut server = WatchedServerState {
+                is_reconfigured: has_real_clients
+                    || settings.any(|(name, _)| is_assumed_setting(name)),
+                ..WatchedServerState::default()
+            };
+            server.failover.may_be_forced = has_real_clients;
+            server
+        };
+        SafetyRuleMonitor {
+            servers: (0..servers).map(server).collect(),
+            resharded: has_real_clients,
+            ..SafetyRuleMonitor::default()
+        }
+    }
+
+    /// Takes in a command that the operator sends to the server at `index`.
+    pub(super) fn note_command(&mut self, index: usize, words: &[impl AsRef<str>]) {
+        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+        let upper = |at: usize| {
+            words
+                .get(at)
+                .map(|word| word.to_ascii_uppercase())
+                .unwrap_or_default()
+        };
+        let server = &mut self.servers[index];
+        match (&*upper(0), &*upper(1)) {
+            ("CLUSTER", "FAILOVER") => server
+                .cluster
+                .iter_mut()
+                .for_each(|rules| rules.request_failover(&words)),
+            (
+                "CLUSTER",
+                "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MEET" | "SAVECONFIG" | "REPLICATE",
+            ) => {}
+            ("CLUSTER", _) => self.resharded = true,
+            ("DEBUG", _) => (self.resharded, server.is_reconfigured) = (true, true),
+            ("FAILOVER", _) => server.failover.may_be_forced |= has_word(&words, "FORCE"),
+            ("CONFIG", "SET") => {
+                server.is_reconfigured |= words.iter().any(|word| is_assumed_setting(word))
+            }
+            ("SENTINEL", "FAILOVER") => {
+                let coordinated = has_word(&words, "COORDINATED");
+                server
+                    .sentinel
+                    .iter_mut()
+                    .for_each(|rules| rules.request_failover(coordinated));
+            }
+            // These commands change a Sentinel's timers, or pose as one of its peers.
+            ("SENTINEL", "DEBUG" | "IS-MASTER-DOWN-BY-ADDR" | "IS-PRIMARY-DOWN-BY-ADDR")
+            | ("PUBLISH", _) => {
+                server.sentinel = None;
+            }
+            _ => {}
+        }
+    }
+}
+
+impl WatchedServerState {
+    fn read(&mut self, socket: FileId, count: usize) {
+        let Some(unread) = self.unread.get_mut(&socket) else {
+            return;
+        };
+        let count = count.min(unread.len());
+        if let Some(rules) = &mut self.cluster {
+            rules.read(socket, &unread[..count], &mut self.context);
+        } else if let Some(rules) = &mut self.sentinel {
+            rules.read(socket, &unread[..count], &mut self.context);
+        }
+        unread.drain(..count);
+    }
+
+    /// Returns whether a connection that carries `bytes` belongs to the cluster bus.
+    fn is_on_bus(&mut self, socket: FileId, bytes: &[u8]) -> bool {
+        if bytes.starts_with(cluster::SIGNATURE) {
+            self.bus_sockets.insert(socket);
+        }
+        self.bus_sockets.contains(&socket)
+    }
+
+    fn closed(&mut self, socket: FileId) {
+        self.unread.remove(&socket);
+        self.bus_sockets.remove(&socket);
+        self.cluster
+            .iter_mut()
+            .for_each(|rules| rules.closed(socket));
+        self.sentinel
+            .iter_mut()
+            .for_each(|rules| rules.closed(socket));
+    }
+
+    /// Reads the file after a rename. It has its contents of the end of the iteration, so the rules
+    /// can only overestimate what was saved.
+    fn renamed(&mut self) {
+        if (self.cluster.is_some() || self.sentinel.is_some())
+            && let Ok(text) = fs::read_to_string(&self.file)
+        {
+            self.cluster.iter_mut().for_each(|rules| rules.saved(&text));
+            self.sentinel
+                .iter_mut()
+                .for_each(|rules| rules.saved(&text));
+        }
+    }
+
+    fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>, is_read_only: bool) {
+        const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
+        let context = &mut self.context;
+        if let Some(cause) = invariants::broken_invariant(text, !is_read_only) {
+            context.report(cause, format!("logged: {}", truncate(text, 300)));
+        }
+        context.cannot_save |= SAVE_FAILURES.iter().any(|marker| text.contains(marker));
+        context.shutting_down |= text.contains("shutdown") || text.contains("shutting down");
+        self.log_coverage.logged(text, event);
+        if let Some(ParsedServerLogEvent::FailoverRequested(_)) = event {
+            self.failover.restart();
+        }
+        if let Some(rules) = &mut self.cluster {
+            let event = if let Some(ParsedServerLogEvent::Cluster(event)) = event {
+                Some(event)
+            } else {
+                None
+            };
+            rules.logged(text, event, context);
+        } else if let Some(rules) = &mut self.sentinel {
+            rules.logged(text, context);
+        }
+    }
+}
+
+impl RealServerDeployment {
+    /// Starts to watch the process that is about to load its files from `directory`.
+    pub(super) fn watch_boot(&mut self, index: usize, directory: &Path, now: Time) {
+        let server = &self.servers[index];
+        let old = std::mem::take(&mut self.safety.servers[index]);
+        let mut new = WatchedServerState {
+            is_reconfigured: old.is_reconfigured,
+            reported: old.reported,
+            ..WatchedServerState::default()
+        };
+        new.failover.may_be_forced = self.plan.visit.is_some();
+        new.context.now = now + self.origin;
+        // A server that could not save has made promises that it cannot keep.
+        let has_saved = !old.context.cannot_save;
+        match server.party {
+            InstanceId::Node(_) if self.plan.cluster.is_none() => {}
+            InstanceId::Node(_) => {
+                new.file = directory.join("nodes.conf");
+                let promises = old
+                    .cluster
+                    .filter(|_| has_saved)
+                    .map(|rules| rules.promises);
+                new.cluster = ClusterNodeRules::new(
+                    &server.config,
+                    server.binary.build.product != "valkey" || !server.binary.is_at_least(8, 0),
+                    &fs::read_to_string(&new.file).unwrap_or_default(),
+                    promises.unwrap_or_default(),
+                    &mut new.context,
+                );
+            }
+            InstanceId::Sentinel(_) => {
+                new.file = directory.join(CONFIG_FILE);
+                let promises = old
+                    .sentinel
+                    .filter(|_| has_saved)
+                    .map(|rules| rules.promises);
+                let text = fs::read_to_string(&new.file).unwrap_or_default();
+                new.sentinel =
+                    SentinelRules::new(&text, promises.unwrap_or_default(), &mut new.context);
+            }
+        }
+        self.safety.servers[index] = new;
+    }
+
+    /// Returns the index of the server at the other end of a connection, if a server is there.
+    fn peer_of(&self, socket: FileId) -> Option<usize> {
+        self.links.get(&socket)?.peer.map(owner)
+    }
+
+    /// Takes in bytes that have arrived at a server's socket.
+    pub(super) fn watch_arrival(&mut self, socket: FileId, bytes: &[u8]) {
+        let Some(peer) = self.peer_of(socket) else {
+            return;
+        };
+        let watched = &mut self.safety.servers[owner(socket)];
+        if watched.sentinel.is_some() || watched.is_on_bus(socket, bytes) {
+            watched
+                .unread
+                .entry(socket)
+                .or_default()
+                .extend_from_slice(bytes);
+        } else {
+            watched.failover.arrived(peer, bytes);
+        }
+    }
+
+    /// Prepares for the output of a server that runs at `now`.
+    pub(super) fn watch_run(&mut self, index: usize, now: Time) {
+        let now = now + self.origin;
+        let watched = &mut self.safety.servers[index];
+        let context = &mut watched.context;
+        context.now = now;
+        context.resharded = self.safety.resharded;
+        context.untimed |= self.safety.clock_has_jumped
+            || watched.is_reconfigured
+            || watched
+                .suspended_at
+                .is_some_and(|at| now > at + LONGEST_IDLE);
+        if let Some(last) = watched
+            .last_run
+            .replace(now)
+            .filter(|last| now > *last + LONGEST_IDLE)
+        {
+            context.running_since = context.running_since.map(|_| now);
+            watched
+                .sentinel
+                .iter_mut()
+                .for_each(|rules| rules.resume(last, context));
+        }
+        if watched.link_is_up {
+            watched
+                .cluster
+                .iter_mut()
+                .for_each(|rules| rules.note_replication(now));
+        }
+    }
+
+    /// Takes in one thing that a server has done.
+    pub(super) fn watch_output(&mut self, index: usize, output: &KernelOutput) {
+        let (server, watched) = (&self.servers[index], &mut self.safety.servers[index]);
+        if let KernelOutput::Read { socket, count } = output {
+            watched.read(*socket, *count);
+        } else if let KernelOutput::Wrote { socket, bytes, .. } = output {
+            self.watch_write(index, *socket, bytes);
+        } else if let KernelOutput::Connect { socket, to } = output {
+            watched
+                .sentinel
+                .iter_mut()
+                .for_each(|rules| rules.dialed(*socket, *to));
+        } else if let KernelOutput::Closed(socket) = output {
+            watched.closed(*socket);
+        } else if let KernelOutput::Renamed = output {
+            watched.renamed();
+        } else if let KernelOutput::Log(raw) = output
+            && let LogLine {
+                text,
+                is_notice: true,
+                ..
+            } = LogLine::parse(raw)
+            && (server.process.as_ref()).is_some_and(|process| process.crash_report.is_none())
+        {
+            let event = match server.party {
+                InstanceId::Node(node) => log::node_event(&self.plan, node, text),
+                InstanceId::Sentinel(_) => None,
+            };
+            watched.logged(
+                text,
+                event,
+                server.config.replica_read_only && !watched.is_reconfigured,
+            );
+        }
+    }
+
+    fn watch_write(&mut self, index: usize, socket: FileId, bytes: &[u8]) {
+        let Some(peer) = self.peer_of(socket) else {
+            return;
+        };
+        let watched = &mut self.safety.servers[index];
+        let is_on_bus = watched.is_on_bus(socket, bytes);
+        let context = &mut watched.context;
+        match (&mut watched.sentinel, &mut watched.cluster) {
+            (Some(rules), _) => rules.wrote(socket, bytes, context),
+            (_, Some(rules)) if is_on_bus => rules.wrote(socket, bytes, context),
+            (_, Some(rules)) if failover::acknowledged_offset(bytes).is_some() => {
+                rules.note_replication(context.now);
+            }
+            (_, Some(_)) => {}
+            (None, None) => watched
+                .failover
+                .wrote(peer, &self.servers[peer].name, bytes, context),
+        }
+    }
+
+    /// Takes in a status of a node.
+    pub(super) fn watch_status(&mut self, node: NodeId, status: &NodeStatus) {
+        let watched = &mut self.safety.servers[usize::from(node.0)];
+        let context = &mut watched.context;
+        if status.loading {
+            context.running_since = None;
+            return;
+        }
+        context.running_since.get_or_insert(context.now);
+        watched.link_is_up = status.belief.link == LinkState::Up;
+        watched.failover.status(status, context);
+        if let Some(change) = watched.log_coverage.status(node, status) {
+            self.warn_of_unlogged(usize::from(node.0), change);
+        }
+    }
+
+    /// Judges a client's write that a node has acknowledged. `beliefs` are those around the turn.
+    pub(super) fn watch_acknowledgement(&mut self, node: NodeId, beliefs: [ReplicationStatus; 2]) {
+        let index = usize::from(node.0);
+        let (server, watched) = (&self.servers[index], &mut self.safety.servers[index]);
+        if let Some(rules) = &mut watched.cluster {
+            rules.judge_write(&mut watched.context);
+        }
+        // `processCommand` (9.1.2, server.c) refuses the write.
+        if beliefs.iter().all(|belief| belief.link == LinkState::Up)
+            && server.config.replica_read_only
+            && !watched.is_reconfigured
+            && (server.process.as_ref())
+                .is_some_and(|process| !process.status_is_stale && process.observer.is_idle())
+        {
+            let text = "acknowledged a write as a read-only replica.".to_owned();
+            watched.context.report(Cause::WriteAtReplica, text);
+        }
+    }
+
+    /// Ends a run of the server at `index`, which may have stopped within an iteration.
+    pub(super) fn watch_pause(&mut self, index: usize) {
+        let process = self.servers[index].process.as_ref();
+        let watched = &mut self.safety.servers[index];
+        let context = &mut watched.context;
+        if !process.is_some_and(|process| process.machine.is_polling()) {
+            watched.suspended_at.get_or_insert(context.now);
+            return;
+        }
+        watched.suspended_at = None;
+        if let Some(rules) = &mut watched.cluster {
+            rules.end_iteration(context);
+        } else if let Some(rules) = watched.sentinel.as_mut().filter(|rules| !rules.is_lost) {
+            rules.end_iteration(context);
+            if let Some(change) = watched.log_coverage.saved_primary(rules.saved_primary()) {
+                self.warn_of_unlogged(index, change);
+            }
+        }
+    }
+
+    /// Reports the violations of the server at `index`.
+    pub(super) fn report_violations(&mut self, index: usize, context: &mut Context<'_>) {
+        let watched = &mut self.safety.servers[index];
+        if watched.sentinel.take_if(|rules| rules.is_lost).is_some() {
+            watched.context.violations.clear();
+        }
+        for (cause, text) in watched.context.violations.drain(..) {
+            if watched.reported.insert(cause) {
+                let when = if self.in_run {
+                    ""
+                } else {
+                    "Before the scenario's start, "
+                };
+                let (name, text) = (
+                    &self.servers[index].name,
+                    addresses::with_names(&self.plan, &text),
+                );
+                let finding = Effect::Violation(cause, format!("{when}{name} {text}"));
+                self.safety.unreported.push(finding);
+            }
+        }
+        if self.in_run {
+            context.effects.append(&mut self.safety.unreported);
+        }
+    }
+
+    fn warn_of_unlogged(&self, index: usize, change: &str) {
+        let server = &self.servers[index];
+        self.binaries.warn_once(&format!(
+            "the server {} ({}) {change} without a log line that Rebound recognizes. Checks that \
+             read elections and failovers from the log may miss findings. Restore the message's \
+             wording, and keep loglevel at notice or more verbose.",
+            server.name,
+            server.binary.given.display()
+        ));
+    }
+}

@@ -1,0 +1,187 @@
+//! The safety rules of a Sentinel, judged from its connections, its configuration file and the
+//! events in its log. The events are those that Sentinel documents for Pub/Sub.
+//!
+//! Each decision is compared with what that Sentinel had read before it. Section names refer to
+//! Valkey's "High availability with Valkey Sentinel".
+
+mod config_file;
+mod configuration;
+mod election;
+mod links;
+mod replicas;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddrV4;
+
+use rebound_engine::Time;
+
+use self::config_file::{SavedSentinelState, address};
+use self::configuration::ConfigurationState;
+use self::election::LeaderElectionState;
+use self::links::{SentinelLinkDecoder, SentinelLinkMessage};
+use self::replicas::MonitoredInstanceState;
+use super::context::RuleContext;
+use crate::kernel::FileId;
+
+/// The promises that a Sentinel has made to its peers. They outlast its process.
+#[derive(Debug, Default)]
+pub(super) struct SentinelPromises {
+    /// The leader that it has voted for in each epoch.
+    votes: BTreeMap<u64, String>,
+    /// The highest epoch of a vote that was in the file when it was sent.
+    saved_vote: u64,
+}
+
+/// The rules' state for one process of a Sentinel.
+#[derive(Debug)]
+pub(super) struct SentinelRules {
+    /// The file at the end of the last iteration.
+    view: SavedSentinelState,
+    /// The file now.
+    saved: SavedSentinelState,
+    pub(super) promises: SentinelPromises,
+    links: BTreeMap<FileId, SentinelLinkDecoder>,
+    instances: MonitoredInstanceState,
+    election: LeaderElectionState,
+    configuration: ConfigurationState,
+    /// True if the rules have lost track of the Sentinel, and judge nothing more.
+    pub(super) is_lost: bool,
+}
+
+impl SentinelRules {
+    /// Starts to judge a process that loads `file`, if that monitors one primary.
+    pub(super) fn new(
+        file: &str,
+        promises: SentinelPromises,
+        context: &mut RuleContext,
+    ) -> Option<SentinelRules> {
+        let saved = SavedSentinelState::parse(file)?;
+        let rules = SentinelRules {
+            view: saved.clone(),
+            promises,
+            links: BTreeMap::new(),
+            instances: MonitoredInstanceState::default(),
+            election: LeaderElectionState::new(saved.current_epoch),
+            configuration: ConfigurationState::default(),
+            is_lost: false,
+            saved,
+        };
+        rules.judge_loaded_file(context);
+        Some(rules)
+    }
+
+    /// Returns the address of the primary in the file.
+    pub(super) fn saved_primary(&self) -> SocketAddrV4 {
+        self.saved.primary
+    }
+
+    pub(super) fn dialed(&mut self, socket: FileId, to: SocketAddrV4) {
+        self.links.insert(socket, SentinelLinkDecoder::dialing(to));
+    }
+
+    pub(super) fn closed(&mut self, socket: FileId) {
+        self.links.remove(&socket);
+    }
+
+    fn decode(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        written: bool,
+    ) -> (Option<SocketAddrV4>, Vec<SentinelLinkMessage>) {
+        let link = self.links.entry(socket).or_default();
+        let messages = link.decode(bytes, written);
+        self.is_lost |= messages.is_err();
+        (link.dialed, messages.unwrap_or_default())
+    }
+
+    /// Takes in bytes that the Sentinel has read from another server.
+    pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+        let (dialed, messages) = self.decode(socket, bytes, false);
+        for message in messages {
+            match (message, dialed) {
+                (SentinelLinkMessage::Hello(hello), _) => self.read_hello(&hello, context),
+                (SentinelLinkMessage::Question(candidate, epoch), _) => {
+                    self.election.read_question(candidate, epoch);
+                }
+                (SentinelLinkMessage::Answer { down, vote }, Some(peer)) => {
+                    self.election.read_answer(peer, down, vote);
+                }
+                (SentinelLinkMessage::Info(text), Some(node)) => {
+                    self.instances.read_info(node, &text, context.now);
+                }
+                (SentinelLinkMessage::Pong, Some(node)) => {
+                    self.instances.read_pong(node, context.now)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes in bytes that the Sentinel has written to another server.
+    pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+        let (dialed, messages) = self.decode(socket, bytes, true);
+        for message in messages {
+            match (message, dialed) {
+                (SentinelLinkMessage::Hello(hello), _) => self.judge_hello(&hello, context),
+                (SentinelLinkMessage::Answer { down, vote }, _) => {
+                    self.judge_answer(down, vote, context)
+                }
+                (SentinelLinkMessage::Promotion, Some(node)) => {
+                    self.judge_promotion_command(node, context)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes in the file after the Sentinel has replaced it.
+    pub(super) fn saved(&mut self, file: &str) {
+        match SavedSentinelState::parse(file) {
+            Some(saved) => self.saved = saved,
+            None => self.is_lost = true,
+        }
+    }
+
+    /// Takes in a `SENTINEL FAILOVER` that the operator sends.
+    pub(super) fn request_failover(&mut self, coordinated: bool) {
+        self.election.request_failover(coordinated);
+    }
+
+    /// Notes that the process has not run between `since` and now.
+    pub(super) fn resume(&mut self, since: Time, context: &RuleContext) {
+        self.election.resume(since, context);
+    }
+
+    /// Takes in a log line.
+    pub(super) fn logged(&mut self, text: &str, context: &mut RuleContext) {
+        let words: Vec<&str> = text.split(' ').collect();
+        self.judge_election_event(&words, context);
+        match words[..] {
+            ["+switch-master", _, _, _, ip, port] => {
+                self.judge_switch(address(ip, port), context);
+                self.reset();
+            }
+            ["+reset-master", ..] => self.reset(),
+            ["-monitor", ..] => self.is_lost = true,
+            [event, kind, _, ip, port, ..] => {
+                if let Some(node) = address(ip, port) {
+                    self.judge_instance_event(event, kind, node, context);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Forgets what `sentinelResetPrimary` (9.1.2, sentinel.c:1528) forgets.
+    fn reset(&mut self) {
+        self.instances.reset();
+        self.election.reset();
+    }
+
+    /// Judges what has changed in the file, once the Sentinel waits for events again.
+    pub(super) fn end_iteration(&mut self, context: &mut RuleContext) {
+        self.judge_saved_state(context);
+        self.election.end_iteration();
+    }
+}
