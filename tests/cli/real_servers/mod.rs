@@ -9,6 +9,7 @@ mod coverage;
 mod library;
 mod misbehaving;
 mod runs;
+mod safety;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -179,7 +179,7 @@ pub enum Cause {
     DoubleVote,
     /// A vote was sent that was not on disk.
     UnsavedVote,
-    /// A cluster node's vote left with other output of its connection, ahead of the save.
+    /// A cluster node's vote left together with other bus traffic, ahead of the save.
     VoteOvertakesSave,
     /// A vote answered a request of an older epoch.
     StaleVote,

@@ -40,7 +40,7 @@ impl RoleChangeLogCoverage {
             "A failover occurred in shard",
         ];
         const DEMOTIONS: [&str; 2] = ["Connecting to MASTER", "Connecting to PRIMARY"];
-        const SWITCHES: [&str; 2] = ["+switch-master ", "+promoted-slave "];
+        const SWITCHES: [&str; 3] = ["+switch-master ", "+reset-master ", "+promoted-slave "];
         let has = |markers: &[&str]| markers.iter().any(|marker| text.contains(marker));
         let won = matches!(
             event,

@@ -10,6 +10,8 @@ mod failover;
 mod invariants;
 mod log_coverage;
 mod sentinel;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -60,6 +62,8 @@ struct WatchedServerState {
     context: RuleContext,
     /// `nodes.conf` or the Sentinel's configuration file.
     file: PathBuf,
+    /// The file's last contents, if the server overwrites it in place, as Redis does before 7.2.
+    polled_text: Option<String>,
     cluster: Option<ClusterNodeRules>,
     sentinel: Option<SentinelRules>,
     failover: FailoverCommandRules,
@@ -197,6 +201,29 @@ impl WatchedServerState {
         }
     }
 
+    /// Reads a file that changes without a rename.
+    fn poll_file(&mut self) {
+        if let (Some(known), Some(rules)) = (&mut self.polled_text, &mut self.cluster)
+            && let Ok(text) = fs::read_to_string(&self.file)
+            && text != *known
+        {
+            rules.saved(&text);
+            *known = text;
+        }
+    }
+
+    /// Judges a write, given the node's replication link before and after the turn.
+    fn acknowledged(&mut self, links: [LinkState; 2], is_read_only: bool) {
+        if let Some(rules) = &mut self.cluster {
+            rules.judge_write(&mut self.context);
+        }
+        // `processCommand` (9.1.2, server.c) refuses the write.
+        if links == [LinkState::Up; 2] && is_read_only && !self.is_reconfigured {
+            let text = "acknowledged a write as a read-only replica.".to_owned();
+            self.context.report(Cause::WriteAtReplica, text);
+        }
+    }
+
     fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>, is_read_only: bool) {
         const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
         let context = &mut self.context;
@@ -240,6 +267,7 @@ impl RealServerDeployment {
             InstanceId::Node(_) if self.plan.cluster.is_none() => {}
             InstanceId::Node(_) => {
                 new.file = directory.join("nodes.conf");
+                new.polled_text = (!server.binary.is_at_least(7, 2)).then(String::new);
                 let promises = old
                     .cluster
                     .filter(|_| has_saved)
@@ -292,6 +320,7 @@ impl RealServerDeployment {
     pub(super) fn watch_run(&mut self, index: usize, now: Time) {
         let now = now + self.origin;
         let watched = &mut self.safety.servers[index];
+        watched.poll_file();
         let context = &mut watched.context;
         context.now = now;
         context.resharded = self.safety.resharded;
@@ -395,19 +424,11 @@ impl RealServerDeployment {
     pub(super) fn watch_acknowledgement(&mut self, node: NodeId, beliefs: [ReplicationStatus; 2]) {
         let index = usize::from(node.0);
         let (server, watched) = (&self.servers[index], &mut self.safety.servers[index]);
-        if let Some(rules) = &mut watched.cluster {
-            rules.judge_write(&mut watched.context);
-        }
-        // `processCommand` (9.1.2, server.c) refuses the write.
-        if beliefs.iter().all(|belief| belief.link == LinkState::Up)
-            && server.config.replica_read_only
-            && !watched.is_reconfigured
-            && (server.process.as_ref())
-                .is_some_and(|process| !process.status_is_stale && process.observer.is_idle())
-        {
-            let text = "acknowledged a write as a read-only replica.".to_owned();
-            watched.context.report(Cause::WriteAtReplica, text);
-        }
+        // A node whose status is overdue may have been promoted.
+        let is_current = (server.process.as_ref())
+            .is_some_and(|process| !process.status_is_stale && process.observer.is_idle());
+        let links = beliefs.map(|belief| belief.link);
+        watched.acknowledged(links, server.config.replica_read_only && is_current);
     }
 
     /// Ends a run of the server at `index`, which may have stopped within an iteration.

@@ -9,6 +9,8 @@ mod candidate;
 mod epochs;
 mod failures;
 mod nodes_conf;
+#[cfg(test)]
+mod tests;
 mod voter;
 mod writes;
 
@@ -69,6 +71,8 @@ pub(super) struct ClusterNodeRules {
     started: Time,
     /// The number of event-loop iterations that have ended.
     iteration: u64,
+    /// The iteration in which the node last read from the bus.
+    read_in: Option<u64>,
     /// The file at the end of the last iteration.
     view: Arc<SavedClusterView>,
     /// The file now.
@@ -100,6 +104,7 @@ impl ClusterNodeRules {
             empty_primaries_report,
             started: context.now,
             iteration: 0,
+            read_in: None,
             saved: Arc::clone(&view),
             promises,
             connections: BTreeMap::new(),
@@ -120,6 +125,7 @@ impl ClusterNodeRules {
     pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.input.push(bytes);
+        self.read_in = Some(self.iteration);
         while let Some(message) = connection.input.next_message() {
             if let Some(message) = message {
                 connection.peer = Some(message.sender);
@@ -164,10 +170,11 @@ impl ClusterNodeRules {
         connection.output.push(bytes);
         while let Some(message) = connection.output.next_message() {
             // A message normally waits for the next iteration, and so for the save in `beforeSleep`.
-            // It leaves at once if its connection has just been made or has other output
+            // It leaves at once if its connection has just been made, has failed or has other output
             // (`clusterWriteHandler`, 9.1.2, cluster_legacy.c:4512).
             let last = connection.written_in.replace(self.iteration);
-            let may_overtake_save = last.is_none_or(|last| last == self.iteration);
+            let may_overtake_save = last.is_none_or(|last| last == self.iteration)
+                || self.read_in == Some(self.iteration);
             let Some(message) = message else { continue };
             if !may_overtake_save {
                 self.judge_announced_epoch(&message, context);
@@ -204,6 +211,11 @@ impl ClusterNodeRules {
         context: &mut RuleContext,
     ) {
         self.candidate.logged(text, event);
+        // A link can come up and go down again between two statuses.
+        if text.starts_with("Successful partial resync") || text.ends_with("Finished with success")
+        {
+            self.note_replication(context.now);
+        }
         if let Some(ClusterEvent::ElectionPlanned { rank, .. }) = event {
             self.judge_rank(text, rank, context);
         }

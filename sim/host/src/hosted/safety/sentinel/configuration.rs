@@ -40,7 +40,9 @@ impl SentinelRules {
             .copied()
             .unwrap_or(0);
         let own = own.max(self.saved.config_epoch);
+        // Until its own failover ends, it compares announcements with the old primary.
         if hello.config_epoch > own
+            && state.promoted.is_none()
             && !context.cannot_save
             && state.outdated_in.insert(state.iteration)
             && state.outdated_in.len() > IGNORED_ANNOUNCEMENTS

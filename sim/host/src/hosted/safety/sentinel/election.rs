@@ -29,7 +29,9 @@ pub(super) struct LeaderElectionState {
     /// The end of the last stop that was long enough for TILT.
     resumed_at: Option<Time>,
     /// True if `SENTINEL FAILOVER` has been sent or accepted, and no replica has been selected since.
-    pub(super) is_requested: bool,
+    is_requested: bool,
+    /// True if a request may have begun an SDOWN, which Valkey 9.1 does without an event.
+    pub(super) has_silent_sdown: bool,
     /// True if the operator's last request had `COORDINATED`, which needs an election.
     is_coordinated: bool,
     /// True if a request without an election may be under way.
@@ -55,6 +57,7 @@ impl LeaderElectionState {
     pub(super) fn request_failover(&mut self, coordinated: bool) {
         (self.is_requested, self.is_coordinated) = (true, coordinated);
         self.is_forced |= !coordinated;
+        self.has_silent_sdown = true;
     }
 
     pub(super) fn resume(&mut self, since: Time, context: &RuleContext) {
@@ -84,10 +87,11 @@ impl LeaderElectionState {
 
     pub(super) fn reset(&mut self) {
         (self.sdown_since, self.odown, self.deferred_at) = (None, false, None);
+        self.has_silent_sdown = false;
     }
 
     fn may_report_down(&self) -> bool {
-        (self.sdown_since.is_some() || self.is_requested) && !self.in_tilt
+        (self.sdown_since.is_some() || self.has_silent_sdown) && !self.in_tilt
     }
 
     pub(super) fn end_iteration(&mut self) {
@@ -160,7 +164,9 @@ impl SentinelRules {
             ["+tilt", ..] => election.in_tilt = true,
             ["-tilt", ..] => election.in_tilt = false,
             ["+sdown", "master", ..] => election.sdown_since = Some(context.now),
-            ["-sdown", "master", ..] => election.sdown_since = None,
+            ["-sdown", "master", ..] => {
+                (election.sdown_since, election.has_silent_sdown) = (None, false)
+            }
             ["-odown", ..] => election.odown = false,
             ["+odown", ..] => self.judge_odown(context),
             ["+try-failover", ..] => self.judge_attempt(context),
@@ -224,7 +230,7 @@ impl SentinelRules {
         let election = &mut self.election;
         election.odown = true;
         let (reports, quorum) = (election.down_reports.len() + 1, self.saved.quorum);
-        if election.sdown_since.is_none() && !election.is_requested {
+        if election.sdown_since.is_none() && !election.has_silent_sdown {
             let text = "marked the primary as ODOWN without considering it down itself.";
             context.report(Cause::OdownWithoutQuorum, text.to_owned());
         } else if reports < quorum && !context.cannot_save {

@@ -9,6 +9,8 @@ mod configuration;
 mod election;
 mod links;
 mod replicas;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;

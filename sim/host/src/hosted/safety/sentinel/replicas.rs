@@ -176,8 +176,7 @@ impl SentinelRules {
         let allowed = self.saved.down_after.times(10)
             + outage.map_or(Duration::ZERO, |since| context.elapsed(since))
             + Duration::secs(1);
-        // A requested failover begins an outage without an event.
-        let knows_outage = !self.election.is_requested && !context.untimed;
+        let knows_outage = !self.election.has_silent_sdown && !context.untimed;
         if info.priority == 0 {
             Some("its priority was 0".to_owned())
         } else if self.instances.down.contains(&node) {

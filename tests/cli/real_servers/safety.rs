@@ -1,0 +1,103 @@
+//! The `unsafe-election` and `broken-invariant` checks, and the warning about unrecognized logs.
+
+use serde_json::{Value, json};
+
+use super::{Workspace, findings, server, servers};
+
+fn write_scenario(workspace: &Workspace, until: &str, mut scenario: Value) {
+    scenario["name"] = json!("s");
+    scenario["config"]["repl-diskless-sync-delay"] = json!("0s");
+    scenario["phases"] = json!({"faults_until": until, "load_until": until});
+    workspace.write("s.json", &scenario.to_string());
+}
+
+fn cluster(timeout: &str, timeline: &Value) -> Value {
+    json!({
+        "cluster": {},
+        "config": {"cluster-node-timeout": timeout},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+        "timeline": timeline,
+    })
+}
+
+fn pair(timeline: &Value) -> Value {
+    json!({"nodes": [{"name": "a"}, {"name": "a2", "replica_of": "a"}], "timeline": timeline})
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_elections_of_released_servers_are_safe() {
+    let failovers = json!([
+        {"at": "100ms", "do": {"command": {"node": "a2", "run": ["CLUSTER FAILOVER"]}}},
+        {"at": "2500ms", "do": {"crash": {"node": "a2"}}},
+    ]);
+    let mut sentinels = pair(&json!([{"at": "100ms", "do": {"crash": {"node": "a"}}}]));
+    sentinels["sentinel"] = json!({"down_after": "1100ms", "failover_timeout": "2s"});
+    let workspace = Workspace::new();
+    for (scenario, election) in [
+        (cluster("1s", &failovers), "Failover election won"),
+        (sentinels, "+switch-master"),
+    ] {
+        write_scenario(&workspace, "9s", scenario);
+        for server in servers() {
+            let output = workspace.run("run s.json --format json --logs logs", &server);
+            let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+            let found = findings(&report);
+            assert!(
+                !found.contains(&"unsafe-election") && !found.contains(&"broken-invariant"),
+                "{report}"
+            );
+            assert!(
+                !String::from_utf8_lossy(&output.stderr).contains("recognizes"),
+                "{output:?}"
+            );
+            let logs = workspace.path().join("logs/s-seed-0");
+            let mut logs = logs
+                .read_dir()
+                .unwrap()
+                .map(|log| std::fs::read_to_string(log.unwrap().path()).unwrap());
+            assert!(
+                logs.any(|log| log.contains(election)),
+                "{server:?} logged no {election}"
+            );
+            std::fs::remove_dir_all(workspace.path().join("logs")).unwrap();
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_starting_primary_with_a_short_timeout_marks_a_failure_alone() {
+    let timeline = json!([
+        {"at": "100ms", "do": {"crash": {"node": "b", "restart_after": "100ms"}}},
+        {"at": "100ms", "do": {"cut": {"from": "b", "to": "a", "lasts": "3s"}}},
+    ]);
+    let workspace = Workspace::new();
+    for (timeout, is_flagged) in [("1s", true), ("2500ms", false)] {
+        write_scenario(&workspace, "4s", cluster(timeout, &timeline));
+        let report = workspace.json("run s.json", &server("9.1.0"));
+        assert_eq!(
+            report.to_string().contains("fail-mark-at-startup"),
+            is_flagged,
+            "{report}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_replica_that_cannot_apply_a_command_logs_a_broken_invariant() {
+    let workspace = Workspace::new();
+    for (database, is_flagged) in [("1", false), ("9", true)] {
+        let send = json!({"node": "a", "run": [["SELECT", database], ["SET", "k", "v"]]});
+        let mut scenario = pair(&json!([{"at": "100ms", "do": {"send": send}}]));
+        scenario["nodes"][1]["server_config"] = json!({"databases": "2"});
+        write_scenario(&workspace, "1s", scenario);
+        let report = workspace.json("run s.json", &server("9.1.0"));
+        assert_eq!(
+            findings(&report).contains(&"broken-invariant"),
+            is_flagged,
+            "{report}"
+        );
+    }
+}
