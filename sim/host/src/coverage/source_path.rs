@@ -41,15 +41,22 @@ impl SourcePath {
         path
     }
 
-    /// Returns the index of the best match. Among equals, the file nearest to the root wins, so
-    /// `src/dict.c` does not mean the file of that name below `deps`.
-    pub(super) fn find_in(&self, sources: &[String]) -> Option<usize> {
+    /// Returns the index of the best match.
+    ///
+    /// Among equally long matches, Valkey's own `src/dict.c` wins over the one below `deps`. Then a
+    /// path with code wins, because link-time optimization can list a file under two roots.
+    pub(super) fn find_in(
+        &self,
+        sources: &[String],
+        has_code: impl Fn(usize) -> bool,
+    ) -> Option<usize> {
         let candidates = sources.iter().enumerate().filter_map(|(index, source)| {
             let common = common_suffix(&self.text, source);
             let depth = components_from_end(source).count();
             // `-fdebug-prefix-map` can leave fewer directories than the diff has.
             let is_match = common >= self.significant.min(depth).max(1);
-            is_match.then_some((Reverse(common), depth, index))
+            let is_vendored = components_from_end(source).any(|part| part == "deps");
+            is_match.then(|| (Reverse(common), is_vendored, !has_code(index), depth, index))
         });
         candidates.min().map(|(.., index)| index)
     }
@@ -78,7 +85,14 @@ mod tests {
             ("a/src/ict.c", "b/src/ict.c", None),
         ] {
             let path = SourcePath::of_diff(Some(old), new);
-            assert_eq!(path.find_in(&sources), expected, "{new}");
+            assert_eq!(path.find_in(&sources, |_| true), expected, "{new}");
         }
+    }
+
+    #[test]
+    fn of_two_roots_the_one_with_code_matches() {
+        let sources = ["/v/src/a.c", "/v/deps/src/a.c", "/x/y/build/src/a.c"].map(str::to_owned);
+        let found = SourcePath::suffix("src/a.c").find_in(&sources, |index| index > 0);
+        assert_eq!(found, Some(2));
     }
 }

@@ -38,7 +38,8 @@ struct WatchedFile {
 impl WatchedFile {
     /// Selects every line with code.
     fn whole(path: &SourcePath, table: &LineTable) -> WatchedFile {
-        let source = path.find_in(&table.files);
+        let has_code = |file| table.rows.iter().any(|row| row.file == file);
+        let source = path.find_in(&table.files, has_code);
         let rows = table.rows.iter().filter(|row| Some(row.file) == source);
         let lines: BTreeSet<u32> = rows.map(|row| row.line).collect();
         WatchedFile {
