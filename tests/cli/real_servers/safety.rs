@@ -40,7 +40,7 @@ fn the_elections_of_released_servers_are_safe() {
     ] {
         write_scenario(&workspace, "9s", scenario);
         for server in servers() {
-            let output = workspace.run("run s.json --format json --logs logs", &server);
+            let output = workspace.run("run s.json --seed 0 --format json --logs logs", &server);
             let report: Value = serde_json::from_slice(&output.stdout).unwrap();
             let found = findings(&report);
             assert!(
@@ -71,6 +71,7 @@ fn a_starting_primary_with_a_short_timeout_marks_a_failure_alone() {
     let timeline = json!([
         {"at": "100ms", "do": {"crash": {"node": "b", "restart_after": "100ms"}}},
         {"at": "100ms", "do": {"cut": {"from": "b", "to": "a", "lasts": "3s"}}},
+        {"at": "100ms", "do": {"cut": {"from": "a", "to": "b", "lasts": "3s"}}},
     ]);
     let workspace = Workspace::new();
     for (timeout, is_flagged) in [("1s", true), ("2500ms", false)] {
@@ -98,6 +99,41 @@ fn a_replica_that_cannot_apply_a_command_logs_a_broken_invariant() {
             findings(&report).contains(&"broken-invariant"),
             is_flagged,
             "{report}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_reworded_promotion_is_warned_of_once() {
+    let (workspace, original) = (Workspace::new(), server("9.1.0"));
+    // The copy finds its libraries in `../lib`, as the original does.
+    let reworded = workspace.path().join("bin/valkey-server");
+    std::fs::create_dir(workspace.path().join("bin")).unwrap();
+    let libraries = original.parent().unwrap().join("../lib");
+    std::os::unix::fs::symlink(libraries, workspace.path().join("lib")).unwrap();
+    let mut bytes = std::fs::read(&original).unwrap();
+    let message = b"MODE enabled (user request";
+    let at = bytes
+        .windows(message.len())
+        .position(|text| text == message);
+    bytes[at.unwrap()..][..4].copy_from_slice(b"ROLE");
+    std::fs::copy(&original, &reworded).unwrap();
+    std::fs::write(&reworded, bytes).unwrap();
+
+    let promote = json!({"command": {"node": "a2", "run": ["REPLICAOF NO ONE"]}});
+    write_scenario(
+        &workspace,
+        "1s",
+        pair(&json!([{"at": "100ms", "do": promote}])),
+    );
+    for (server, expected) in [(original, 0), (reworded, 1)] {
+        let output = workspace.run("sweep s.json --seeds 2", &server);
+        let warnings = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(
+            warnings.matches("recognizes").count(),
+            expected,
+            "{output:?}"
         );
     }
 }

@@ -482,7 +482,7 @@ impl RealServerDeployment {
         self.binaries.warn_once(&format!(
             "the server {} ({}) {change} without a log line that Rebound recognizes. Checks that \
              read elections and failovers from the log may miss findings. Restore the message's \
-             wording, and keep loglevel at notice or more verbose.",
+             wording.",
             server.name,
             server.binary.given.display()
         ));
