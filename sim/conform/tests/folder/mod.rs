@@ -1,4 +1,4 @@
-//! Complete recordings of clusters and Sentinels: those of Valkey 9.1.2 in `tests/folder/9.1.2`, or
+//! Complete recordings of clusters and Sentinels: those in `tests/folder`, by version, or
 //! those in the directory that `REBOUND_RECORDINGS` names.
 
 use std::fs::File;
