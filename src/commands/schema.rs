@@ -7,7 +7,7 @@ use rebound_batch::swarm::FaultSearchReport;
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
-use rebound_sim::results::{RecordedRandomChoices, RunReport, ScenarioTestReport};
+use rebound_sim::results::{RecordedRandomChoices, RunReport};
 use rebound_view::{RunStateReport, StoryLine};
 use schemars::schema_for;
 
@@ -21,6 +21,7 @@ use crate::commands::serve::ServeReport;
 use crate::commands::sweep::TimedSweepReport;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
+use crate::render::report::CheckReport;
 
 /// Arguments of `rebound schema`.
 #[derive(Args)]
@@ -93,7 +94,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Compare => out.json(&schema_for!(CompareReport)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
         SchemaName::State => out.json(&schema_for!(RunStateReport)),
-        SchemaName::Check => out.json(&schema_for!(ScenarioTestReport)),
+        SchemaName::Check => out.json(&schema_for!(CheckReport)),
         SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
         SchemaName::Conform => out.json(&schema_for!(ConformReport)),
         SchemaName::ConformList => out.json(&schema_for!(LiveSupportList)),

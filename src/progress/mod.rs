@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use indicatif::ProgressBar;
+use rebound_batch::check::SkippedFile;
 use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_until_failure};
@@ -114,7 +115,7 @@ pub fn check(
     servers: Option<&'static Behaviour>,
     overrides: &[ScenarioOverride],
     out: &Output,
-) -> Result<RegressionCheckResults, RegressionCheckError> {
+) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
     let show = |bar: &ProgressBar, progress: &RegressionCheckProgress| {
         bar.set_length(progress.of as u64);
@@ -125,7 +126,7 @@ pub fn check(
         (0, progress.judged as u64)
     };
     let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
-    rebound_batch::check::check_with_overrides(options, servers, overrides, &mut observer)
+    rebound_batch::check::check_and_list_skipped(options, servers, overrides, &mut observer)
 }
 
 /// Drives a progress bar, and clears it on drop.

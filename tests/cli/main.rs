@@ -31,6 +31,7 @@ mod reports;
 mod serve;
 mod shards;
 mod since;
+mod skipped;
 mod spellings;
 mod states;
 mod stories;

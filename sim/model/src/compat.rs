@@ -50,4 +50,5 @@ pub mod world {
 
 pub mod root {
     pub use crate::ScenarioRunner as Runner;
+    pub use {rebound_engine as engine, rebound_net as net};
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::check::{
-    RegressionCheckError, RegressionTask, RegressionTaskKind, RegressionTaskResult,
+    RegressionCheckError, RegressionTask, RegressionTaskKind, RegressionTaskResult, SkippedFile,
 };
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
@@ -34,6 +34,18 @@ pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
 /// Adds a case for each item.
 pub fn add(ci_report: &mut CiReport, items: &[(RegressionTask, RegressionTaskResult)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
+    ci_report.cases.extend(cases);
+}
+
+/// Adds a case for each file of which nothing was checked.
+pub fn add_skipped(ci_report: &mut CiReport, files: &[SkippedFile]) {
+    let cases = files.iter().map(|skipped| {
+        let place = SourceLocation::of(&skipped.file);
+        CiCase {
+            status: CiCaseStatus::Skipped,
+            ..CiCase::broken(CiAssertionKind::Expectation, place, skipped.reason.clone())
+        }
+    });
     ci_report.cases.extend(cases);
 }
 

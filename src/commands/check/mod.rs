@@ -15,7 +15,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::render::report::{ReportDocument, page};
+use crate::render::report::{CheckReport, ReportDocument, page};
 use crate::render::text::format::check_totals;
 
 /// Arguments of `rebound check`.
@@ -70,7 +70,7 @@ fn check_and_print(
         bless: arguments.bless,
     };
     let (servers, overrides) = arguments.servers.single_with(&arguments.overrides)?;
-    let checks = match progress::check(&options, servers, &overrides, out) {
+    let (checks, skipped) = match progress::check(&options, servers, &overrides, out) {
         Ok(checks) => checks,
         Err(error) => {
             cases::add_broken(ci_report, &error);
@@ -87,14 +87,21 @@ fn check_and_print(
         ));
     }
     cases::add(ci_report, &checks.items);
-    let report = checks.report;
+    cases::add_skipped(ci_report, &skipped);
+    let report = CheckReport::new(checks.report, skipped);
     ci_report.heading = check_totals(&report.totals);
     let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {
         let folder = arguments.scenarios.display();
-        let message = format!("nothing to check: no scenario in {folder} has an expectation");
+        let which = if report.skipped.is_empty() {
+            ""
+        } else {
+            " that applies"
+        };
+        let message =
+            format!("nothing to check: no scenario in {folder} has an expectation{which}");
         let nothing = Failure::new(Exit::NothingRan, message);
         print_message(&nothing.message);
         ci_report.record_failure(&nothing);

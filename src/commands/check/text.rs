@@ -1,15 +1,21 @@
 //! The text output of `rebound check`.
 
+use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
-use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestReport};
+use rebound_batch::check::SkippedFile;
+use rebound_sim::results::{CheckOutcome, ScenarioTestKind};
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
+use crate::render::report::CheckReport;
 use crate::render::text::format::check_totals;
 
-/// Lists the items that did not pass, then the totals. With `passed`, it lists all items.
-pub fn text(out: &Output, report: &ScenarioTestReport, passed: bool) -> String {
+/// Lists the skipped files, the items that did not pass, and the totals. With `passed`, it lists all items.
+pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     let mut text = String::new();
+    if !out.quiet() {
+        text.push_str(&skipped(out, &report.skipped));
+    }
     for item in &report.items {
         let (style, word) = match item.outcome {
             CheckOutcome::Passed if out.quiet() || !passed => continue,
@@ -38,6 +44,9 @@ pub fn text(out: &Output, report: &ScenarioTestReport, passed: bool) -> String {
                 "         found   {}\n         replay  {replay}\n",
                 item.found
             ));
+            if let (ScenarioTestKind::Expectation, Some(reason)) = (item.kind, &item.note) {
+                text.push_str(&format!("         reason  {}\n", escape(reason)));
+            }
         }
     }
     if report.totals.not_judged > 0 && !out.quiet() {
@@ -48,5 +57,18 @@ pub fn text(out: &Output, report: &ScenarioTestReport, passed: bool) -> String {
     }
     text.push_str(&check_totals(&report.totals));
     text.push('\n');
+    text
+}
+
+/// Lists each reason once, followed by its files.
+fn skipped(out: &Output, files: &[SkippedFile]) -> String {
+    let mut text = String::new();
+    for reason in files.iter().map(|it| &it.reason).unique() {
+        let word = out.paint(Style::Warning, "skipped");
+        text.push_str(&format!("{word}  {}\n", escape(reason)));
+        for skipped in files.iter().filter(|it| it.reason == *reason) {
+            text.push_str(&format!("         {}\n", escape(&skipped.file)));
+        }
+    }
     text
 }

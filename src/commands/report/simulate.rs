@@ -12,6 +12,7 @@ use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
+use crate::render::report::CheckReport;
 use crate::render::report::ReportDocument;
 use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
 
@@ -128,9 +129,9 @@ pub fn check(
     };
     let target = &arguments.behaviour;
     let (servers, overrides) = target.servers.single_with(&target.overrides)?;
-    let checks =
+    let (checks, skipped) =
         progress::check(&options, servers, &overrides, out).map_err(|error| error.error)?;
-    let report = checks.report;
+    let report = CheckReport::new(checks.report, skipped);
     if report.items.is_empty() {
         let message = format!(
             "nothing to check or to index: {shown} has no pages, and no scenario with an expectation"

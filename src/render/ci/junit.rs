@@ -54,7 +54,7 @@ fn is_gitlab() -> bool {
 fn status(case: &CiCase) -> TestCaseStatus {
     let kind = match case.status {
         CiCaseStatus::Passed => return TestCaseStatus::success(),
-        CiCaseStatus::NotJudged => {
+        CiCaseStatus::NotJudged | CiCaseStatus::Skipped => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(case.message());
             return status;

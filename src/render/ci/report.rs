@@ -35,6 +35,11 @@ pub struct CiReport {
 }
 
 impl CiReport {
+    /// Returns the cases of the files that were skipped.
+    pub fn skipped(&self) -> impl Iterator<Item = &CiCase> {
+        (self.cases.iter()).filter(|case| case.status == CiCaseStatus::Skipped)
+    }
+
     /// The most problems that are explained individually.
     pub const MAX_EXPLAINED: usize = 50;
 
@@ -163,6 +168,8 @@ pub enum CiCaseStatus {
     /// Too few seeds were run to judge it.
     #[strum(serialize = "not judged")]
     NotJudged,
+    /// Nothing in the file applies to the servers that were checked.
+    Skipped,
 }
 
 impl From<Verdict> for CiCaseStatus {
@@ -234,7 +241,7 @@ impl CiCase {
     /// checks already report it.
     fn rule(&self) -> Option<CiRule> {
         match (self.status, self.subject) {
-            (CiCaseStatus::Passed | CiCaseStatus::NotJudged, _)
+            (CiCaseStatus::Passed | CiCaseStatus::NotJudged | CiCaseStatus::Skipped, _)
             | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiAssertionKind::Verdict) => None,
             (_, CiAssertionKind::Check(check)) => Some(CiRule::Check(check)),
             (_, CiAssertionKind::File) => Some(CiRule::File),

@@ -91,6 +91,15 @@ struct SarifResult {
 pub fn log(ci_report: &CiReport) -> SarifLog {
     let results = (ci_report.problems()).map(|(rule, case)| result(rule, case));
     let broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
+    let mut invocation = json!({ "executionSuccessful": !ci_report.cases.iter().any(broken) });
+    let skipped = ci_report.skipped().map(|case| {
+        let text = format!("skipped {}: {}", case.context(), case.message());
+        json!({ "level": "note", "message": { "text": text } })
+    });
+    let notifications: Vec<Value> = skipped.collect();
+    if !notifications.is_empty() {
+        invocation["toolExecutionNotifications"] = notifications.into();
+    }
     // Resolved findings go into a property. As results with `baselineState: absent`, they would be
     // alerts in consumers that ignore that field.
     let resolved: Vec<String> = ci_report
@@ -114,7 +123,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
                 },
             },
             automation_details: json!({ "id": format!("{}/", escape(&ci_report.series)) }),
-            invocations: json!([{ "executionSuccessful": !ci_report.cases.iter().any(broken) }]),
+            invocations: json!([invocation]),
             column_kind: "unicodeCodePoints",
             results: results.collect(),
             properties,

@@ -19,6 +19,7 @@ pub fn render(ci_report: &CiReport) -> String {
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
     text.push_str(&totals(ci_report));
+    text.push_str(&skipped(ci_report));
     text.push('\n');
     text
 }
@@ -75,16 +76,31 @@ fn problem(case: &CiCase) -> String {
     text
 }
 
+/// Returns a collapsed table of the skipped files and their reasons.
+fn skipped(ci_report: &CiReport) -> String {
+    let row = |case: &CiCase| vec![escape(&case.scenario), escape(&case.found)];
+    let rows: Vec<Vec<String>> = ci_report.skipped().map(row).collect();
+    if rows.is_empty() {
+        return String::new();
+    }
+    format!(
+        "\n<details><summary>{} skipped</summary>\n\n{}\n</details>\n",
+        count(rows.len() as u64, "file"),
+        table(&["file", "reason"], &rows)
+    )
+}
+
 /// Returns a collapsed table that counts each scenario's cases by status.
 fn totals(ci_report: &CiReport) -> String {
     let scenarios = ci_report.by_scenario();
     if scenarios.is_empty() {
         return String::new();
     }
-    // The last column appears only if it has something to count.
+    // The last two columns appear only if they have something to count.
     let has = |status| ci_report.cases.iter().any(|case| case.status == status);
     let mut statuses = CiCaseStatus::VARIANTS.to_vec();
-    statuses.retain(|status| *status != CiCaseStatus::NotJudged || has(*status));
+    let optional = [CiCaseStatus::NotJudged, CiCaseStatus::Skipped];
+    statuses.retain(|status| !optional.contains(status) || has(*status));
     let row = |(name, cases): &(&str, Vec<&CiCase>)| {
         let with = |status| cases.iter().filter(|case| case.status == status).count();
         let counts = statuses.iter().map(|status| grouped(with(*status) as u64));

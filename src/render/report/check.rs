@@ -1,16 +1,49 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
+use rebound_batch::check::SkippedFile;
 use rebound_sim::results::{
-    CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, Verdict,
+    CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
+    Verdict,
 };
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{count, grouped};
 
-pub fn page(report: &ScenarioTestReport) -> String {
+/// The result of `rebound check --format json`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckReport {
+    /// Always `rebound.check/1`.
+    pub schema: String,
+    /// The model's version.
+    pub model: String,
+    /// Regression seeds first, then the scenarios' expectations, each in the files' order.
+    pub items: Vec<ScenarioTestResult>,
+    /// The files of which nothing was checked. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<SkippedFile>,
+    /// The number of items with each outcome.
+    pub totals: ScenarioTestTotals,
+}
+
+impl CheckReport {
+    pub fn new(report: ScenarioTestReport, skipped: Vec<SkippedFile>) -> CheckReport {
+        CheckReport {
+            schema: report.schema,
+            model: report.model,
+            items: report.items,
+            skipped,
+            totals: report.totals,
+        }
+    }
+}
+
+pub fn page(report: &CheckReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
     let subtitle = markup!(
@@ -36,12 +69,13 @@ pub fn page(report: &ScenarioTestReport) -> String {
         matrix(report),
         filter(report),
         items(report),
+        skipped(&report.skipped),
     ];
     assets::page("Check", body, None)
 }
 
 /// Returns the overall result as a verdict, which selects the colour, and as text.
-pub fn verdict(report: &ScenarioTestReport) -> (Verdict, &'static str) {
+pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
     let totals = &report.totals;
     if report.items.is_empty() {
         (Verdict::Inconclusive, "nothing was checked")
@@ -60,7 +94,7 @@ pub fn verdict(report: &ScenarioTestReport) -> (Verdict, &'static str) {
 type NumberedCheckItem<'a> = (usize, &'a ScenarioTestResult);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
-fn matrix(report: &ScenarioTestReport) -> Markup {
+fn matrix(report: &CheckReport) -> Markup {
     let behaviours = report.items.iter().map(|item| &*item.behaviour).unique();
     let scenarios = report.items.iter().map(|item| &*item.scenario).unique();
     let (behaviours, scenarios): (Vec<_>, Vec<_>) = (behaviours.collect(), scenarios.collect());
@@ -120,7 +154,7 @@ const fn rank(outcome: CheckOutcome) -> u8 {
 }
 
 /// Renders the filter bar. It stays hidden until `filter.js` activates it.
-fn filter(report: &ScenarioTestReport) -> Markup {
+fn filter(report: &CheckReport) -> Markup {
     let totals = &report.totals;
     let button = |value, label, count: u64, pressed| {
         markup!(
@@ -148,11 +182,21 @@ fn filter(report: &ScenarioTestReport) -> Markup {
     )
 }
 
-fn items(report: &ScenarioTestReport) -> Markup {
+fn items(report: &CheckReport) -> Markup {
     // The sort is stable, so items with the same outcome keep their order.
     let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| rank(item.outcome));
     let items: Markup = items.map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
+}
+
+fn skipped(files: &[SkippedFile]) -> Markup {
+    if files.is_empty() {
+        return Markup::default();
+    }
+    let entry =
+        |it: &SkippedFile| markup!("<li><strong>{}</strong>: {}</li>\n", it.file, it.reason);
+    let entries: Markup = files.iter().map(entry).collect();
+    markup!("<h2>Skipped</h2>\n<ul>\n{}</ul>\n", entries)
 }
 
 fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {

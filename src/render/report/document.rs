@@ -4,6 +4,7 @@ use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
+use super::CheckReport;
 use super::run::{RunPageData, SideBySideRuns};
 
 /// A result that can be rendered as a page.
@@ -13,7 +14,7 @@ pub enum ReportDocument {
     SideBySide(Box<SideBySideRuns>),
     Sweep(Box<SweepReport>),
     Compare(Box<CompareReport>),
-    Check(Box<ScenarioTestReport>),
+    Check(Box<CheckReport>),
 }
 
 impl ReportDocument {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{RunReport, ScenarioTestReport, SweepReport, Verdict};
+use rebound_sim::results::{RunReport, SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::document::ReportDocument;
@@ -145,7 +145,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
     }
 }
 
-fn of_check(kind: String, report: &ScenarioTestReport) -> ReportIndexColumns {
+fn of_check(kind: String, report: &check::CheckReport) -> ReportIndexColumns {
     let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
     ReportIndexColumns {
         kind,

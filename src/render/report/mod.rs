@@ -19,6 +19,7 @@ use rebound_view::TimeWindow;
 use crate::exit::Failure;
 use crate::render::html;
 use crate::render::text::format::model_notice;
+pub use check::CheckReport;
 pub use document::{ReportDocument, ReportPageKind};
 use metadata::ReportIndexColumns;
 

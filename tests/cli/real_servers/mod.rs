@@ -6,6 +6,7 @@
 
 mod conform;
 mod coverage;
+mod expectations;
 mod library;
 mod misbehaving;
 mod runs;

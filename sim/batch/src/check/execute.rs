@@ -132,7 +132,7 @@ impl RegressionTask {
             outcome,
             expected: tally.expected(),
             found: tally.found(),
-            note: None,
+            note: self.server_expectation().map(|entry| entry.reason.clone()),
             replay: self.replay(outcome, culprit.or(Some(0))),
         };
         Ok(RegressionTaskResult {

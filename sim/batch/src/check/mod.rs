@@ -5,6 +5,7 @@ mod execute;
 mod expectation;
 mod file;
 mod location;
+mod selection;
 mod tasks;
 
 use std::path::{Path, PathBuf};
@@ -25,6 +26,7 @@ pub use execute::RegressionTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for};
 pub use file::RegressionFile;
 pub use location::FileLocation;
+pub use selection::SkippedFile;
 pub use tasks::{
     InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
     scenario_files,
@@ -119,9 +121,10 @@ pub fn check(
 
 /// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
 ///
-/// Real servers get the expectations that name the modelled version nearest to theirs, and those
-/// that name no behaviour. With servers or overrides, regression entries are left out, because
-/// they pin runs of the model on unchanged scenarios.
+/// Real servers get a scenario's first expectation that names their release. Without one, they get
+/// those that name the modelled version nearest to theirs, and those that name no behaviour. With
+/// servers or overrides, regression entries are left out, because they pin runs of the model on
+/// unchanged scenarios.
 ///
 /// # Errors
 /// As [`check`], and if an override does not fit a scenario.
@@ -131,6 +134,19 @@ pub fn check_with_overrides(
     overrides: &[ScenarioOverride],
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<RegressionCheckResults, RegressionCheckError> {
+    check_and_list_skipped(options, servers, overrides, observer).map(|(results, _)| results)
+}
+
+/// Like [`check_with_overrides`], and also returns the files of which nothing was checked.
+///
+/// # Errors
+/// As [`check_with_overrides`].
+pub fn check_and_list_skipped(
+    options: &RegressionCheckOptions,
+    servers: Option<&'static Behaviour>,
+    overrides: &[ScenarioOverride],
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
     let file = regression_file(&options.folder);
     let has_regressions = servers.is_none() && overrides.is_empty();
     let entries = if has_regressions {
@@ -139,8 +155,11 @@ pub fn check_with_overrides(
         Vec::new()
     };
     let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
-    let mut items = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
-    items.retain_mut(|item| item.retarget(servers));
+    let tasks = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
+    let (mut items, mut skipped) = selection::select(&tasks, servers);
+    if !has_regressions && file.exists() {
+        skipped.push(SkippedFile::regressions(&file));
+    }
     for item in items.iter_mut().filter(|_| !overrides.is_empty()) {
         item.plan = item.plan.with_overrides(overrides)?.into();
     }
@@ -160,7 +179,7 @@ pub fn check_with_overrides(
         Vec::new()
     };
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
-    Ok(RegressionCheckResults {
+    let results = RegressionCheckResults {
         report: ScenarioTestReport {
             schema: ScenarioTestReport::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
@@ -169,7 +188,8 @@ pub fn check_with_overrides(
         },
         items: items.into_iter().zip(judged).collect(),
         blessed,
-    })
+    };
+    Ok((results, skipped))
 }
 
 /// Judges items in parallel; the results are in the items' order. The first items belong to

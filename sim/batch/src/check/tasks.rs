@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use rebound_sim::results::RegressionSeed;
 use rebound_sim::scenario::{
-    Plan, SCENARIO_EXTENSIONS, behaviour_named, is_unrelated_yaml, load, load_with_all_errors,
-    quoted, read_text,
+    Plan, SCENARIO_EXTENSIONS, ServerExpectation, behaviour_named, is_unrelated_yaml, load,
+    load_with_all_errors, quoted, read_text,
 };
 use rebound_sim::valkey::Behaviour;
 
@@ -29,16 +29,12 @@ pub struct RegressionTask {
 }
 
 impl RegressionTask {
-    /// Makes the item run on `servers`, if there are real ones. Returns whether it applies at all.
-    pub(super) fn retarget(&mut self, servers: Option<&'static Behaviour>) -> bool {
-        let (Some(servers), RegressionTaskKind::Expectation(index, _)) = (servers, &self.what)
-        else {
-            return self.plan.needs_real_servers().is_none();
+    /// Returns the real servers that the task's expectation names, if it names any.
+    pub(super) fn server_expectation(&self) -> Option<&ServerExpectation> {
+        let RegressionTaskKind::Expectation(index, _) = self.what else {
+            return None;
         };
-        let for_any = self.plan.written["expect"][*index]["behaviours"].is_null();
-        let applies = for_any || self.behaviour.name == servers.name_in_scenarios();
-        self.behaviour = servers;
-        applies
+        (self.plan.real.expectations.iter()).find(|entry| entry.index == index)
     }
 }
 
@@ -121,7 +117,7 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     Ok(found)
 }
 
-/// Returns all tasks of a folder. Each expectation runs the seeds `0..seeds`.
+/// Returns all tasks of a folder, including those for real servers. Each expectation runs the seeds `0..seeds`.
 ///
 /// # Errors
 /// With every problem in the files.
@@ -221,17 +217,15 @@ fn expectation_tasks(
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {
         let location = FileLocation::inside(path, json.as_deref(), &format!("expect[{number}]"));
-        items.extend(
-            expectation
-                .behaviours
-                .iter()
-                .map(|behaviour| RegressionTask {
-                    plan: Arc::clone(&plan),
-                    behaviour,
-                    what: RegressionTaskKind::Expectation(number, seeds),
-                    location: location.clone(),
-                }),
-        );
+        // An expectation of real servers has no behaviour until the servers are known.
+        let placeholder = expectation.behaviours.is_empty().then_some(&plan.behaviour);
+        let behaviours = expectation.behaviours.iter().chain(placeholder);
+        items.extend(behaviours.map(|behaviour| RegressionTask {
+            plan: Arc::clone(&plan),
+            behaviour,
+            what: RegressionTaskKind::Expectation(number, seeds),
+            location: location.clone(),
+        }));
     }
     items
 }

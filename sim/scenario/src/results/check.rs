@@ -8,7 +8,7 @@ use super::run::{RunReport, Verdict};
 
 /// The report of all checks: `rebound check --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+// Unknown fields are allowed, because `rebound check` also prints what it skipped.
 #[serde(rename = "CheckReport")]
 pub struct ScenarioTestReport {
     /// Always `rebound.check/1`.
@@ -45,7 +45,7 @@ pub struct ScenarioTestResult {
     pub expected: String,
     /// The actual result, as text.
     pub found: String,
-    /// The note of a regression seed. Missing if it has none.
+    /// The note of a regression seed, or the reason of an expectation of real servers. Missing if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
     /// The command that reproduces a difference.

@@ -688,8 +688,16 @@ pub enum TieBreakSpec {
 pub struct ExpectationSpec {
     /// The behaviours it applies to. Default: the scenario's.
     pub behaviours: Option<Vec<BehaviourName>>,
-    /// The expected share of flagged runs.
-    pub verdict: ExpectedVerdict,
+    /// The real servers it applies to, in place of all other expectations: a product such as
+    /// `valkey`, a version such as `redis-7.0`, or a range such as `valkey-9.0 to 9.1.2`.
+    pub servers: Option<Vec<String>>,
+    /// Why these `servers` have an expectation of their own.
+    pub reason: Option<String>,
+    /// Leaves the scenario out on these `servers`, because it needs something that they lack.
+    #[serde(default)]
+    pub skip: bool,
+    /// The expected share of flagged runs. Required unless `skip` is set.
+    pub verdict: Option<ExpectedVerdict>,
     /// Checks that have a finding in every flagged run.
     #[serde(default)]
     pub findings: Vec<CheckId>,

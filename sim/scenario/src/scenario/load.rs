@@ -201,6 +201,7 @@ const LISTS: &[&str] = &[
     "nodes",
     "paths",
     "run",
+    "servers",
     "slots",
     "start",
     "timeline",

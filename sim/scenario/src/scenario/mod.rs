@@ -26,6 +26,7 @@ mod replay_command;
 pub mod request;
 mod resolve;
 mod schema;
+mod server_expectation;
 mod shards;
 mod string_or_object;
 mod syntax;
@@ -60,6 +61,7 @@ pub use rebound_server::text::{
 pub use replay_command::{replay_command, scenario_arguments};
 pub use resolve::{MAX_NODES, server_config_refusal};
 pub use schema::schema;
+pub use server_expectation::ServerExpectation;
 pub use syntax::{
     SCENARIO_EXTENSIONS, decode_text, is_unrelated_yaml, position_of, resembles_scenario,
 };

@@ -1,6 +1,6 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
-use super::{Plan, StepTiming, TimelineAction, TimelineStep, Trigger};
+use super::{Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::NodeId;
 
@@ -19,6 +19,8 @@ pub struct RealServerPlan {
     pub conditions: Vec<(InstanceId, RealServerTrigger)>,
     /// The commands that [`TimelineAction::Send`] refers to.
     pub commands: Vec<RawCommand>,
+    /// The expectations that name real servers, in the order of the file.
+    pub expectations: Vec<ServerExpectation>,
 }
 
 /// A command that goes to a real server uninterpreted.

@@ -4,6 +4,8 @@ use super::{FieldError, Result, check, names};
 use crate::scenario::check_config::AllChecksConfig;
 use crate::scenario::format::ExpectationSpec;
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
+use crate::scenario::quoted;
+use crate::scenario::server_expectation::{ReleaseRange, ServerExpectation};
 use rebound_server::valkey::Behaviour;
 
 pub(crate) fn expectations(
@@ -24,10 +26,11 @@ pub(crate) fn expectations(
                 "{least} exceeds max_chain ({max}): no sweep can satisfy both"
             );
         }
-        check_verdict(&path, expected.verdict)?;
+        let verdict = verdict(&path, expected)?;
+        check_verdict(&path, verdict)?;
         expectations.push(Expectation {
             behaviours,
-            verdict: expected.verdict,
+            verdict,
             findings: expected.findings.clone(),
             never: expected.never.clone(),
             max_chain: expected.max_chain,
@@ -37,12 +40,93 @@ pub(crate) fn expectations(
     Ok(expectations)
 }
 
+/// Returns the entries that name real servers.
+pub(crate) fn server_expectations(written: &[ExpectationSpec]) -> Result<Vec<ServerExpectation>> {
+    let mut expectations = Vec::new();
+    for (index, expected) in written.iter().enumerate() {
+        let path = format!("expect[{index}]");
+        let Some(servers) = &expected.servers else {
+            if expected.reason.is_some() || expected.skip {
+                bail!(
+                    path,
+                    "\"reason\" and \"skip\" are about real servers: add \"servers\""
+                );
+            }
+            continue;
+        };
+        if expected.behaviours.is_some() {
+            bail!(
+                path,
+                "both \"behaviours\" and \"servers\": write an entry for each"
+            );
+        }
+        let Some(reason) = expected.reason.clone().filter(|it| !it.trim().is_empty()) else {
+            bail!(
+                path,
+                "no \"reason\": say why these servers have an expectation of their own"
+            );
+        };
+        if servers.is_empty() {
+            bail!(
+                format!("{path}.servers"),
+                "an empty list: expected at least one server"
+            );
+        }
+        let range = |(number, text): (usize, &String)| {
+            ReleaseRange::parse(text).ok_or_else(|| {
+                let problem = format!(
+                    "found {}, expected \"valkey\" or \"redis\", a version such as \"redis-7.0\", \
+                     or an ascending range such as \"valkey-9.0 to 9.1.2\"",
+                    quoted(text)
+                );
+                FieldError::new(format!("{path}.servers[{number}]"), problem)
+            })
+        };
+        expectations.push(ServerExpectation {
+            index,
+            reason,
+            skip: expected.skip,
+            releases: servers
+                .iter()
+                .enumerate()
+                .map(range)
+                .collect::<Result<_>>()?,
+        });
+    }
+    Ok(expectations)
+}
+
+fn verdict(path: &str, expected: &ExpectationSpec) -> Result<ExpectedVerdict> {
+    let has_conditions = !expected.findings.is_empty()
+        || !expected.never.is_empty()
+        || expected.max_chain.or(expected.min_max_chain).is_some();
+    match (expected.verdict, expected.skip) {
+        (Some(verdict), false) => Ok(verdict),
+        (None, false) => bail!(
+            path,
+            "no \"verdict\": expected \"clean\", \"flagged\" or a share"
+        ),
+        // The entry keeps its place in the list, and no run is judged by it.
+        (None, true) if !has_conditions => Ok(ExpectedVerdict::Share {
+            least: 0,
+            most: 1000,
+        }),
+        (_, true) => bail!(
+            path,
+            "\"skip\" leaves no run to judge: keep only \"servers\" and \"reason\" with it"
+        ),
+    }
+}
+
 fn behaviours(
     path: &str,
     expected: &ExpectationSpec,
     default: &'static Behaviour,
     earlier: &[Expectation],
 ) -> Result<Vec<&'static Behaviour>> {
+    if expected.servers.is_some() {
+        return Ok(Vec::new());
+    }
     let Some(written) = &expected.behaviours else {
         if earlier.iter().any(|e| e.behaviours.contains(&default)) {
             return Err(twice(format!("{path}.behaviours"), default));
@@ -81,7 +165,7 @@ fn check_findings(path: &str, expected: &ExpectationSpec, checks: &AllChecksConf
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();
-        if expected.verdict == ExpectedVerdict::Clean {
+        if expected.verdict == Some(ExpectedVerdict::Clean) {
             bail!(at, "\"{name}\" in a clean run: a clean run has no findings");
         }
         if expected.never.contains(check) {

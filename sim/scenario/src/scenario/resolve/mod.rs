@@ -100,6 +100,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         "checks.thundering-herd.within",
         scenario.checks.thundering_herd.within,
     )?;
+    let server_expectations = expect::server_expectations(&scenario.expect)?;
     let expect = expect::expectations(&scenario.expect, behaviour, &scenario.checks)?;
     let mut plan = Plan {
         name: scenario.name.clone(),
@@ -132,6 +133,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         real,
         zones: names.zones,
     };
+    plan.real.expectations = server_expectations;
     zones::check_action_count(plan.actions())?;
     apply_budget(&mut plan, &scenario.budget)?;
     check_memory(&plan)?;

@@ -1,0 +1,79 @@
+//! Expectations that name real servers, and the files that `rebound check` skips.
+
+use serde_json::{Value, json};
+
+use crate::commands::assert_valid;
+use crate::program::Lab;
+
+const REASON: &str = "all expectations are about real servers; pass --server PATH";
+
+fn write_scenario(lab: &Lab, name: &str, expect: Value) {
+    let scenario = json!({
+        "name": name,
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "phases": {"faults_until": "100ms", "load_until": "100ms"},
+        "expect": expect,
+    });
+    lab.write(&format!("scenarios/{name}.json"), &scenario.to_string());
+}
+
+#[test]
+fn the_model_ignores_expectations_of_servers_and_every_format_names_what_was_skipped() {
+    let lab = Lab::empty();
+    let real = json!({"servers": ["valkey"], "reason": "a defect", "verdict": "flagged"});
+    write_scenario(&lab, "real", json!([real]));
+    let nothing = lab.run(&["check"]);
+    assert_eq!(nothing.code, 4, "{}", nothing.stderr);
+    let listed = format!("skipped  {REASON}\n         scenarios/real.json\n");
+    assert!(nothing.stdout.contains(&listed), "{}", nothing.stdout);
+
+    write_scenario(&lab, "both", json!([real, {"verdict": "clean"}]));
+    let line = "check --junit out.xml --sarif out.sarif --summary out.md --html out.html";
+    let (code, report) = lab.json(&line.split(' ').collect::<Vec<_>>());
+    assert_eq!((code, &report["totals"]["passed"]), (0, &json!(1)));
+    let skipped = json!([{"file": "scenarios/real.json", "reason": REASON}]);
+    assert_eq!(report["skipped"], skipped);
+    assert_valid(&lab, "check", &report);
+    lab.write("check.json", &report.to_string());
+    assert_eq!(
+        lab.run(&["report", "check.json", "--out", "again.html"])
+            .code,
+        0
+    );
+    for file in ["out.xml", "out.sarif", "out.md", "out.html", "again.html"] {
+        let text = lab.read(file);
+        assert!(
+            text.contains("expectations are about real servers"),
+            "{file}: {text}"
+        );
+    }
+    assert!(lab.read("out.xml").contains("<skipped "));
+    // A program that reads the report into the released type keeps working.
+    serde_json::from_value::<rebound_sim::results::ScenarioTestReport>(report).expect("a report");
+}
+
+#[test]
+fn a_wrong_expectation_of_servers_is_named() {
+    let lab = Lab::empty();
+    let valid = json!({"servers": ["valkey"], "reason": "a defect", "verdict": "clean"});
+    for (field, value, message) in [
+        (
+            "servers",
+            json!(["9.1"]),
+            "expect[0].servers[0]: found \"9.1\"",
+        ),
+        ("servers", json!([]), "at least one server"),
+        ("servers", Value::Null, "add \"servers\""),
+        ("reason", Value::Null, "no \"reason\""),
+        ("verdict", Value::Null, "no \"verdict\""),
+        ("behaviours", json!(["9.1"]), "write an entry for each"),
+        ("skip", json!(true), "no run to judge"),
+    ] {
+        let mut entry = valid.clone();
+        entry[field] = value;
+        write_scenario(&lab, "wrong", json!([entry]));
+        let ended = lab.run(&["check"]);
+        assert_eq!(ended.code, 2, "{entry}");
+        assert!(ended.stderr.contains(message), "{}", ended.stderr);
+    }
+}
