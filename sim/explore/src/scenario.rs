@@ -206,6 +206,7 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
         | TimelineAction::Zone(..)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
+        | TimelineAction::Exercise(_)
         | TimelineAction::Sentinel(..)
         | TimelineAction::Paths(..)
         | TimelineAction::Reset(_)

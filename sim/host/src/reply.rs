@@ -186,6 +186,13 @@ pub fn field(fields: &[Resp], name: &str) -> Option<String> {
     pair[1].text()
 }
 
+/// Returns the array that follows `name` in a flat list of names and values.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) fn field_items<'a>(fields: &'a [Resp], name: &str) -> Option<&'a [Resp]> {
+    let mut pairs = fields.chunks_exact(2);
+    pairs.find(|pair| pair[0].text().as_deref() == Some(name))?[1].items()
+}
+
 /// Parses a Sentinel's reply: the primary's address, its state, or an event.
 fn parse_sentinel(
     items: &[Resp],

@@ -6,12 +6,17 @@ use redis_protocol::resp2::types::OwnedFrame;
 
 /// Encodes a command.
 pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
+    encode_bytes(words.iter().map(|word| word.as_ref().as_bytes()))
+}
+
+/// Encodes a command whose arguments need not be text.
+pub(crate) fn encode_bytes<'a>(words: impl ExactSizeIterator<Item = &'a [u8]>) -> Vec<u8> {
     const TYPICAL_BYTES: usize = 64;
     let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
     push_header(&mut bytes, b'*', words.len());
-    for word in words.iter().map(AsRef::as_ref) {
+    for word in words {
         push_header(&mut bytes, b'$', word.len());
-        bytes.extend_from_slice(word.as_bytes());
+        bytes.extend_from_slice(word);
         bytes.extend_from_slice(b"\r\n");
     }
     bytes

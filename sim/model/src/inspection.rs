@@ -4,14 +4,15 @@
 //! facts, so one check judges both.
 
 use rebound_engine::Time;
-use rebound_server::valkey::{CommandKind, NodeId, SlotRange};
+use rebound_server::valkey::{CommandKind, NodeId, SlotRange, WriteId};
 
 /// The facts that were collected about one node.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct InspectedNodeState {
     /// Its data at the end, if it is a replica with its primary's replication ID, and either has
-    /// the same offset or has not applied all that it received.
+    /// the same offset or has not applied all that it received. For a real server that differed
+    /// from its primary earlier, it is the first such comparison.
     pub data: Option<ReplicaDataDiff>,
     /// Its view of the cluster at the end, if it is running.
     pub slots: Option<NodeSlotMapView>,
@@ -19,6 +20,31 @@ pub struct InspectedNodeState {
     pub waits: Vec<WaitReply>,
     /// Its replies to raw commands, in order.
     pub replies: Vec<RawCommandReply>,
+    /// The writes of `exercise` that it has acknowledged.
+    pub writes: Vec<OpaqueWrite>,
+}
+
+/// Commands that the model does not know, identified by their place in the replication stream.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OpaqueWrite {
+    /// The time of the acknowledgement.
+    pub at: Time,
+    /// The ID under which the nodes' final data record the commands.
+    pub id: WriteId,
+    /// The commands and their place, as a noun phrase.
+    pub description: String,
+}
+
+impl OpaqueWrite {
+    /// Creates a write.
+    pub fn new(at: Time, id: WriteId, description: String) -> OpaqueWrite {
+        OpaqueWrite {
+            at,
+            id,
+            description,
+        }
+    }
 }
 
 /// The comparison of a replica's keys with those of its primary.
@@ -34,6 +60,8 @@ pub struct ReplicaDataDiff {
     /// If the replica is behind and not paused: a time by which the stream beyond `offset` had
     /// reached it. `None` if the primary is at `offset` too.
     pub unapplied_since: Option<Time>,
+    /// The time of the comparison, if it was before the end of the run.
+    pub at: Option<Time>,
 }
 
 impl ReplicaDataDiff {
@@ -44,6 +72,7 @@ impl ReplicaDataDiff {
             offset,
             differences,
             unapplied_since: None,
+            at: None,
         }
     }
 }
@@ -52,12 +81,15 @@ impl ReplicaDataDiff {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct KeyDifference {
-    /// The key, as a finding names it.
+    /// The key, as a finding names it after the word "key". If `is_key` is false, this is a whole
+    /// noun phrase.
     pub key: String,
     /// A short description of the primary's value, or `None` if it lacks the key.
     pub at_primary: Option<String>,
     /// The same for the replica.
     pub at_replica: Option<String>,
+    /// `false` if the difference is in something else than a key, such as a function library.
+    pub is_key: bool,
 }
 
 impl KeyDifference {
@@ -67,6 +99,7 @@ impl KeyDifference {
             key,
             at_primary,
             at_replica,
+            is_key: true,
         }
     }
 }
@@ -102,6 +135,9 @@ pub struct WaitReply {
     /// The nodes that were not running or did not have the value. It includes the node itself if
     /// the value had been replaced.
     pub lacking: Vec<NodeId>,
+    /// For a write of `exercise`: the name of the waiting command, and the replication offset at
+    /// which the write ends. A node then lacks the write if its offset is lower, and `key` is empty.
+    pub by_offset: Option<(String, u64)>,
 }
 
 impl WaitReply {
@@ -113,6 +149,7 @@ impl WaitReply {
             key,
             written_at,
             lacking: Vec::new(),
+            by_offset: None,
         }
     }
 }

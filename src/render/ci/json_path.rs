@@ -81,6 +81,7 @@ fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
         | TimelineAction::Point(..)
         | TimelineAction::Sentinel(..)
         | TimelineAction::Send(..)
+        | TimelineAction::Exercise(_)
         | TimelineAction::JumpClock(..) => None,
     }
 }

@@ -108,6 +108,7 @@ impl CiRule {
                     "The nodes of a cluster disagreed on a slot's owner, or did not report it."
                 }
                 CheckId::MissingRedirect => "A cluster replica answered READONLY instead of MOVED.",
+                CheckId::StillBlocked => "A client stayed blocked at a node that had lost its key.",
                 CheckId::BudgetExceeded => "A run was stopped before its end.",
             },
             CiRule::Regression => "A regression seed does not give its recorded result.",

@@ -66,6 +66,7 @@ fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
         TimelineAction::Zone(_, parts) => return action_kinds(&parts[0]),
         TimelineAction::JumpClock(..) => "a clock jump",
         TimelineAction::Send(..) => "a raw command",
+        TimelineAction::Exercise(_) => "exercise",
         TimelineAction::Terminate(..) => "terminate",
         TimelineAction::Point(..)
         | TimelineAction::Restart(_)

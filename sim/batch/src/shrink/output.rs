@@ -105,6 +105,15 @@ pub(crate) fn describe_step(item: &Value) -> String {
             let node = field("node").unwrap_or_default();
             format!("the operator runs {} on {node}", commands.join(", "))
         }
+        ("exercise", _) => {
+            let families = fields.get("families").and_then(Value::as_array);
+            let names: Vec<String> = families.into_iter().flatten().map(text).collect();
+            if names.is_empty() {
+                "commands of all families start".to_owned()
+            } else {
+                format!("commands of these families start: {}", names.join(", "))
+            }
+        }
         ("terminate", _) => format!("{} receives SIGTERM", field("node").unwrap_or_default()),
         (kind, _) => {
             let subject = match (field("from"), field("to")) {

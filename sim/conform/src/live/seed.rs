@@ -80,6 +80,7 @@ fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
         | TimelineAction::Crash(_, None)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
+        | TimelineAction::Exercise(_)
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait

@@ -192,6 +192,7 @@ impl LiveTimelineExecutor {
             | TimelineAction::Slow(..)
             | TimelineAction::HostDown(..)
             | TimelineAction::Send(..)
+            | TimelineAction::Exercise(_)
             | TimelineAction::JumpClock(..) => {
                 context.fail("the timeline has a step that cannot run on real servers".to_owned());
             }

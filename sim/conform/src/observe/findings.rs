@@ -49,6 +49,7 @@ pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
         CheckId::MissingRedirect => Err("needs the node and the keys of each refused command"),
         CheckId::UnsafeElection => Err("needs the bytes that each server reads and writes"),
         CheckId::BrokenInvariant => Err("the model has no log to compare with"),
+        CheckId::StillBlocked => Err("needs the action exercise, which runs only in virtual time"),
         CheckId::ServerCrash => Err("the model has no crashes to compare with"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
-use crate::resp::{RespDecoder, encode};
+use crate::resp::{RespDecoder, encode, encode_bytes};
 
 /// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
 pub(super) struct AdminConnection<T> {
@@ -50,6 +50,18 @@ impl<T> AdminConnection<T> {
     pub(super) fn send(&mut self, words: &[impl AsRef<str>], purpose: T) {
         self.unsent.extend(encode(words));
         self.awaited.push_back(Some(purpose));
+    }
+
+    /// Like [`send`](Self::send), for arguments that need not be text.
+    pub(super) fn send_bytes(&mut self, words: &[Vec<u8>], purpose: T) {
+        self.unsent
+            .extend(encode_bytes(words.iter().map(Vec::as_slice)));
+        self.awaited.push_back(Some(purpose));
+    }
+
+    /// Returns whether the connection is a monitor, which cannot read keys.
+    pub(super) fn is_exempt_from_pauses(&self) -> bool {
+        self.monitors == Some(true)
     }
 
     /// Queues a command to which the server does not reply.

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, RandomChooser, Time};
@@ -13,6 +13,7 @@ use rebound_sim::real::{RealServerProcesses, ServerBuild, ServerError, ServerLau
 use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
 
+use super::command_table::ServerCommandTable;
 use super::deployment::RealServerDeployment;
 use super::directory::{RunTempDir, unwritable};
 use crate::coverage::WatchedLines;
@@ -21,7 +22,7 @@ use crate::kernel::{
     OpenFileTable, ProcessExit,
 };
 use crate::program::{find, hash};
-use crate::{DebuggerAttachPoint, ServerBinarySelection};
+use crate::{DebuggerAttachPoint, ServerBinarySelection, WriteCommandCoverage};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
 pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
@@ -42,6 +43,7 @@ pub(super) struct VerifiedServerBinary {
     pub(super) watched_lines: Option<Arc<WatchedLines>>,
     modified: Option<SystemTime>,
     fixed_addresses: bool,
+    commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {
@@ -173,6 +175,7 @@ impl VerifiedServerBinary {
             modified: modified(&executable),
             executable,
             fixed_addresses,
+            commands: OnceLock::new(),
         };
         if !binary.is_at_least(6, 2) {
             return Err(problem(format!(
@@ -191,6 +194,21 @@ impl VerifiedServerBinary {
         (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
     }
 
+    /// Returns the server's commands. The first call asks a process that belongs to no run, so that
+    /// the first run does not differ from later ones.
+    pub(super) fn commands(&self) -> Result<Arc<ServerCommandTable>, ServerError> {
+        let table = (self.commands).get_or_init(|| {
+            ServerCommandTable::query(&self.program, self.sanitizer_runtime.as_deref(), EPOCH)
+                .map(Arc::new)
+        });
+        table.clone().map_err(|why| {
+            ServerError::new(format!(
+                "--server {}: the program did not list its commands: {why}",
+                self.given.display()
+            ))
+        })
+    }
+
     /// Returns whether the executable is still the one that was hashed.
     pub(super) fn is_unchanged(&self) -> bool {
         modified(&self.executable) == self.modified
@@ -204,6 +222,7 @@ pub(crate) struct VerifiedBinarySet {
     alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
+    pub(super) write_commands: WriteCommandCoverage,
     breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
     warn: fn(&str),
     warned: Arc<Once>,
@@ -235,6 +254,7 @@ impl VerifiedBinarySet {
             default,
             overrides,
             logs: selection.logs,
+            write_commands: selection.write_commands,
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
             warn: selection.warn,
             warned: Arc::new(Once::new()),
@@ -260,9 +280,16 @@ impl VerifiedBinarySet {
 
     /// Returns whether any binary measures line coverage.
     pub(super) fn watches_lines(&self) -> bool {
+        self.all().any(|binary| binary.watched_lines.is_some())
+    }
+
+    /// Returns every binary that a process may run, the default first.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<VerifiedServerBinary>> {
         let overrides = self.overrides.iter().map(|(_, binary)| binary);
-        let mut all = overrides.chain(&self.alternatives).chain([&self.default]);
-        all.any(|binary| binary.watched_lines.is_some())
+        [&self.default]
+            .into_iter()
+            .chain(&self.alternatives)
+            .chain(overrides)
     }
 
     /// Shows a warning, unless a run of these binaries has already shown one.

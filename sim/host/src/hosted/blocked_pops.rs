@@ -70,6 +70,7 @@ impl RealServerDeployment {
             .filter(|(socket, _)| owner(**socket) == index)
             .map(|(_, connection)| &**connection);
         let known = connections.clone().filter(|connection| connection.blocked);
+        let (exercising, with_timeout) = process.exercise.count_blocked();
         // A pop that a pause has postponed then blocks without its timeout (`blockForKeys`, 8.1.1,
         // blocked.c:406). Only `blocked_clients` counts it, but that field includes postponed
         // clients during a pause.
@@ -77,13 +78,13 @@ impl RealServerDeployment {
             actions.starts_with("none")
         } else {
             // Servers before 8.1 lack that field, but a postponed pop adds no blocking key.
-            let keys = count("total_blocking_keys");
+            let keys = count("total_blocking_keys").saturating_sub(exercising);
             keys > count_popped_keys(known.clone()) && keys >= count_popped_keys(connections)
         };
         let blocked = if is_unpaused {
-            count("blocked_clients")
+            count("blocked_clients").saturating_sub(exercising)
         } else {
-            count("clients_in_timeout_table")
+            count("clients_in_timeout_table").saturating_sub(with_timeout)
         };
         if blocked < known.count() + process.waiting_pops.len() {
             return;

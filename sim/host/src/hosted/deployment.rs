@@ -22,7 +22,9 @@ use rustix::io::Errno;
 use super::affinity::CpuPin;
 use super::binary::{EPOCH, VerifiedBinarySet};
 use super::clients::ServerSideClientConnection;
+use super::comparison::ReplicaComparisons;
 use super::directory::RunTempDir;
+use super::exercise::ExerciseState;
 use super::final_state::ClientSetCommandTracker;
 use super::ledger::ReplicatedWriteTracker;
 use super::links::PeerConnectionEnd;
@@ -60,6 +62,8 @@ pub(super) struct RealServerDeployment {
     pub(super) ledger: ReplicatedWriteTracker,
     pub(super) writes: ClientSetCommandTracker,
     pub(super) waits: Vec<PendingWaitReplyCheck>,
+    pub(super) exercise: ExerciseState,
+    pub(super) comparisons: ReplicaComparisons,
     /// The number of the last message that a client has published.
     pub(super) messages: u32,
     pub(super) stream: StreamId,
@@ -100,6 +104,8 @@ impl RealServerDeployment {
             ledger: ReplicatedWriteTracker::default(),
             writes: ClientSetCommandTracker::default(),
             waits: Vec::new(),
+            exercise: ExerciseState::new(chooser),
+            comparisons: ReplicaComparisons::default(),
             messages: 0,
             stream: chooser.stream("servers"),
             epoch: EPOCH,
@@ -133,6 +139,16 @@ impl RealServerDeployment {
         [(self.plan.names().party_host(party), port)]
             .into_iter()
             .chain(bus)
+    }
+
+    /// Returns the time since 1970 that the machine of the server at `index` shows at `now`.
+    pub(super) fn wall_clock(&self, index: usize, now: Time) -> Duration {
+        let exact = self.epoch + self.origin + now.since(Time::ZERO);
+        Duration(
+            exact
+                .as_nanos()
+                .saturating_add_signed(self.servers[index].clock_error),
+        )
     }
 
     /// Calls `change` on the file table that `file` belongs to, unless its process is gone.
@@ -344,6 +360,8 @@ impl RealServerProcesses for RealServerDeployment {
         self.links.clear();
         self.clients.clear();
         self.waits.clear();
+        self.exercise.reset(&self.plan);
+        self.comparisons = ReplicaComparisons::new(&self.plan, &self.binaries);
         self.ids = ReplIdAndShardMap::new(&self.plan);
         self.ledger = ReplicatedWriteTracker::new(self.plan.nodes.len());
         (self.writes, self.messages) = (ClientSetCommandTracker::default(), 0);
@@ -418,6 +436,7 @@ impl RealServerProcesses for RealServerDeployment {
                 self.operate(index, &words, OperatorCommandSource::Raw(command));
             }
             Input::SentinelCommand(command) => self.operate_sentinel(index, command),
+            Input::Exercise(number) => self.start_exercise(index, number, context)?,
             Input::Terminate => (self.servers[index].process.iter_mut())
                 .for_each(|process| process.machine.terminate()),
             Input::Move(address) => {
@@ -507,11 +526,18 @@ impl RealServerProcesses for RealServerDeployment {
     }
 
     fn next_turn(&self, process: InstanceId) -> Time {
-        let running = self.servers[self.index(process)].process.as_ref();
-        match running.map(|process| process.machine.next_turn()) {
-            None | Some(Time::NEVER) => Time::NEVER,
-            Some(at) => Time(at.nanos().saturating_sub(self.origin.as_nanos())),
+        let index = self.index(process);
+        let Some(running) = &self.servers[index].process else {
+            return Time::NEVER;
+        };
+        if running.sampling.is_requested {
+            return Time::ZERO;
         }
+        let own = match running.machine.next_turn() {
+            Time::NEVER => Time::NEVER,
+            at => Time(at.nanos().saturating_sub(self.origin.as_nanos())),
+        };
+        own.min(self.exercise.next_batch(index))
     }
 
     fn has_unread_input(&self, socket: SocketId) -> bool {
@@ -544,7 +570,10 @@ impl RealServerProcesses for RealServerDeployment {
 
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
         self.stop_if_due(context.now);
+        self.comparisons.is_periodic = false;
+        self.exercise.stop();
         let mut finals = self.inspect(context)?;
+        self.exercise.hand_over_writes(&mut finals);
         self.inspect_for_checks(&mut finals, context)?;
         self.end()?;
         Ok(finals)

@@ -10,7 +10,7 @@ use super::deployment::RealServerDeployment;
 use super::keyspace::{KeyspaceSnapshot, Query, query};
 use super::server::StatusQueryKind;
 use super::status::{self, NodeStatus};
-use crate::reply::{Resp, field};
+use crate::reply::{Resp, field, field_items};
 
 impl RealServerDeployment {
     /// Fills in the `inspection` of each node.
@@ -23,6 +23,7 @@ impl RealServerDeployment {
         for (node, state) in (0..).map(NodeId).zip(finals.iter_mut()) {
             let mut failure = None;
             let plan = std::sync::Arc::clone(&self.plan);
+            let queries = self.comparisons.queries.clone();
             let mut ask = |queries: Vec<Query>| {
                 let replies = self.ask(usize::from(node.0), &queries, context);
                 replies.unwrap_or_else(|error| {
@@ -34,7 +35,7 @@ impl RealServerDeployment {
                 state.inspection.slots = read_slots(&plan, node, &mut ask);
             }
             if plan.checks.diverged_replica.enabled && plan.nodes.len() > 1 {
-                datasets.extend(read_data(&plan, node, &mut ask).map(|data| (node, data)));
+                datasets.extend(read_data(&plan, node, queries, &mut ask).map(|data| (node, data)));
             }
             failure.map_or(Ok(()), Err)?;
         }
@@ -47,7 +48,9 @@ impl RealServerDeployment {
             let Some((primary, (ahead, theirs))) = primary else {
                 continue;
             };
-            let mut data = ReplicaDataDiff::new(*primary, status.offset, theirs.differences(keys));
+            let mut differences = theirs.differences(keys, self.comparisons.has_one_version);
+            differences.retain(|found| found.is_key || ahead.offset == status.offset);
+            let mut data = ReplicaDataDiff::new(*primary, status.offset, differences);
             if ahead.offset != status.offset {
                 data.unapplied_since = self.stream_arrived_beyond(index, status.offset);
                 if data.unapplied_since.is_none() || self.may_hold_stream(index, context)? {
@@ -55,6 +58,9 @@ impl RealServerDeployment {
                 }
             }
             finals[index].inspection.data = Some(data);
+        }
+        for (node, data) in std::mem::take(&mut self.comparisons.found) {
+            finals[usize::from(node.0)].inspection.data = Some(data);
         }
         for wait in self.waits.drain(..) {
             let state = &mut finals[usize::from(wait.primary.0)];
@@ -115,10 +121,6 @@ fn is_unblocked_client(line: &str) -> bool {
     flags.is_some_and(|flags| !flags.contains('b'))
 }
 
-fn position(status: &NodeStatus) -> (&str, u64) {
-    (&status.replid, status.offset)
-}
-
 fn read_status(
     plan: &Plan,
     node: NodeId,
@@ -132,19 +134,16 @@ fn read_status(
     NodeStatus::parse(plan, node, &text).filter(|status| !status.loading)
 }
 
-/// Returns a node's keys with the status that they belong to.
+/// Returns a node's data with its status.
 fn read_data(
     plan: &Plan,
     node: NodeId,
+    queries: Vec<Query>,
     ask: &mut impl FnMut(Vec<Query>) -> Option<Vec<Resp>>,
 ) -> Option<(NodeStatus, KeyspaceSnapshot)> {
-    let before = read_status(plan, node, ask)?;
-    if plan.cluster.is_some() {
-        ask(vec![query(&["READONLY"])])?;
-    }
-    let keys = KeyspaceSnapshot::read(&mut *ask)?;
-    let after = read_status(plan, node, ask)?;
-    (position(&before) == position(&after)).then_some((after, keys))
+    let keys = KeyspaceSnapshot::parse(ask(queries)?)?;
+    let status = read_status(plan, node, ask)?;
+    (keys.replid == status.replid && keys.offset == status.offset).then_some((status, keys))
 }
 
 fn read_slots(
@@ -200,10 +199,7 @@ fn slots_entry(plan: &Plan, entry: &Resp) -> Option<(SlotRange, NodeId)> {
 
 /// Parses an entry of `CLUSTER SHARDS` into each of its ranges with each of its nodes.
 fn shards_entry(plan: &Plan, entry: &Resp) -> Option<SlotListing> {
-    let list = |name: &str| {
-        let mut pairs = entry.items()?.chunks_exact(2);
-        pairs.find(|pair| pair[0].text().as_deref() == Some(name))?[1].items()
-    };
+    let list = |name: &str| field_items(entry.items()?, name);
     let ranges = list("slots")?.chunks_exact(2);
     let ranges = ranges.filter_map(|ends| slot_range(&ends[0], &ends[1]));
     let nodes = list("nodes")?.iter();

@@ -154,6 +154,29 @@ impl ReplicatedWriteTracker {
         applied.unwrap_or(WriteDuplicateStatus::First)
     }
 
+    /// Records a primary's write that has no modelled effect and lies between two of its `offsets`.
+    /// Returns `false` if the write has no certain place in the node's present history.
+    pub(super) fn execute_opaque(
+        &mut self,
+        node: NodeId,
+        replid: &str,
+        [before, after]: [u64; 2],
+        write: WriteId,
+    ) -> bool {
+        let account = &self.accounts[usize::from(node.0)];
+        let last = self.histories[account.position.history].last();
+        let fits = account.own_data.is_some()
+            && account.replid == replid
+            && last.is_none_or(|last| last.offset <= after);
+        if fits {
+            let known = std::mem::replace(&mut self.account(node).offset, before);
+            // Deleting a key that no client has changes nothing but the set of applied writes.
+            self.execute(node, ReplOp::Del(u32::MAX, write));
+            self.account(node).offset = known.max(before);
+        }
+        fits
+    }
+
     /// Moves a replica forward by bytes that it has read from its primary since its last status.
     pub(super) fn stream(&mut self, node: NodeId, bytes: u64) {
         let account = &self.accounts[usize::from(node.0)];

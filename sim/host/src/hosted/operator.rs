@@ -15,6 +15,7 @@ use rebound_sim::valkey::{CommandKind, NodeId};
 use super::addresses;
 use super::deployment::RealServerDeployment;
 use super::server::StatusQueryKind;
+use crate::info;
 use crate::reply::Resp;
 
 /// The part of a scenario that a command comes from.
@@ -190,9 +191,17 @@ pub(super) struct PendingWaitReplyCheck {
 }
 
 impl PendingWaitReplyCheck {
-    /// Takes in a node's reply to `GET`. An error proves nothing about a replica.
+    /// Takes in a node's reply to `GET` or `INFO`. An error proves nothing about a replica.
     pub(super) fn answer(&mut self, node: NodeId, reply: &Resp) {
-        let has_value = matches!(reply, Resp::Bulk(bytes) if bytes == self.value.as_bytes());
+        let has_value = if let Some((_, wanted)) = self.reply.by_offset {
+            let text = reply.text().unwrap_or_default();
+            let offset = info::fields(&text).remove("master_repl_offset");
+            offset
+                .and_then(|offset| offset.parse().ok())
+                .is_none_or(|offset: u64| offset >= wanted)
+        } else {
+            matches!(reply, Resp::Bulk(bytes) if bytes == self.value.as_bytes())
+        };
         if node == self.primary && has_value {
             self.reply.lacking.retain(|lacking| *lacking != node);
         } else if node != self.primary && !has_value && !matches!(reply, Resp::Error(_)) {
@@ -280,6 +289,33 @@ impl RealServerDeployment {
         };
         let reply = RawCommandReply::new(context.now, number, error);
         context.effects.push(Effect::Replied(reply));
+    }
+
+    /// Asks the other nodes for their offsets, to verify a `reply` that has `by_offset`.
+    pub(super) fn probe_offsets(
+        &mut self,
+        primary: NodeId,
+        mut reply: WaitReply,
+        context: &mut Context<'_>,
+    ) {
+        let purpose = StatusQueryKind::WaitProbe(self.waits.len());
+        let nodes = (0..)
+            .map(NodeId)
+            .zip(&mut self.servers[..self.plan.nodes.len()]);
+        for (node, server) in nodes.filter(|(node, _)| *node != primary) {
+            let Some(process) = &mut server.process else {
+                reply.lacking.push(node);
+                continue;
+            };
+            process.observer.send(&["INFO", "replication"], purpose);
+            process.observer.flush(&mut process.machine.files);
+            context.effects.push(Effect::Wake(server.party));
+        }
+        self.waits.push(PendingWaitReplyCheck {
+            primary,
+            reply,
+            value: String::new(),
+        });
     }
 
     /// Asks every node for the key of `set`.

@@ -17,8 +17,10 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::addresses;
 use super::admin::AdminConnection;
 use super::binary::VerifiedServerBinary;
+use super::comparison::SamplingState;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
+use super::exercise::ExerciseClients;
 use super::log::{self, LogLine};
 use super::monitor::NodeStateTracker;
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
@@ -47,7 +49,7 @@ pub(super) enum StatusQueryKind {
     Offset,
     /// A part of the status. The last part completes it.
     Status { last: bool },
-    /// `GET` of the key that the `WAIT` with this index covers.
+    /// The question whether a node has the write that the `WAIT` with this index covers.
     WaitProbe(usize),
     /// A command whose reply is of no interest.
     Ignored,
@@ -55,6 +57,10 @@ pub(super) enum StatusQueryKind {
     Other,
     /// `INFO clients`, for the number of blocked clients.
     BlockedClients,
+    /// `ROLE`, for a replica's offset, which decides whether its data are read.
+    ReplicaOffset,
+    /// A part of a snapshot of the data. The last part completes it.
+    Snapshot { last: bool },
 }
 
 /// The random streams of a server.
@@ -74,6 +80,8 @@ pub(super) struct RunningServerHandles {
     pub(super) operator: AdminConnection<InFlightOperatorCommand>,
     pub(super) session: WaitCommandContext,
     pub(super) monitor: NodeStateTracker,
+    pub(super) exercise: ExerciseClients,
+    pub(super) sampling: SamplingState,
     /// True if the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
     /// The parts of the status that have arrived.
@@ -255,6 +263,7 @@ impl RealServerInstance {
         }
         let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
         let mut observer = AdminConnection::new(self.address.port(), password.clone());
+        let exercise = ExerciseClients::new(self.address.port(), password.as_deref());
         let mut operator = AdminConnection::new(self.address.port(), password);
 
         (observer.stays_open, operator.stays_open) = (is_node, is_node);
@@ -269,6 +278,8 @@ impl RealServerInstance {
             operator,
             session: WaitCommandContext::default(),
             monitor: NodeStateTracker::default(),
+            exercise,
+            sampling: SamplingState::default(),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),

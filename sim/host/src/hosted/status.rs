@@ -9,6 +9,7 @@ use rebound_sim::valkey::{
 
 use super::addresses;
 use crate::info;
+use crate::reply::Resp;
 
 /// Returns the commands whose replies make up a [`NodeStatus`]. Redis 6.2 takes one section at a time.
 pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
@@ -23,6 +24,14 @@ pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
         &ALL
     } else {
         &ALL[..3]
+    }
+}
+
+/// Returns the replication offset in a reply to `ROLE`. A replica without a link reports none.
+pub(super) fn role_offset(reply: &Resp) -> Option<u64> {
+    match reply.items()? {
+        [_, Resp::Int(offset), _] | [_, _, _, _, Resp::Int(offset)] => u64::try_from(*offset).ok(),
+        _ => None,
     }
 }
 
@@ -60,6 +69,8 @@ pub(super) struct ClusterNodesLine {
     pub(super) epoch: u64,
     /// Inclusive ranges.
     pub(super) slots: Vec<(u32, u32)>,
+    /// True if the node is importing a slot. Only its own line shows that.
+    pub(super) is_importing: bool,
 }
 
 impl ClusterNodesLine {
@@ -79,6 +90,7 @@ impl ClusterNodesLine {
             primary: addresses::node_with_id(plan, primary),
             epoch: epoch.parse().ok()?,
             slots: slots.iter().filter_map(range).collect(),
+            is_importing: slots.iter().any(|slot| slot.contains("-<-")),
         };
         Some((addresses::node_with_id(plan, id)?, member))
     }

@@ -16,6 +16,7 @@ use super::addresses;
 use super::clients::{DecodedReplyBatch, translate};
 
 use super::deployment::RealServerDeployment;
+use super::exercise::ExerciseReply;
 use super::final_state::operator_changes_keys;
 use super::log::{self, LogLine};
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
@@ -35,6 +36,7 @@ struct DeferredServerOutput {
     sockets: Vec<KernelOutput>,
     statuses: Vec<NodeStatus>,
     operator_replies: Vec<(InFlightOperatorCommand, Resp)>,
+    exercise_replies: Vec<ExerciseReply>,
     /// The conditions that were met. Each has suspended the thread that met it.
     conditions: Vec<u16>,
     exit: Option<ProcessExit>,
@@ -84,6 +86,7 @@ impl RealServerDeployment {
         context: &mut Context<'_>,
     ) -> Result<Duration, ServerError> {
         let start = context.now + self.origin;
+        self.send_exercise(index, context);
         let server = &mut self.servers[index];
         let Some(process) = &mut server.process else {
             return Ok(Duration::ZERO);
@@ -100,8 +103,12 @@ impl RealServerDeployment {
         }
         let mut turn = DeferredServerOutput::default();
         self.iterate(index, asks_offset, &mut turn, context)?;
-        for _ in 0..OBSERVATIONS {
-            if turn.exit.is_some() || !turn.conditions.is_empty() || !self.observe(index) {
+        for round in 1..=OBSERVATIONS {
+            if turn.exit.is_some() || !turn.conditions.is_empty() {
+                break;
+            }
+            // The last round is kept for the status, which the iteration before may have changed.
+            if !(self.observe(index) || round < OBSERVATIONS && self.sample_data(index, context)) {
                 break;
             }
             self.iterate(index, false, &mut turn, context)?;
@@ -117,6 +124,8 @@ impl RealServerDeployment {
             self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
         }
         self.report_violations(index, context);
+        self.watch_exercise(index, context);
+        self.running(index).sampling.end_turn();
         let Some(process) = &self.servers[index].process else {
             return Ok(Duration::ZERO);
         };
@@ -277,7 +286,16 @@ impl RealServerDeployment {
                     .extend(process.operator.receive(&bytes)?);
                 process.status_is_stale |= is_node;
             }
+            KernelOutput::Wrote { socket, bytes, .. } if process.exercise.owns(socket) => {
+                process.machine.files.acknowledge(socket, bytes.len());
+                turn.exercise_replies
+                    .extend(process.exercise.receive(socket, &bytes)?);
+            }
+            KernelOutput::Closed(socket) if process.exercise.owns(socket) => {
+                process.exercise.close(socket)
+            }
             KernelOutput::Closed(socket) if Some(socket) == observer => {
+                process.sampling.forget_replies();
                 process.status_is_stale |= !process.observer.is_idle();
                 process.status_text.clear();
                 process.observer.reset();
@@ -340,6 +358,7 @@ impl RealServerDeployment {
             _ if !line.is_notice || process.crash_report.is_some() => None,
             InstanceId::Node(node) => {
                 process.status_is_stale |= self.in_run;
+                process.sampling.has_logged = self.in_run;
                 let fact = log::node_event(plan, node, line.text);
                 (fact.and_then(|fact| process.monitor.read(plan, fact)))
                     .map(|note| Event::Node(node, note))
@@ -409,6 +428,8 @@ impl RealServerDeployment {
             }
             StatusQueryKind::WaitProbe(wait) => self.waits[wait].answer(node, &reply),
             StatusQueryKind::BlockedClients => self.confirm_pops(index, node, &reply, context),
+            StatusQueryKind::ReplicaOffset => process.sampling.offset = status::role_offset(&reply),
+            StatusQueryKind::Snapshot { last } => self.receive_snapshot(node, reply, last, context),
             StatusQueryKind::Ignored => {}
             StatusQueryKind::Other => process.replies.push(reply),
         }
@@ -436,6 +457,9 @@ impl RealServerDeployment {
             handled.map_err(|why| {
                 self.servers[index].failure(&format!("broke the protocol: {why}"))
             })?;
+        }
+        for reply in std::mem::take(&mut turn.exercise_replies) {
+            self.handle_exercise_reply(index, reply, context);
         }
         self.update_ledger(index, turn, context);
         let InstanceId::Node(node) = self.servers[index].party else {

@@ -65,24 +65,23 @@ impl Check for DivergedReplicaCheck {
                 1 => " 1 more key differs.".to_owned(),
                 count => format!(" {count} more keys differ."),
             };
-            let offset = data.offset;
+            let (offset, at) = (data.offset, data.at.unwrap_or(ending.at));
+            let subject = if first.is_key { "key " } else { "" };
             let lead = match data.unapplied_since {
                 None => format!(
-                    "{replica} and its primary {primary} are both at offset {offset}, but key"
+                    "{replica} and its primary {primary} are both at offset {offset}, but {subject}"
                 ),
                 Some(since) => format!(
                     "{replica} has its link up, but is still at offset {offset}, although more of \
-                     the stream of its primary {primary} had reached it by {since}. Key"
+                     the stream of its primary {primary} had reached it by {since}. Key "
                 ),
             };
             let why = format!(
-                "{lead} {} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
+                "{lead}{} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
                 first.key
             );
-            let found = RawFinding::of_nodes(Cause::DifferentData, ending.at, why);
-            findings.add(found.cause, || {
-                found.about(node).during(Time::ZERO, ending.at)
-            });
+            let found = RawFinding::of_nodes(Cause::DifferentData, at, why);
+            findings.add(found.cause, || found.about(node).during(Time::ZERO, at));
         }
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::write_provenance::LostWriteAnalysis;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
+use crate::inspection::OpaqueWrite;
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
 use rebound_engine::{PackedRows, Time, memory};
@@ -153,6 +154,33 @@ impl Check for LostWriteCheck {
                 findings.affected(cause, acknowledged.command.0);
                 findings.add(cause, || {
                     self.found(cause, &acknowledged, lost, &provenance)
+                });
+            }
+        }
+        for (node, inspection) in state.inspections() {
+            let is_lost =
+                |write: &&OpaqueWrite| !keepers.iter().any(|node| node.data.has(write.id));
+            for write in inspection.writes.iter().filter(is_lost) {
+                let provenance = LostWriteAnalysis {
+                    plan: &self.plan,
+                    state,
+                    ending,
+                    by: Some(node),
+                    at: write.at,
+                    write: write.id,
+                };
+                let cause = provenance.cause();
+                findings.add(cause, || {
+                    let why = format!(
+                        "{} acknowledged {} at {}.{}",
+                        self.plan.node_name(node),
+                        write.description,
+                        write.at,
+                        provenance.describe()
+                    );
+                    let (since, until) = provenance.period();
+                    let found = RawFinding::of_nodes(cause, write.at, why);
+                    found.about(node).during(since, until)
                 });
             }
         }

@@ -1,4 +1,4 @@
-//! The `overstated-wait` check: `WAIT` counted more replicas than had the connection's last `SET`.
+//! The `overstated-wait` check: `WAIT` counted more replicas than had the connection's last write.
 
 use std::sync::Arc;
 
@@ -31,6 +31,7 @@ impl Check for OverstatedWaitCheck {
 
     fn applies_to(plan: &Plan) -> bool {
         !plan.real.commands.is_empty()
+            || !plan.real.exercises.is_empty()
             || (plan.operators_commands()).any(|command| command.kind() == CommandKind::Wait)
     }
 
@@ -78,14 +79,17 @@ impl OverstatedWaitCheck {
             .iter()
             .map(|node| self.plan.node_name(*node))
             .collect();
+        let (command, write) = match &wait.by_offset {
+            Some((command, offset)) => (command.as_str(), format!("write up to offset {offset}")),
+            None => ("WAIT", format!("SET of key {}", wait.key)),
+        };
         let why = format!(
-            "{} answered WAIT with {} at {}, but at most {} of its replicas had the SET of key {} \
+            "{} answered {command} with {} at {}, but at most {} of its replicas had the {write} \
              that it had acknowledged at {}: {} did not.",
             self.plan.node_name(primary),
             wait.replicas,
             wait.at,
             others.len(),
-            wait.key,
             wait.written_at,
             join_nodes(&lacking)
         );

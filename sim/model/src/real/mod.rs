@@ -28,7 +28,7 @@ use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
-    Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable,
+    Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable, WriteId,
 };
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
@@ -166,6 +166,8 @@ pub struct Context<'a> {
     pub external: Option<&'a mut dyn ExternalClients>,
     /// The effects to carry out, in order.
     pub effects: &'a mut Vec<Effect>,
+    /// The first write ID that neither a client nor the host has used.
+    pub next_write: &'a mut WriteId,
 }
 
 /// Something that reaches a real process.
@@ -199,6 +201,8 @@ pub enum Input {
     /// The next process runs the binary that is nearest to the version at this index of
     /// [`Plan::restart_changes`].
     ChangeVersion(usize),
+    /// The workload at this index of `RealServerPlan::exercises` starts at the node.
+    Exercise(u32),
 }
 
 /// The target of a connection attempt.

@@ -248,6 +248,7 @@ impl ActiveRun<'_> {
                 self.restart_with(process, changes, sched)
             }
             TimelineAction::Terminate(process, grace) => self.terminate(process, grace, sched),
+            TimelineAction::Exercise(index) => self.start_exercise(index, sched),
             TimelineAction::Wait => {}
             TimelineAction::Zone(_, ref parts) => {
                 parts

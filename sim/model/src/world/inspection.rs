@@ -77,6 +77,7 @@ impl WorldState {
             for (id, node) in (0..).map(NodeId).zip(&mut real.finals) {
                 let inspection = checks.inspection(id);
                 inspection.data = node.inspection.data.take();
+                inspection.writes = std::mem::take(&mut node.inspection.writes);
                 inspection.slots = node.inspection.slots.take();
                 inspection.waits = std::mem::take(&mut node.inspection.waits);
             }
@@ -133,6 +134,7 @@ fn compare_with_primary(
             )
         });
     Some(ReplicaDataDiff {
+        at: None,
         primary: id,
         offset: replica.offset(),
         differences: differences.collect(),

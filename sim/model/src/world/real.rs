@@ -133,6 +133,7 @@ impl ActiveRun<'_> {
                 .as_mut()
                 .map(|port| &mut *port.external as &mut dyn ExternalClients),
             effects: &mut effects,
+            next_write: &mut state.next_write,
         };
         match call(real.servers(), &mut context) {
             Ok(result) => (result, effects),
@@ -180,6 +181,15 @@ impl ActiveRun<'_> {
     ) {
         if self.is_real() {
             commands.for_each(|index| self.real_input(process, Input::RawCommand(index), sched));
+        }
+    }
+
+    /// Starts this entry of the plan's exercises at every node. The model's servers ignore it.
+    pub(super) fn start_exercise(&mut self, index: u32, sched: &mut Scheduler) {
+        if self.is_real() {
+            for node in (0..self.state.nodes.len() as u16).map(NodeId) {
+                self.real_input(InstanceId::Node(node), Input::Exercise(index), sched);
+            }
         }
     }
 

@@ -96,6 +96,8 @@ impl ActiveRun<'_> {
             }
         } else if let TimelineAction::Send(process, commands) = action {
             self.send_raw(*process, commands.clone(), sched);
+        } else if let TimelineAction::Exercise(index) = action {
+            self.start_exercise(*index, sched);
         } else if let TimelineAction::Point(name, nodes) = action {
             self.point(*name, nodes, sched);
         } else if let TimelineAction::RestartWith(process, changes) = action {
@@ -161,7 +163,7 @@ impl ActiveRun<'_> {
                 (!state.recorder.steps.is_running(id))
                     .then_some(TimelineStepProblem::NotRunning(process))
             }
-            TimelineAction::Wait => None,
+            TimelineAction::Wait | TimelineAction::Exercise(_) => None,
             TimelineAction::Zone(_, ref parts) => {
                 let mut obstacles = parts.iter().map(|part| self.obstacle(part, sentinel, now));
                 let first = obstacles.next().flatten();

@@ -254,6 +254,11 @@ pub enum Cause {
     CorruptAof,
     /// A cluster bus message was malformed.
     CorruptBusMessage,
+
+    /// The node at which the client is blocked has become a replica.
+    NodeDemoted,
+    /// The node at which the client is blocked has lost the key's slot.
+    SlotLost,
 }
 
 impl Cause {
@@ -354,6 +359,7 @@ impl Cause {
             Cause::DifferentOwners | Cause::NoOwner | Cause::UnreportedSlots => {
                 CheckId::InconsistentSlots
             }
+            Cause::NodeDemoted | Cause::SlotLost => CheckId::StillBlocked,
             Cause::ReadonlyError => CheckId::MissingRedirect,
         }
     }

@@ -90,7 +90,8 @@ impl AllChecksConfig {
             CheckId::BudgetExceeded
             | CheckId::ServerCrash
             | CheckId::UnsafeElection
-            | CheckId::BrokenInvariant => true,
+            | CheckId::BrokenInvariant
+            | CheckId::StillBlocked => true,
         }
     }
 

@@ -80,6 +80,8 @@ pub enum CheckId {
     UnsafeElection,
     /// A real server logged that it was given corrupt data or a command that failed.
     BrokenInvariant,
+    /// A client stayed blocked on a key at a real server that no longer serves the key.
+    StillBlocked,
 }
 
 impl CheckId {
@@ -104,6 +106,7 @@ impl CheckId {
                 | CheckId::ServerCrash
                 | CheckId::UnsafeElection
                 | CheckId::BrokenInvariant
+                | CheckId::StillBlocked
         )
     }
 
@@ -111,7 +114,10 @@ impl CheckId {
     pub const fn needs_real_servers(self) -> bool {
         matches!(
             self,
-            CheckId::ServerCrash | CheckId::UnsafeElection | CheckId::BrokenInvariant
+            CheckId::ServerCrash
+                | CheckId::UnsafeElection
+                | CheckId::BrokenInvariant
+                | CheckId::StillBlocked
         )
     }
 

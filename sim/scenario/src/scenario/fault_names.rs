@@ -51,6 +51,7 @@ fn action_name(plan: &Plan, action: &TimelineAction) -> String {
             let kind = first.split('/').next().unwrap_or_default();
             return format!("{kind}/{}", plan.zones.target(*zone));
         }
+        TimelineAction::Exercise(_) => return "exercise".to_owned(),
         TimelineAction::Wait => return "wait".to_owned(),
         TimelineAction::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };

@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
+use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::string_or_object::{
@@ -556,6 +557,16 @@ pub enum ActionSpec {
         /// The commands. The arguments `<ip:NAME>` and `<id:NAME>` stand for a node's IP address
         /// and cluster node ID.
         run: Vec<RawCommandSpec>,
+    },
+    /// Seeded commands of every kind run on the primaries. Needs real servers.
+    Exercise {
+        /// The families of commands. The default, and an empty list, mean all of them.
+        #[serde(default)]
+        families: Vec<CommandFamily>,
+        /// The mean time between two batches of commands at one primary. The default is 20 ms.
+        every: Option<Duration>,
+        /// The duration. By default the commands continue until `phases.load_until`.
+        lasts: Option<Duration>,
     },
 }
 

@@ -238,7 +238,9 @@ fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
         )
         | TimelineAction::Reset(paths) => paths_obstacle(plan, paths),
         TimelineAction::Slow(..) => Some("a real server cannot be made slower".to_owned()),
-        TimelineAction::Send(..) => Some("the model cannot run its commands".to_owned()),
+        TimelineAction::Send(..) | TimelineAction::Exercise(_) => {
+            Some("the model cannot run its commands".to_owned())
+        }
         TimelineAction::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
         TimelineAction::HostDown(..) => {
             Some("servers run on this machine, which cannot be taken down".to_owned())

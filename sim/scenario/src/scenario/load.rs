@@ -190,6 +190,7 @@ const LISTS: &[&str] = &[
     "clients",
     "empirical",
     "expect",
+    "families",
     "findings",
     "from",
     "ignore",

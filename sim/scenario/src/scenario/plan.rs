@@ -331,6 +331,8 @@ pub enum TimelineAction {
     Wait,
     /// The same action on each node of a zone, at the same time. The list is not empty.
     Zone(ZoneId, Vec<TimelineAction>),
+    /// The workload at this index of [`RealServerPlan::exercises`] starts on real servers.
+    Exercise(u32),
 }
 
 impl TimelineAction {
@@ -358,6 +360,7 @@ impl TimelineAction {
             | TimelineAction::HostDown(..)
             | TimelineAction::JumpClock(..)
             | TimelineAction::Send(..)
+            | TimelineAction::Exercise(_)
             | TimelineAction::RestartWith(..)
             | TimelineAction::Terminate(..)
             | TimelineAction::Wait

@@ -1,6 +1,8 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
-use super::{Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger};
+use super::{
+    ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger,
+};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::NodeId;
 
@@ -21,6 +23,8 @@ pub struct RealServerPlan {
     pub commands: Vec<RawCommand>,
     /// The expectations that name real servers, in the order of the file.
     pub expectations: Vec<ServerExpectation>,
+    /// The workloads that [`TimelineAction::Exercise`] refers to.
+    pub exercises: Vec<ExercisePlan>,
 }
 
 /// A command that goes to a real server uninterpreted.
@@ -119,7 +123,9 @@ impl Plan {
         let is_real_only = |action: &TimelineAction| {
             matches!(
                 action,
-                TimelineAction::JumpClock(..) | TimelineAction::Send(..)
+                TimelineAction::JumpClock(..)
+                    | TimelineAction::Send(..)
+                    | TimelineAction::Exercise(_)
             )
         };
         let step = self

@@ -100,6 +100,7 @@ fn action(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::Terminate(process, _) => {
             format!("terminate {}", plan.names().party(*process))
         }
+        TimelineAction::Exercise(_) => "exercise".to_owned(),
         TimelineAction::Wait => "wait".to_owned(),
         TimelineAction::JumpClock(process, _) => {
             format!("jump_clock {}", plan.names().party(*process))

@@ -1,9 +1,10 @@
-//! Validation of the scenario fields for real servers: `server_config`, triggers and clock jumps.
+//! Validation of the scenario fields for real servers: `server_config`, triggers and actions.
 
 use serde_json::Value;
 
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
+use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{TimelineAction, Trigger};
 use crate::scenario::real::{RealServerPlan, RealServerTrigger, ServerSetting};
@@ -269,6 +270,35 @@ pub(super) fn clock_jump(
     ))
 }
 
+/// Resolves an `exercise` action.
+pub(super) fn exercise(
+    path: &str,
+    families: &[CommandFamily],
+    [every, lasts]: [Option<Duration>; 2],
+    plan: &mut RealServerPlan,
+) -> Result<TimelineAction> {
+    let every = every.unwrap_or(Duration::millis(20));
+    if every < Duration::millis(1) {
+        bail!(
+            format!("{path}.every"),
+            "found {every}: expected at least 1ms"
+        );
+    }
+    check::not_longer_than_a_run(format!("{path}.every"), every)?;
+    if let Some(lasts) = lasts {
+        check::positive(format!("{path}.lasts"), lasts)?;
+        check::not_longer_than_a_run(format!("{path}.lasts"), lasts)?;
+    }
+    let all = CommandFamily::ALL.iter().copied();
+    let families = all.filter(|family| families.is_empty() || families.contains(family));
+    plan.exercises.push(ExercisePlan {
+        families: families.collect(),
+        every,
+        lasts,
+    });
+    Ok(TimelineAction::Exercise(plan.exercises.len() as u32 - 1))
+}
+
 #[cfg(test)]
 mod tests {
     use crate::scenario::{Plan, parse};
@@ -321,6 +351,28 @@ mod tests {
         }
         with(r#""server_config": {"io-threads": 1, "dirty": 1, "repl-diskless-sync": false}"#)
             .unwrap();
+    }
+
+    #[test]
+    fn an_exercise_has_all_families_by_default_and_rejects_bad_fields() {
+        let exercise = |fields: &str| {
+            with(&format!(
+                r#""timeline": [{{"at": "0s", "do": {{"exercise": {{{fields}}}}}}}]"#
+            ))
+        };
+        let plan = exercise("").unwrap();
+        assert_eq!(plan.real.exercises[0].families, super::CommandFamily::ALL);
+        assert_eq!(plan.needs_real_servers().as_deref(), Some("timeline[0]"));
+        let plan = exercise(r#""families": ["stream", "hash", "stream"]"#).unwrap();
+        assert_eq!(plan.real.exercises[0].families.len(), 2);
+        for (fields, hint) in [
+            (r#""families": ["streams"]"#, "stream"),
+            (r#""every": "1us""#, "at least 1ms"),
+            (r#""lasts": "0s""#, "exercise.lasts"),
+        ] {
+            let error = exercise(fields).unwrap_err();
+            assert!(error.contains(hint), "{error}");
+        }
     }
 
     #[test]

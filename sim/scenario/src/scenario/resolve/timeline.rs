@@ -177,6 +177,7 @@ fn is_fault(act: &ActionSpec) -> bool {
     match act {
         ActionSpec::Command { .. }
         | ActionSpec::Send { .. }
+        | ActionSpec::Exercise { .. }
         | ActionSpec::Point { .. }
         | ActionSpec::Sentinel { .. }
         | ActionSpec::Terminate { .. }
@@ -215,6 +216,7 @@ fn length(action: &TimelineAction) -> Option<Duration> {
         | TimelineAction::Reset(_)
         | TimelineAction::Restart(_)
         | TimelineAction::Send(..)
+        | TimelineAction::Exercise(_)
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait
@@ -499,6 +501,11 @@ fn single_action(
             forward,
             back,
         } => real::clock_jump(&at("jump_clock"), node, [*forward, *back], names)?,
+        ActionSpec::Exercise {
+            families,
+            every,
+            lasts,
+        } => real::exercise(&at("exercise"), families, [*every, *lasts], context.real)?,
         ActionSpec::Send { node, run } => {
             check_command_count(&at("send.run"), run.len())?;
             raw_commands::action(&at("send"), node, run, names, context.real)?

@@ -71,6 +71,7 @@ fn target_mut(action: &mut ActionSpec) -> Option<(&'static str, &mut String)> {
         | ActionSpec::Loss { .. }
         | ActionSpec::Reset { .. }
         | ActionSpec::JumpClock { .. }
+        | ActionSpec::Exercise { .. }
         | ActionSpec::Send { .. } => None,
     }
 }

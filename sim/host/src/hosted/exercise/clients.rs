@@ -1,0 +1,217 @@
+//! The loopback connections over which `exercise` talks to one process.
+//!
+//! A connection carries one batch at a time. `ROLE` before and after a batch's writes gives their
+//! place in the replication stream.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::{Duration, Time};
+
+use super::batch::CommandWords;
+use super::rows::RowKind;
+use crate::hosted::admin::AdminConnection;
+use crate::hosted::command_table::ServerCommandTable;
+use crate::kernel::{FileId, OpenFileTable};
+use crate::reply::Resp;
+
+/// The rows that each connection takes. A pause holds up a writer at its first write, so there are
+/// several, and reads have their own.
+const CONNECTIONS: [RowKind; 8] = [
+    RowKind::Block,
+    RowKind::Block,
+    RowKind::Block,
+    RowKind::Write,
+    RowKind::Write,
+    RowKind::Write,
+    RowKind::Read,
+    RowKind::Wait,
+];
+
+/// The connection that stays blocked for as long as the node serves its key.
+pub(super) const PARKED: usize = 0;
+
+/// The purpose of a command in a batch.
+#[derive(Clone, Debug)]
+pub(super) enum BatchPart {
+    Ignored,
+    /// `SELECT` of the highest database that the workload uses.
+    DatabaseProbe,
+    /// `ROLE`, before the writes.
+    Opening,
+    /// A command of a row, with its name and whether it may write.
+    Command(String, bool),
+    /// `ROLE`, after the writes.
+    Closing,
+    /// `WAIT` or `WAITAOF`.
+    Wait(String),
+}
+
+/// A reply on one of the connections.
+pub(in crate::hosted) struct ExerciseReply {
+    pub(super) connection: usize,
+    pub(super) part: BatchPart,
+    pub(super) reply: Resp,
+}
+
+/// The progress of a connection's last batch.
+#[derive(Debug, Default)]
+pub(super) struct BatchProgress {
+    /// The number in the hash tag of its keys.
+    pub(super) tag: u32,
+    /// The node's replication ID when the batch was sent.
+    pub(super) replid: String,
+    /// The name of its last command.
+    pub(super) last_command: String,
+    /// The node's offset before the writes, if it was a primary.
+    pub(super) opening: Option<u64>,
+    /// The node's offset after the writes and the time, if they have moved the offset.
+    pub(super) closing: Option<(u64, Time)>,
+    /// The names of the writes that have succeeded since `opening`.
+    pub(super) writes: Vec<String>,
+    /// True if the last write before `opening` has succeeded.
+    pub(super) was_writable: bool,
+    /// The time at which its last command blocked, while it is blocked.
+    pub(super) blocked_at: Option<Time>,
+    /// The time for which the node has run without serving the key of the blocked command.
+    pub(super) stranded_for: Duration,
+}
+
+/// The connections to one process. Each opens when it is first used.
+pub(in crate::hosted) struct ExerciseClients {
+    connections: [AdminConnection<BatchPart>; CONNECTIONS.len()],
+    pub(super) batches: [BatchProgress; CONNECTIONS.len()],
+    /// Whether the node has databases other than 0, once it has said so.
+    pub(super) has_databases: Option<bool>,
+    /// The last reply to each command whose reply a later command needs.
+    pub(super) payloads: BTreeMap<String, Vec<u8>>,
+    /// The time of the process's last turn, and its count of streamed bytes then.
+    pub(super) last_turn: (Time, u64),
+}
+
+impl ExerciseClients {
+    pub(in crate::hosted) fn new(port: u16, password: Option<&str>) -> ExerciseClients {
+        ExerciseClients {
+            connections: CONNECTIONS
+                .map(|_| AdminConnection::new(port, password.map(str::to_owned))),
+            batches: Default::default(),
+            has_databases: None,
+            payloads: BTreeMap::new(),
+            last_turn: (Time::ZERO, 0),
+        }
+    }
+
+    fn position(&self, socket: FileId) -> Option<usize> {
+        (self.connections.iter()).position(|connection| connection.socket() == Some(socket))
+    }
+
+    pub(in crate::hosted) fn owns(&self, socket: FileId) -> bool {
+        self.position(socket).is_some()
+    }
+
+    /// Takes bytes from the server and returns the replies that they complete.
+    pub(in crate::hosted) fn receive(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+    ) -> Result<Vec<ExerciseReply>, String> {
+        let Some(connection) = self.position(socket) else {
+            return Ok(Vec::new());
+        };
+        let replies = self.connections[connection].receive(bytes)?.into_iter();
+        Ok(replies
+            .map(|(part, reply)| ExerciseReply {
+                connection,
+                part,
+                reply,
+            })
+            .collect())
+    }
+
+    /// Forgets a connection that the server has closed.
+    pub(in crate::hosted) fn close(&mut self, socket: FileId) {
+        if let Some(connection) = self.position(socket) {
+            self.connections[connection].reset();
+        }
+    }
+
+    /// Returns the time at which a connection blocked, if it still is blocked.
+    pub(super) fn blocked_at(&self, connection: usize) -> Option<Time> {
+        (self.batches[connection].blocked_at).filter(|_| !self.is_idle(connection))
+    }
+
+    /// Returns the connections that are blocked on a key.
+    pub(super) fn blocked_on_keys(&self) -> impl Iterator<Item = usize> {
+        (0..CONNECTIONS.len()).filter(|index| {
+            CONNECTIONS[*index] == RowKind::Block && self.blocked_at(*index).is_some()
+        })
+    }
+
+    /// Returns how many connections are blocked, and how many of those have a timeout.
+    pub(in crate::hosted) fn count_blocked(&self) -> (usize, usize) {
+        let blocked = || (0..CONNECTIONS.len()).filter(|index| self.blocked_at(*index).is_some());
+        (
+            blocked().count(),
+            blocked().filter(|index| *index != PARKED).count(),
+        )
+    }
+
+    pub(super) fn is_idle(&self, connection: usize) -> bool {
+        self.connections[connection].is_idle()
+    }
+
+    pub(super) fn kind(connection: usize) -> RowKind {
+        CONNECTIONS[connection]
+    }
+
+    /// Returns an idle connection for rows of this kind, other than the parked one.
+    pub(super) fn idle(&self, kind: RowKind) -> Option<usize> {
+        (PARKED + 1..CONNECTIONS.len())
+            .find(|index| CONNECTIONS[*index] == kind && self.is_idle(*index))
+    }
+
+    /// Queues a command that prepares a connection for its next batch.
+    pub(super) fn prepare(&mut self, connection: usize, words: &[&str], part: BatchPart) {
+        self.connections[connection].send(words, part);
+    }
+
+    /// Sends a batch on an idle connection.
+    pub(super) fn send(
+        &mut self,
+        connection: usize,
+        commands: &[CommandWords],
+        mut batch: BatchProgress,
+        table: &ServerCommandTable,
+        files: &mut OpenFileTable,
+    ) {
+        let (kind, link) = (CONNECTIONS[connection], &mut self.connections[connection]);
+        for (index, words) in commands.iter().enumerate() {
+            let is_last = index + 1 == commands.len();
+            let Some((name, command)) = table.find(words) else {
+                continue;
+            };
+            // A blocking command writes long after the commands before it.
+            let opens = match kind {
+                RowKind::Write | RowKind::Wait => index == 0,
+                RowKind::Block => is_last,
+                RowKind::Read => false,
+            };
+            if opens {
+                link.send(&["ROLE"], BatchPart::Opening);
+            }
+            if kind == RowKind::Wait && is_last {
+                link.send(&["ROLE"], BatchPart::Closing);
+                link.send_bytes(words, BatchPart::Wait(name.clone()));
+            } else {
+                let runs_others = ["EXEC", "EVAL", "EVALSHA", "FCALL"].contains(&name.as_str());
+                let may_write = runs_others || command.has_flag("write");
+                link.send_bytes(words, BatchPart::Command(name.clone(), may_write));
+            }
+            batch.last_command.clone_from(name);
+        }
+        if matches!(kind, RowKind::Write | RowKind::Block) {
+            link.send(&["ROLE"], BatchPart::Closing);
+        }
+        link.flush(files);
+        self.batches[connection] = batch;
+    }
+}
