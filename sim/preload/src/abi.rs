@@ -33,8 +33,9 @@ pub const UNSUPPORTED_EPOLL_FLAGS: u32 = 3 << 30;
 /// The result that makes the guest repeat a call after it has handled a signal.
 pub const RESTART: i64 = i64::MIN;
 
-/// The descriptor on which the guest inherits the shared memory.
-pub(crate) const CHANNEL_FD: u64 = 900;
+/// The descriptor on which the guest inherits the shared memory. It lies above those that a
+/// wrapper script uses, and below the usual limits on open files.
+pub(crate) const CHANNEL_FD: u64 = 100;
 
 /// Requests to the simulator that are not Linux system calls.
 pub mod request {
@@ -103,7 +104,30 @@ impl HandOffFutex {
     }
 }
 
+/// Copies `count` bytes as if by a relaxed atomic load and store of each.
+///
+/// A plain copy would be a data race if another mapping of the same memory were in use. The
+/// compiler assumes nothing about these accesses, and the processor makes each byte atomic.
+///
+/// # Safety
+/// `from` must be valid for reading `count` bytes, and `to` for writing them.
+unsafe fn copy_shared_bytes(from: *const u8, to: *mut u8, count: usize) {
+    // SAFETY: The instruction touches only the two ranges, for which the caller vouches.
+    unsafe {
+        core::arch::asm!(
+            "rep movsb",
+            inout("rsi") from => _,
+            inout("rdi") to => _,
+            inout("rcx") count => _,
+            options(nostack, preserves_flags),
+        );
+    }
+}
+
 /// An append-only byte buffer in shared memory.
+///
+/// Its users take turns. If they do not, they see wrong bytes, but every access stays in bounds
+/// and is atomic.
 #[repr(C)]
 pub struct SharedByteBuffer<const N: usize> {
     len: AtomicU32,
@@ -129,30 +153,41 @@ impl<const N: usize> SharedByteBuffer<N> {
 
     /// Appends `bytes` if all of them fit, and returns whether they did.
     pub fn append(&self, bytes: &[u8]) -> bool {
+        // SAFETY: A slice is valid for reading.
+        unsafe { self.append_from(bytes.as_ptr(), bytes.len()) }
+    }
+
+    /// Like [`append`](Self::append), for bytes that may be uninitialized.
+    ///
+    /// # Safety
+    /// `from` must be valid for reading `count` bytes.
+    pub(crate) unsafe fn append_from(&self, from: *const u8, count: usize) -> bool {
         let used = self.used();
-        if bytes.len() > N - used {
+        if count > N - used {
             return false;
         }
-        // SAFETY: The range is in bounds. The type is not `Sync` and lends no reference to its
-        // bytes, so nothing in this process overlaps them, and the other process is asleep.
-        unsafe {
-            let end = self.bytes.get().cast::<u8>().add(used);
-            end.copy_from_nonoverlapping(bytes.as_ptr(), bytes.len());
-        }
-        self.len.store((used + bytes.len()) as u32, Relaxed);
+        // SAFETY: The range of the buffer is in bounds, and the caller vouches for the other.
+        unsafe { copy_shared_bytes(from, self.bytes.get().cast::<u8>().add(used), count) };
+        self.len.store((used + count) as u32, Relaxed);
         true
     }
 
     /// Fills `into` from `offset` on if the buffer has that many bytes, and returns whether it has.
     pub fn read(&self, offset: usize, into: &mut [u8]) -> bool {
-        if offset.saturating_add(into.len()) > self.used() {
+        // SAFETY: A mutable slice is valid for writing.
+        unsafe { self.read_to(offset, into.as_mut_ptr(), into.len()) }
+    }
+
+    /// Like [`read`](Self::read), into memory that may be uninitialized.
+    ///
+    /// # Safety
+    /// `to` must be valid for writing `count` bytes.
+    pub(crate) unsafe fn read_to(&self, offset: usize, to: *mut u8, count: usize) -> bool {
+        if offset.saturating_add(count) > self.used() {
             return false;
         }
-        // SAFETY: As in `append`.
-        unsafe {
-            let start = self.bytes.get().cast::<u8>().add(offset);
-            start.copy_to_nonoverlapping(into.as_mut_ptr(), into.len());
-        }
+        // SAFETY: The range of the buffer is in bounds, and the caller vouches for the other.
+        unsafe { copy_shared_bytes(self.bytes.get().cast::<u8>().add(offset), to, count) };
         true
     }
 }

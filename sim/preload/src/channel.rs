@@ -13,7 +13,8 @@ const BYTES: u64 = size_of::<SharedMemoryLayout>() as u64;
 /// An owned mapping of one server's [`SharedMemoryLayout`] memory.
 pub struct SharedMemoryChannel(*const SharedMemoryLayout);
 
-// SAFETY: A `SharedMemoryChannel` is the only owner of its mapping in this process, and no thread is special.
+// SAFETY: No thread is special. Safe code can map one file twice, but every access to a
+// `SharedMemoryLayout` is atomic, so two threads with a mapping each have no data race.
 unsafe impl Send for SharedMemoryChannel {}
 
 impl SharedMemoryChannel {
@@ -49,5 +50,26 @@ impl Drop for SharedMemoryChannel {
     fn drop(&mut self) {
         // SAFETY: No reference into the mapping outlives `self`.
         unsafe { syscall(MUNMAP, [self.0 as u64, BYTES]) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_mappings_of_one_file_share_their_bytes_and_stay_in_bounds() {
+        let path = std::env::temp_dir().join(format!("rebound-channel-{}", std::process::id()));
+        let file = File::create_new(&path).unwrap();
+        std::fs::remove_file(path).unwrap();
+        let [reader, first, second] = [(); 3].map(|()| SharedMemoryChannel::map(&file).unwrap());
+        std::thread::scope(|scope| {
+            for channel in [first, second] {
+                scope.spawn(move || while channel.journal.append(&[7; 1_000]) {});
+            }
+        });
+        let mut bytes = vec![0; reader.journal.used()];
+        assert!(reader.journal.free() < 1_000 && reader.journal.read(0, &mut bytes));
+        assert!(bytes.iter().all(|byte| *byte == 7));
     }
 }

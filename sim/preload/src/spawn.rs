@@ -95,6 +95,7 @@ impl<'a> PreloadProcessBuilder<'a> {
         channel: BorrowedFd<'_>,
         output: BorrowedFd<'_>,
     ) -> io::Result<i32> {
+        check_open_file_limit()?;
         // Wrappers and the dynamic loader need these two. The server itself sees neither.
         let inherited = ["LD_LIBRARY_PATH", "PATH"].into_iter().filter_map(|name| {
             Some([name.as_ref(), std::env::var_os(name)?.as_os_str()].join(OsStr::new("=")))
@@ -123,6 +124,21 @@ impl<'a> PreloadProcessBuilder<'a> {
             parent: std::process::id().into(),
             error: None,
         })
+    }
+}
+
+/// Fails unless the child can have the descriptors that [`inherit`] needs.
+fn check_open_file_limit() -> io::Result<()> {
+    const RLIMIT_NOFILE: u64 = 7;
+    const NEEDED: u64 = 128;
+    let mut limits = [0_u64; 2];
+    // SAFETY: The kernel writes a `struct rlimit`.
+    checked(unsafe { syscall(sys::GETRLIMIT, [RLIMIT_NOFILE, &raw mut limits as u64]) })?;
+    match limits[0] {
+        NEEDED.. => Ok(()),
+        limit => Err(io::Error::other(format!(
+            "the limit on open files is {limit}; raise it to at least {NEEDED} with `ulimit -n`"
+        ))),
     }
 }
 

@@ -12,6 +12,7 @@ use rebound_sim::real::ServerError;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Config, Persistence};
+use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::addresses;
@@ -355,6 +356,11 @@ impl RealServerInstance {
             && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
         {
             unwritable(cause)
+        } else if let EmulatedKernelError::Spawn(cause) | EmulatedKernelError::Inspection(cause) =
+            error
+            && Errno::from_io_error(cause) == Some(Errno::MFILE)
+        {
+            self.failure(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
         } else if let EmulatedKernelError::NotHosted { output, .. } = error {
             self.failure(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {

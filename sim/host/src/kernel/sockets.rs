@@ -187,6 +187,9 @@ impl EmulatedKernel {
 
     fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> SyscallResult {
         let capacity = (capacity as usize).min(TRANSFER_LIMIT);
+        if buffer == 0 && capacity > 0 && self.files.has_input(id) {
+            return Err(Errno::FAULT.into());
+        }
         let bytes = if let EmulatedFileKind::Random = self.files.get(id).kind {
             self.entropy.bytes(capacity)
         } else {

@@ -8,6 +8,7 @@ use crate::syscall::{self as sys, arguments, syscall};
 
 unsafe extern "C" {
     safe fn __errno_location() -> *mut i32;
+    safe fn __chk_fail() -> !;
 }
 
 /// Carries out a system call and reports an error as libc does.
@@ -43,12 +44,21 @@ macro_rules! overrides {
     )*};
 }
 
+/// The `read` of a build with `_FORTIFY_SOURCE`, which aborts if `count` exceeds the buffer.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __read_chk(fd: u64, buffer: u64, count: u64, buffer_size: u64) -> i64 {
+    if count > buffer_size {
+        __chk_fail();
+    }
+    // SAFETY: Apart from that check, the function has the contract of `read`.
+    unsafe { enter(sys::READ, [fd, buffer, count]) }
+}
+
 overrides! {
     clock_gettime(clock, timespec) => CLOCK_GETTIME;
     gettimeofday(timeval, timezone) => GETTIMEOFDAY;
     time(result) => TIME;
     read(fd, buffer, count) => READ;
-    __read_chk(fd, buffer, count) => READ;
     recv(fd, buffer, count, flags) => RECVFROM;
     write(fd, buffer, count) => WRITE;
     send(fd, buffer, count, flags) => SENDTO;

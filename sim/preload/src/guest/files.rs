@@ -62,11 +62,15 @@ pub(super) unsafe fn dispatch(
     Some(result)
 }
 
-/// # Safety
-/// `path` must be the address of a C string.
-unsafe fn location(path: u64) -> SandboxPathKind {
-    // SAFETY: The caller guarantees it.
-    locate(unsafe { CStr::from_ptr(path as *const _) }.to_bytes())
+/// Classifies the path at an address. Fails with a negated `errno` if no path is there.
+fn location(path: u64) -> Result<SandboxPathKind, i64> {
+    // SAFETY: Linux copies the first path, and then fails on the empty one without a lookup.
+    let probed = unsafe { syscall(sys::SYMLINK, [path, c"".as_ptr() as u64]) };
+    if let sys::EFAULT | sys::ENAMETOOLONG = -probed {
+        return Err(probed);
+    }
+    // SAFETY: Linux has just read a C string there, and no other thread is running.
+    Ok(locate(unsafe { CStr::from_ptr(path as *const _) }.to_bytes()))
 }
 
 /// Makes a call whose arguments at `paths` must lie in the private directory.
@@ -75,16 +79,16 @@ unsafe fn location(path: u64) -> SandboxPathKind {
 /// The arguments must be valid for the call.
 unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i64 {
     for &index in paths {
-        // SAFETY: The argument is a path.
-        match unsafe { location(arguments[index]) } {
-            SandboxPathKind::Private(offset) => arguments[index] += offset as u64,
-            SandboxPathKind::PrivateRoot => arguments[index] = c".".as_ptr() as u64,
-            SandboxPathKind::Null
-            | SandboxPathKind::Random
-            | SandboxPathKind::Library
-            | SandboxPathKind::Hidden => {
-                return -sys::ENOENT;
-            }
+        match location(arguments[index]) {
+            Ok(SandboxPathKind::Private(offset)) => arguments[index] += offset as u64,
+            Ok(SandboxPathKind::PrivateRoot) => arguments[index] = c".".as_ptr() as u64,
+            Ok(
+                SandboxPathKind::Null
+                | SandboxPathKind::Random
+                | SandboxPathKind::Library
+                | SandboxPathKind::Hidden,
+            ) => return -sys::ENOENT,
+            Err(error) => return error,
         }
     }
     // SAFETY: Only paths were changed, and each is still a C string.
@@ -98,15 +102,20 @@ unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i6
 unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, path: usize) -> i64 {
     // O_WRONLY | O_RDWR | O_CREAT | O_TRUNC
     const MODIFIES: u64 = 0o1103;
+    let kind = match location(arguments[path]) {
+        Ok(kind) => kind,
+        Err(error) => return error,
+    };
     // SAFETY: The caller guarantees it.
     let fd = unsafe {
-        match location(arguments[path]) {
+        match kind {
             SandboxPathKind::Random => return request(shared, OPEN_RANDOM, []),
             SandboxPathKind::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
             SandboxPathKind::Library | SandboxPathKind::Null => syscall(number, arguments),
-            SandboxPathKind::Private(_)
-            | SandboxPathKind::PrivateRoot
-            | SandboxPathKind::Hidden => confined(number, arguments, &[path]),
+            SandboxPathKind::Hidden => return -sys::ENOENT,
+            SandboxPathKind::Private(_) | SandboxPathKind::PrivateRoot => {
+                confined(number, arguments, &[path])
+            }
         }
     };
     if fd >= FIRST_VIRTUAL_FD as i64 {

@@ -27,7 +27,9 @@ fn is_virtual(fd: u64) -> bool {
 /// Carries out a system call. Returns its result or a negated `errno`.
 ///
 /// # Safety
-/// The arguments must be valid for the call, as the real kernel would require.
+/// The arguments must be valid for the call. That asks more than Linux, which answers any bad
+/// address with `EFAULT`. Here that holds for paths and for null buffers, but the guest itself
+/// accesses the other addresses of the calls that it serves.
 unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [first, second, ..] = arguments;
     // SAFETY: Each callee requires no more than the caller guarantees.

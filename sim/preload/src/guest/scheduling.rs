@@ -24,7 +24,11 @@ pub(super) fn park(shared: &SharedMemoryLayout, slot: usize) {
 }
 
 /// Has the simulator carry out a call. Other threads and servers may run before this returns.
-pub(super) fn call(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
+///
+/// # Safety
+/// The arguments must be valid for the call, because the simulator writes its results to the
+/// addresses among them.
+pub(super) unsafe fn call(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     loop {
         let slot = shared.thread.load(Relaxed) as usize;
         shared.call.store(number, Relaxed);
@@ -44,13 +48,16 @@ pub(super) fn call(shared: &SharedMemoryLayout, number: u64, arguments: Argument
     }
 }
 
-/// Like [`call`], with fewer arguments.
+/// Makes a [`request`](crate::abi::request). The simulator writes to no address for any of them.
 pub(super) fn request<const N: usize>(
     shared: &SharedMemoryLayout,
     number: u64,
     given: [u64; N],
 ) -> i64 {
-    call(shared, number, arguments(given))
+    assert!(number >= HELLO, "a system call needs `call`");
+    // SAFETY: A request is valid with any arguments. The simulator reads through `/proc`, where a
+    // bad address is an error.
+    unsafe { call(shared, number, arguments(given)) }
 }
 
 /// Ends the run because the real machine failed with `errno`.

@@ -33,13 +33,13 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
     if let Some(descriptor) = cached(shared, fd, 0)
         && (number == sys::READ || flags as u32 == 0)
         && capacity > 0
+        && buffer != 0
     {
         let start = descriptor.start.load(Relaxed);
         let count = u64::from(descriptor.end.load(Relaxed) - start).min(capacity) as u32;
         if count > 0 {
             // SAFETY: The caller's buffer holds at least `count` bytes.
-            let into = unsafe { slice::from_raw_parts_mut(buffer as *mut u8, count as usize) };
-            shared.read_ahead.read(start as usize, into);
+            unsafe { (shared.read_ahead).read_to(start as usize, buffer as *mut u8, count as usize) };
             descriptor.start.store(start + count, Relaxed);
             begin_entry(shared, fd, count | JOURNAL_READ);
             return count.into();
@@ -48,7 +48,8 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
             return -sys::EAGAIN;
         }
     }
-    call(shared, number, arguments)
+    // SAFETY: The caller guarantees it.
+    unsafe { call(shared, number, arguments) }
 }
 
 /// Carries out `write`, `sendto` or `writev`.
@@ -57,6 +58,10 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
 /// The arguments must be valid for the call.
 pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [fd, buffer, count, ..] = arguments;
+    if buffer == 0 {
+        // SAFETY: The caller guarantees it.
+        return unsafe { call(shared, number, arguments) };
+    }
     let single = [[buffer, count]];
     let parts: &[[u64; 2]] = if number == sys::WRITEV && count as u32 > 0 {
         // SAFETY: The caller passes that many `struct iovec`, each an address and a length.
@@ -66,13 +71,13 @@ pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: 
     };
     let total: usize = parts.iter().map(|[_, length]| *length as usize).sum();
     if !cached(shared, fd, total).is_some_and(|descriptor| descriptor.writable.load(Relaxed)) {
-        return call(shared, number, arguments);
+        // SAFETY: The caller guarantees it.
+        return unsafe { call(shared, number, arguments) };
     }
     begin_entry(shared, fd, total as u32);
     for &[address, length] in parts.iter().filter(|[_, length]| *length > 0) {
         // SAFETY: The caller passes that many readable bytes.
-        let bytes = unsafe { slice::from_raw_parts(address as *const u8, length as usize) };
-        shared.journal.append(bytes);
+        unsafe { (shared.journal).append_from(address as *const u8, length as usize) };
     }
     total as i64
 }
@@ -101,7 +106,8 @@ pub(super) unsafe fn getpeername(shared: &SharedMemoryLayout, arguments: Argumen
             return 0;
         }
     }
-    call(shared, sys::GETPEERNAME, arguments)
+    // SAFETY: The caller guarantees it.
+    unsafe { call(shared, sys::GETPEERNAME, arguments) }
 }
 
 /// Carries out `epoll_ctl`, which the cluster bus calls twice for each packet that it sends.
@@ -124,7 +130,8 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
         shared.journal.append(event);
         return 0;
     }
-    call(shared, sys::EPOLL_CTL, arguments)
+    // SAFETY: The caller guarantees it.
+    unsafe { call(shared, sys::EPOLL_CTL, arguments) }
 }
 
 /// Carries out `epoll_wait`.
@@ -132,12 +139,15 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
 /// # Safety
 /// The arguments must be valid for the call.
 pub(super) unsafe fn epoll_wait(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
-    let count = call(shared, sys::EPOLL_WAIT, arguments);
+    // SAFETY: The caller guarantees it.
+    let count = unsafe { call(shared, sys::EPOLL_WAIT, arguments) };
+    if count > 0 && arguments[1] == 0 {
+        return -sys::EFAULT;
+    }
     if count > 0 {
         let bytes = count as usize * EPOLL_EVENT_BYTES;
         // SAFETY: The simulator returns no more events than the caller's array holds.
-        let events = unsafe { slice::from_raw_parts_mut(arguments[1] as *mut u8, bytes) };
-        shared.events.read(0, events);
+        unsafe { shared.events.read_to(0, arguments[1] as *mut u8, bytes) };
     }
     count
 }
