@@ -204,6 +204,7 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait
         | TimelineAction::Zone(..)
+        | TimelineAction::Disk(..)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
         | TimelineAction::Exercise(_)

@@ -3,12 +3,14 @@
 //! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
 //! the one transmission that gets through, which is computed at the start and moved by faults.
 
-use crate::connection::{HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState};
+use crate::connection::{
+    Connection, HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState,
+};
 use crate::network::Network;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
 };
-use rebound_engine::{Scheduler, Time};
+use rebound_engine::{Duration, Scheduler, Time};
 
 impl<M: Copy> Network<M> {
     /// Opens a connection whose first SYN leaves at `at`. [`NetworkNotification::Connected`] or
@@ -86,6 +88,38 @@ impl<M: Copy> Network<M> {
         }
     }
 
+    /// Handles a [`NetEvent::SynArrives`] by dropping the SYN, as a full accept queue does. The
+    /// initiator sends it again.
+    pub fn drop_syn<E: Copy + From<NetEvent>>(&mut self, sched: &mut Scheduler<E>, conn: ConnId) {
+        let Some(index) = self.due_syn(conn, sched.now()) else {
+            return;
+        };
+        let Connection {
+            handshake, pipes, ..
+        } = &mut self.connections[index];
+        let elapsed = sched.now().since(handshake.opened_at) + Duration(1);
+        let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
+            return self.await_syn(sched, conn.index, HandshakeWait::Nothing);
+        };
+        handshake.transmitted_at = handshake.opened_at + after;
+        if pipes.iter().any(|pipe| pipe.cut) {
+            return self.await_syn(sched, conn.index, HandshakeWait::Cut);
+        }
+        handshake.arrives_at =
+            handshake.transmitted_at + handshake.latencies[Direction::Forward.index()];
+        sched.schedule(handshake.arrives_at, NetEvent::SynArrives(conn).into());
+    }
+
+    /// Returns the slot of `conn` if its SYN arrives `now`, and `None` for a superseded event.
+    fn due_syn(&self, conn: ConnId, now: Time) -> Option<usize> {
+        self.live(conn).filter(|index| {
+            let connection = &self.connections[*index];
+            connection.phase == TcpState::Connecting
+                && connection.handshake.wait == HandshakeWait::Arrival
+                && connection.handshake.arrives_at == now
+        })
+    }
+
     /// Attributes a new connection to `host`. It stays on the path of the host that opened it, just
     /// as processes on one machine share a path.
     pub fn attribute(&mut self, conn: ConnId, host: HostId) {
@@ -122,15 +156,9 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<NetworkNotification> {
-        let index = self.live(conn)?;
+        let index = self.due_syn(conn, sched.now())?;
         let connection = &mut self.connections[index];
         let handshake = &connection.handshake;
-        if connection.phase != TcpState::Connecting
-            || handshake.wait != HandshakeWait::Arrival
-            || handshake.arrives_at != sched.now()
-        {
-            return None;
-        }
         let [forward, backward] = &connection.pipes;
         if forward.clogged {
             self.await_syn(sched, conn.index, HandshakeWait::Clog);

@@ -28,6 +28,9 @@ pub const JOURNAL_READ: u32 = 1 << 31;
 /// Set in the length of a journal entry that records `EPOLL_CTL_MOD` on
 /// [`SharedMemoryLayout::epoll`]. Its bytes are the `struct epoll_event`.
 pub const JOURNAL_EPOLL: u32 = 1 << 30;
+/// Set in the length of a journal entry that records a write of that many bytes to a real file, or
+/// with a length of zero an `fsync`. No bytes follow.
+pub const JOURNAL_FILE: u32 = 1 << 29;
 /// The flags `EPOLLONESHOT` and `EPOLLET`, which the simulator does not implement.
 pub const UNSUPPORTED_EPOLL_FLAGS: u32 = 3 << 30;
 /// The result that makes the guest repeat a call after it has handled a signal.
@@ -52,9 +55,11 @@ pub mod request {
     pub const OPEN_RANDOM: u64 = 1_004;
     /// The guest has read from a file. Arguments: the descriptor and the number of bytes.
     pub const FILE_READ: u64 = 1_005;
-    /// A write to a file. Arguments: the descriptor, and 0 before the write or 1 after it.
+    /// A write to a file. Arguments: the descriptor, 0 before the write or 1 after it, and the
+    /// number of bytes. Before the write, returns how many of them fit on the disk.
     pub const FILE_WRITE: u64 = 1_006;
-    /// A rename. Arguments: the address of the new name, and 0 before the rename or 1 after it.
+    /// A rename. Arguments: the address of the new name, 0 before the rename or 1 after its
+    /// success, and the address of the old name.
     pub const FILE_RENAME: u64 = 1_007;
     /// The process has received a fatal signal. Argument: the signal. Does not return.
     pub const KILLED: u64 = 1_008;
@@ -62,6 +67,21 @@ pub mod request {
     pub const EXHAUSTED: u64 = 1_009;
     /// A thread's start routine has returned. Does not return.
     pub const THREAD_RETURNED: u64 = 1_010;
+    /// A file has been opened for writing. Arguments: the descriptor, the address of the path and
+    /// the flags.
+    pub const FILE_OPENED: u64 = 1_100;
+    /// A file has been closed. Argument: the descriptor.
+    pub const FILE_CLOSED: u64 = 1_101;
+    /// An `fsync` begins. Argument: the descriptor. Returns the argument for [`FILE_SYNCED`].
+    pub const FILE_SYNC: u64 = 1_102;
+    /// An `fsync` ends. Arguments: the descriptor and the result of [`FILE_SYNC`].
+    pub const FILE_SYNCED: u64 = 1_103;
+    /// A file has been truncated. Arguments: the descriptor and the new length.
+    pub const FILE_TRUNCATED: u64 = 1_104;
+    /// The next call may destroy a file's contents. Argument: the address of the path.
+    pub const FILE_DISCARDING: u64 = 1_105;
+    /// A file has been removed. Argument: the address of the path.
+    pub const FILE_UNLINKED: u64 = 1_106;
 }
 
 /// A futex on which one thread waits for its turn to run.
@@ -202,8 +222,11 @@ pub struct SharedFdFastPathState {
     pub end: AtomicU32,
     /// True if a read after `end` fails with `EAGAIN`.
     pub drained: AtomicBool,
-    /// True if the send buffer has room for a full journal.
+    /// True if the send buffer has room for a full journal, or if the descriptor is a real file
+    /// that is open for writing.
     pub writable: AtomicBool,
+    /// The descriptor of an epoll instance that watches this one, or 0.
+    pub epoll: AtomicU32,
     /// The first eight bytes of the peer's `struct sockaddr_in`, or 0 unless the descriptor is a
     /// connected socket.
     pub peer: AtomicU64,
@@ -249,7 +272,7 @@ pub struct SharedMemoryLayout {
     pub cached: AtomicBool,
     /// True if the running process has a child that it has not waited for.
     pub has_children: AtomicBool,
-    /// True if the guest reports reads and writes of files.
+    /// True if the guest reports reads and writes of files at once, and does not journal them.
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.
     pub descriptors: [SharedFdFastPathState; MAX_FDS],
@@ -261,7 +284,7 @@ pub struct SharedMemoryLayout {
     pub read_ahead: SharedByteBuffer<{ 1 << 20 }>,
     /// The calls that the guest has served since the last one that it forwarded. Each entry is a
     /// descriptor and a length, both `u32`, followed by the bytes unless the length has
-    /// [`JOURNAL_READ`] set.
+    /// [`JOURNAL_READ`] or [`JOURNAL_FILE`] set.
     pub journal: SharedByteBuffer<JOURNAL_BYTES>,
     /// The number of `breakpoints` in use. It does not change after [`request::HELLO`] returns.
     pub breakpoint_count: AtomicU32,

@@ -82,6 +82,7 @@ fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
         | TimelineAction::Sentinel(..)
         | TimelineAction::Send(..)
         | TimelineAction::Exercise(_)
+        | TimelineAction::Disk(..)
         | TimelineAction::JumpClock(..) => None,
     }
 }

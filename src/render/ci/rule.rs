@@ -101,6 +101,9 @@ impl CiRule {
                 }
                 CheckId::UnsafeElection => "A real server broke a safety rule of elections.",
                 CheckId::BrokenInvariant => "A real server logged a broken invariant.",
+                CheckId::BrokenDurability => {
+                    "A real server did not sync what its configuration promises."
+                }
                 CheckId::ServerCrash => "A real server crashed or failed an assertion.",
                 CheckId::DivergedReplica => "A replica had other data than its primary.",
                 CheckId::OverstatedWait => "WAIT counted more replicas than had the write.",

@@ -67,6 +67,21 @@ fn a_server_that_exits_at_start_up_is_quoted() {
 }
 
 #[test]
+fn a_low_limit_on_open_files_works_or_is_named() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("exit", "-rdynamic");
+    for (limit, expected) in [(900, "moon phase"), (64, "`ulimit -n`")] {
+        let script = format!("ulimit -n {limit} && exec \"$0\" run handover-slow --server \"$1\"");
+        let output = Command::new("sh")
+            .args(["-c", &script, env!("CARGO_BIN_EXE_rebound")])
+            .arg(&server)
+            .output();
+        let stderr = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(stderr.contains(expected), "{limit}: {stderr}");
+    }
+}
+
+#[test]
 fn a_server_that_floods_its_log_is_stopped() {
     assert!(refusal_of("flood", "-rdynamic").contains("MiB to its log"));
 }

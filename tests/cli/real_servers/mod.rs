@@ -6,6 +6,7 @@
 
 mod conform;
 mod coverage;
+mod disks;
 mod exercise;
 mod expectations;
 mod library;

@@ -64,6 +64,7 @@ fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
             return commands.iter().map(command_kind).collect();
         }
         TimelineAction::Zone(_, parts) => return action_kinds(&parts[0]),
+        TimelineAction::Disk(..) => "a disk fault",
         TimelineAction::JumpClock(..) => "a clock jump",
         TimelineAction::Send(..) => "a raw command",
         TimelineAction::Exercise(_) => "exercise",

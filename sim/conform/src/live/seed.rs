@@ -78,6 +78,7 @@ fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
         | TimelineAction::Sentinel(..)
         | TimelineAction::Reset(_)
         | TimelineAction::Crash(_, None)
+        | TimelineAction::Disk(..)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
         | TimelineAction::Exercise(_)

@@ -193,6 +193,7 @@ impl LiveTimelineExecutor {
             | TimelineAction::HostDown(..)
             | TimelineAction::Send(..)
             | TimelineAction::Exercise(_)
+            | TimelineAction::Disk(..)
             | TimelineAction::JumpClock(..) => {
                 context.fail("the timeline has a step that cannot run on real servers".to_owned());
             }

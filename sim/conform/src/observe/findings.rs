@@ -50,6 +50,7 @@ pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
         CheckId::UnsafeElection => Err("needs the bytes that each server reads and writes"),
         CheckId::BrokenInvariant => Err("the model has no log to compare with"),
         CheckId::StillBlocked => Err("needs the action exercise, which runs only in virtual time"),
+        CheckId::BrokenDurability => Err("the model has no system calls to compare with"),
         CheckId::ServerCrash => Err("the model has no crashes to compare with"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }

@@ -56,6 +56,10 @@ pub enum SwarmFaultKind {
     NewAddress,
     /// The operator sends a real server `SET` and `WAIT`, also in transactions and scripts.
     OperatorWrite,
+    /// The disk of a real node is full.
+    FullDisk,
+    /// The disk of a real server is slow, and often loses power meanwhile.
+    SlowDisk,
 }
 
 impl SwarmFaultKind {
@@ -92,6 +96,8 @@ impl SwarmFaultKind {
             SwarmFaultKind::BusFault => "bus-fault",
             SwarmFaultKind::NewAddress => "new-address",
             SwarmFaultKind::OperatorWrite => "operator-write",
+            SwarmFaultKind::FullDisk => "full-disk",
+            SwarmFaultKind::SlowDisk => "slow-disk",
         }
     }
 
@@ -113,6 +119,8 @@ impl SwarmFaultKind {
             self,
             SwarmFaultKind::KillAtWrite
                 | SwarmFaultKind::ClockJump
+                | SwarmFaultKind::FullDisk
+                | SwarmFaultKind::SlowDisk
                 | SwarmFaultKind::BusFault
                 | SwarmFaultKind::NewAddress
                 | SwarmFaultKind::OperatorWrite
@@ -150,6 +158,8 @@ impl SwarmFaultKind {
             | SwarmFaultKind::ConfigSet
             | SwarmFaultKind::KillAtWrite
             | SwarmFaultKind::ClockJump
+            | SwarmFaultKind::FullDisk
+            | SwarmFaultKind::SlowDisk
             | SwarmFaultKind::OperatorWrite
             | SwarmFaultKind::Shutdown => true,
             SwarmFaultKind::Newcomers => !plan.groups.is_empty(),

@@ -103,6 +103,11 @@ impl FaultTargetContext<'_> {
                 vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])]
             }
             SwarmFaultKind::KillAtWrite => vec![self.kill_at_write(draw)],
+            SwarmFaultKind::FullDisk => {
+                let fill = json!({"fill_disk": {"node": self.name(self.node)}});
+                vec![InjectedAction::new(fill).lasting(self.length(draw))]
+            }
+            SwarmFaultKind::SlowDisk => self.slow_disk(draw),
             SwarmFaultKind::ClockJump => {
                 let process = self.some_sentinel(draw);
                 let process = process.as_deref().unwrap_or(self.name(self.node));
@@ -124,7 +129,25 @@ impl FaultTargetContext<'_> {
         (self.plan.sentinel.is_some() && draw.once_in(2)).then(|| self.sentinel(draw))
     }
 
-    /// Kills a process at its next write to one of its files.
+    /// Slows a disk down. That widens the window in which a power loss finds unsynced changes, so
+    /// half of the injections add one.
+    fn slow_disk(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let process = self.some_sentinel(draw);
+        let process = process.as_deref().unwrap_or(self.name(self.node));
+        let (fsync, lasts) = (
+            draw.one_of(&["5ms", "50ms", "500ms", "2500ms"]),
+            self.length(draw),
+        );
+        let slow = json!({"slow_disk": {"node": process, "fsync": fsync}});
+        let mut steps = vec![InjectedAction::new(slow).lasting(lasts)];
+        if draw.once_in(2) {
+            let down = InjectedAction::new(json!({"host_down": {"node": process}}));
+            steps.push(down.after(lasts / 4 * 3).lasting(long_duration(draw)));
+        }
+        steps
+    }
+
+    /// Kills a process, or cuts its power, at its next write to one of its files.
     fn kill_at_write(&self, draw: &mut Draw) -> InjectedAction {
         let (process, file) = match self.some_sentinel(draw) {
             Some(sentinel) => (sentinel, ".conf"),
@@ -143,7 +166,8 @@ impl FaultTargetContext<'_> {
             }
         };
         let side = draw.one_of(&["writes", "wrote"]);
-        InjectedAction::new(json!({"crash": {"node": process}}))
+        let kind = draw.one_of(&["crash", "crash", "host_down"]);
+        InjectedAction::new(json!({kind: {"node": process}}))
             .on(json!({"node": process, side: file}))
             .lasting(long_duration(draw))
     }

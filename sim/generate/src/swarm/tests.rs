@@ -127,13 +127,18 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
 }
 
 #[test]
-fn only_real_servers_get_kills_at_writes_and_clock_jumps() {
+fn only_real_servers_get_kills_at_writes_clock_jumps_and_disk_faults() {
     let own = pair(1);
     let (model, real) = (
         FaultInjectionGenerator::new(&own, 1),
         FaultInjectionGenerator::for_real_servers(&own, 1),
     );
-    for feature in [SwarmFaultKind::KillAtWrite, SwarmFaultKind::ClockJump] {
+    for feature in [
+        SwarmFaultKind::KillAtWrite,
+        SwarmFaultKind::ClockJump,
+        SwarmFaultKind::FullDisk,
+        SwarmFaultKind::SlowDisk,
+    ] {
         assert!(!model.features().contains(&feature) && real.features().contains(&feature));
         let scene = StableRoleInterval::opening(&own);
         let what = (feature, FaultTargetSelector::First);

@@ -487,6 +487,7 @@ impl RealServerDeployment {
     ) {
         self.watch_acknowledgement(node, replies.beliefs);
         self.writes.executed(now, op);
+        self.note_acknowledged(usize::from(node.0), op);
         if let (WriteDuplicateStatus::Again { changed }, Some(write)) =
             (self.ledger.execute(node, op), op.write())
         {

@@ -224,6 +224,7 @@ impl RealServerDeployment {
 
     fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: OperatorCommandSource) {
         self.safety.note_command(index, words);
+        self.note_settings_change(index, words);
         if let Some(process) = &mut self.servers[index].process {
             if pauses_all_clients(words) {
                 process.observer.set_exempt_from_pauses(true);
@@ -389,6 +390,7 @@ impl RealServerProcesses for RealServerDeployment {
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
         self.ids = ReplIdAndShardMap::new(&self.plan);
         for server in &mut self.servers {
+            server.disk().write_back();
             server.log += "--- The scenario starts here. ---\n";
             if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)
                 && let Some(status) = &process.monitor.status
@@ -416,8 +418,12 @@ impl RealServerProcesses for RealServerDeployment {
             Input::JumpClock(nanos) => {
                 self.safety.clock_has_jumped = true;
                 self.servers[index].clock_error += nanos;
+                self.servers[index].durability.clock_went_back |= nanos < 0;
                 self.servers[index].set_clock(self.epoch);
             }
+            Input::PowerLoss => self.lose_power(index, context)?,
+            Input::DiskFaultBegins(fault) => self.change_disk(index, fault, true, context),
+            Input::DiskFaultEnds(fault) => self.change_disk(index, fault, false, context),
             Input::Command(command) => {
                 let command = config::reserve_admin_connections(command);
                 // `check_plan` has made sure that the command has words.
@@ -538,6 +544,16 @@ impl RealServerProcesses for RealServerDeployment {
             at => Time(at.nanos().saturating_sub(self.origin.as_nanos())),
         };
         own.min(self.exercise.next_batch(index))
+    }
+
+    fn is_backlog_full(&self, host: HostId) -> bool {
+        let is_full = || {
+            let index = self.index(addresses::process_at(&self.plan, host)?);
+            let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
+            let process = self.servers[index].process.as_ref()?;
+            Some(process.machine.files.is_backlog_full(port))
+        };
+        is_full() == Some(true)
     }
 
     fn has_unread_input(&self, socket: SocketId) -> bool {

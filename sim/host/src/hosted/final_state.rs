@@ -51,6 +51,11 @@ impl ClientSetCommandTracker {
         }
     }
 
+    /// Like [`refutes`](Self::refutes), for a key that the clients may also have deleted.
+    pub(super) fn proves_loss(&self, key: u32, value: &Resp, write: WriteId) -> bool {
+        self.keys.get(&key) == Some(&true) && self.refutes(value, write)
+    }
+
     /// Returns whether a key's `value` proves that `write` to it is gone: the key is missing, or it
     /// has a value that the write would have replaced.
     fn refutes(&self, value: &Resp, write: WriteId) -> bool {

@@ -6,7 +6,7 @@
 //! has. Where that is uncertain, the node is presumed to have the write, so the ledger can miss a
 //! loss but does not invent one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::Time;
 use rebound_sim::valkey::{
@@ -15,6 +15,7 @@ use rebound_sim::valkey::{
 };
 
 use super::status::{ClusterNodesLine, NodeStatus};
+use crate::kernel::DiskChangeId;
 
 #[derive(Copy, Clone, Debug)]
 struct WriteAtReplOffset {
@@ -46,6 +47,10 @@ struct NodeReplPosition {
     restarting: bool,
     /// True if the files of the process that died last have survived it.
     keeps_files: bool,
+    /// Its appends to the AOF that may be unsynced, each with the most that the file held before.
+    appends: VecDeque<(DiskChangeId, ReplHistoryPosition)>,
+    /// The most that its AOF holds, if a power loss has shortened it.
+    aof_end: Option<ReplHistoryPosition>,
     /// Its own line of `CLUSTER NODES` in the last status.
     myself: ClusterNodesLine,
     dropped: Vec<DroppedWrites>,
@@ -190,6 +195,42 @@ impl ReplicatedWriteTracker {
         }
     }
 
+    /// Records that a node appends to its AOF, before the replies to the writes in that append. A
+    /// replica has read `streamed` bytes from its primary since its last status.
+    pub(super) fn mark_append(
+        &mut self,
+        node: NodeId,
+        change: DiskChangeId,
+        streamed: u64,
+        is_durable: impl Fn(DiskChangeId) -> bool,
+    ) {
+        let account = &self.accounts[usize::from(node.0)];
+        let mut position = account.position;
+        if account.own_data.is_none() {
+            let read = self.locate(&account.replid, account.offset + streamed);
+            position = read
+                .filter(|read| read.len >= position.len)
+                .unwrap_or(position);
+        }
+        let appends = &mut self.account(node).appends;
+        while appends.front().is_some_and(|(old, _)| is_durable(*old)) {
+            appends.pop_front();
+        }
+        appends.push_back((change, position));
+    }
+
+    /// Records that a power loss has destroyed the changes `lost`, which are sorted. A torn append
+    /// is presumed to be whole.
+    pub(super) fn lose_appends(&mut self, node: NodeId, lost: &[DiskChangeId]) {
+        let account = self.account(node);
+        let newest_first = account.appends.drain(..).rev();
+        let destroyed = newest_first.take_while(|(change, _)| lost.binary_search(change).is_ok());
+        account.aof_end = destroyed
+            .last()
+            .map(|(_, before)| before)
+            .or(account.aof_end);
+    }
+
     /// Records that a node's process has died. Its next status shows what the disk has kept.
     pub(super) fn kill(&mut self, node: NodeId, keeps_files: bool) {
         let account = self.account(node);
@@ -265,7 +306,7 @@ impl ReplicatedWriteTracker {
             Some(found) if appends && found.history == before.history => before,
             Some(found) => found,
             None if emptied => ReplHistoryPosition::default(),
-            None => before,
+            None => account.aof_end.unwrap_or(before),
         };
         let link = status.belief.link;
         let is_replaced = emptied || (account.is_syncing && link == LinkState::Up);
@@ -279,7 +320,7 @@ impl ReplicatedWriteTracker {
         account.is_syncing = link == LinkState::Sync;
         account.replid.clone_from(&status.replid);
         (account.position, account.offset) = (position, status.offset);
-        (account.own_data, account.restarting) = (None, false);
+        (account.own_data, account.restarting, account.aof_end) = (None, false, None);
         if let Some(old) = old {
             let of = status.primary.unwrap_or(AddressBook::of(node));
             let how = if restarting {
@@ -414,6 +455,26 @@ mod tests {
             );
             assert_eq!(writes(&mut ledger, OLD).0, kept);
             assert_eq!(writes(&mut ledger, NEW).0, kept);
+        }
+    }
+
+    #[test]
+    fn a_power_loss_takes_the_writes_of_the_lost_appends() {
+        for (lost, kept) in [(3..3, 3), (2..3, 2), (0..3, 0)] {
+            let mut ledger = ReplicatedWriteTracker::new(1);
+            ledger.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 0, None));
+            for write in 1..=3 {
+                ledger.mark_append(OLD, DiskChangeId(u64::from(write) - 1), 0, |_| false);
+                ledger.execute(OLD, ReplOp::Incr(0, WriteId(write)));
+            }
+            ledger.kill(OLD, true);
+            ledger.lose_appends(OLD, &Vec::from_iter(lost.map(DiskChangeId)));
+            let restarted = NodeStatus {
+                has_aof: true,
+                ..status(Role::Primary, "c", 0, None)
+            };
+            ledger.observe(Time(1), OLD, &restarted);
+            assert_eq!(writes(&mut ledger, OLD).0, Vec::from_iter(1..=kept));
         }
     }
 

@@ -22,7 +22,7 @@ use super::deployment::RealServerDeployment;
 use super::monitor::ReplIdAndShardMap;
 use super::server::owner;
 use super::stream_arrivals::StreamArrivals;
-use crate::kernel::FileId;
+use crate::kernel::{FileId, KernelOutput};
 use crate::reply::{Resp, answer};
 
 /// A long write arrives in pieces of this size, one byte per nanosecond.
@@ -260,6 +260,32 @@ impl RealServerDeployment {
         }
     }
 
+    /// Ends one direction of a connection. The network's FIN would end both, so an empty segment
+    /// stands for it.
+    pub(super) fn half_close_link(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
+        let Some(link) = self.links.get_mut(&socket) else {
+            return;
+        };
+        let fin = Message::Bytes { len: 0, sum: 0 };
+        let outbox = link.held.as_mut().unwrap_or(effects);
+        outbox.push(Effect::Send(socket.0.into(), fin, Duration::ZERO));
+        if let Some(peer) = link.peer.and_then(|peer| self.links.get_mut(&peer)) {
+            peer.arriving.push_back(Vec::new());
+        }
+    }
+
+    /// Turns the half-close of a connection that is no link into a close, because a client closes
+    /// its own end in response. Returns any other output as it is.
+    pub(super) fn close_if_client_sees_end(&mut self, output: KernelOutput) -> KernelOutput {
+        if let KernelOutput::HalfClosed(socket) = output
+            && !self.links.contains_key(&socket)
+        {
+            self.with_files(socket, |files| files.finish(socket));
+            return KernelOutput::Closed(socket);
+        }
+        output
+    }
+
     /// Returns the bytes of a message that has arrived at an end.
     pub(super) fn arrive_on_link(
         &mut self,
@@ -274,6 +300,10 @@ impl RealServerDeployment {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));
         }
         let bytes = link.arriving.pop_front()?;
+        if bytes.is_empty() {
+            self.with_files(socket, |files| files.end_input(socket));
+            return None;
+        }
         if self.in_run
             && link.replicates
             && link.origin.is_some()

@@ -15,6 +15,8 @@ mod comparison;
 mod config;
 mod deployment;
 mod directory;
+mod disk_faults;
+mod durability;
 mod exercise;
 mod final_state;
 mod inspection;

@@ -1,6 +1,6 @@
 //! Manages one real node or Sentinel: its directory, its current process and its observed state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::net::SocketAddrV4;
@@ -11,7 +11,7 @@ use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId};
 use rebound_sim::real::ServerError;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{Config, Persistence};
+use rebound_sim::valkey::{Config, Persistence, WriteId};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -21,6 +21,8 @@ use super::binary::VerifiedServerBinary;
 use super::comparison::SamplingState;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
+use super::disk_faults::DiskFaultState;
+use super::durability::DurabilityMonitor;
 use super::exercise::ExerciseClients;
 use super::log::{self, LogLine};
 use super::monitor::NodeStateTracker;
@@ -31,7 +33,7 @@ use super::padding::{
 };
 use super::sanitizer;
 use crate::kernel::{
-    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
+    EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, OpenFileTable,
 };
 use crate::reply::Resp;
 
@@ -52,6 +54,8 @@ pub(super) enum StatusQueryKind {
     Status { last: bool },
     /// The question whether a node has the write that the `WAIT` with this index covers.
     WaitProbe(usize),
+    /// `GET` of a key to which the node had acknowledged this write before it restarted.
+    PromisedWrite(u32, WriteId),
     /// A command whose reply is of no interest.
     Ignored,
     /// Any other command, whose reply goes to [`RunningServerHandles::replies`].
@@ -85,6 +89,8 @@ pub(super) struct RunningServerHandles {
     pub(super) sampling: SamplingState,
     /// True if the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
+    /// True if a status has shown that it has loaded its files.
+    pub(super) has_loaded: bool,
     /// The parts of the status that have arrived.
     pub(super) status_text: String,
     pub(super) replies: Vec<Resp>,
@@ -122,6 +128,13 @@ pub(super) struct RealServerInstance {
     pub(super) has_listened: bool,
     /// The IDs of the watched lines that its killed processes have reached in this run.
     pub(super) reached_lines: Vec<u32>,
+    /// The disk while no process has it.
+    idle_disk: EmulatedDisk,
+    pub(super) disk_faults: DiskFaultState,
+    /// The durability check's view of the running or last process.
+    pub(super) durability: DurabilityMonitor,
+    /// By key, the last `SET` that must survive a restart.
+    pub(super) promised_writes: BTreeMap<u32, WriteId>,
     first_file: FileId,
     next_file: FileId,
     boots: u32,
@@ -160,6 +173,10 @@ impl RealServerInstance {
             log: String::new(),
             has_listened: false,
             reached_lines: Vec::new(),
+            idle_disk: EmulatedDisk::default(),
+            disk_faults: DiskFaultState::default(),
+            durability: DurabilityMonitor::default(),
+            promised_writes: BTreeMap::new(),
             first_file,
             next_file: first_file,
             boots: 0,
@@ -173,6 +190,7 @@ impl RealServerInstance {
         self.reached_lines.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
+        (self.idle_disk, self.disk_faults, self.promised_writes) = Default::default();
         (self.clock_error, self.has_listened) = (0, false);
         (self.next_file, self.boots) = (self.first_file, 0);
     }
@@ -282,6 +300,7 @@ impl RealServerInstance {
             exercise,
             sampling: SamplingState::default(),
             status_is_stale: false,
+            has_loaded: false,
             status_text: String::new(),
             replies: Vec::new(),
             open_writes: 0,
@@ -290,16 +309,45 @@ impl RealServerInstance {
             crash_report: None,
             epoch: 0,
         });
+        self.mount_disk(&directory)
+    }
+
+    /// Hands the machine's disk to the new process, and starts the durability check.
+    fn mount_disk(&mut self, directory: &Path) -> Result<(), ServerError> {
+        let config = fs::read(directory.join(CONFIG_FILE)).map_err(|error| unwritable(&error))?;
+        // Not all releases of Redis 7.0 sync the directory after a rename.
+        let syncs_directories = self.binary.is_at_least(7, 2);
+        let config = String::from_utf8_lossy(&config);
+        self.durability = DurabilityMonitor::new(&self.name, &config, syncs_directories);
+        if self.config.persistence == Persistence::None {
+            self.promised_writes.clear();
+        }
+        self.disk_faults.awaits_space = false;
+        self.idle_disk.mount(directory);
+        if let Some(RunningServerHandles { machine, .. }) = &mut self.process {
+            machine.disk = std::mem::take(&mut self.idle_disk);
+            machine.files.reports_input =
+                (self.durability.needs_input()).then_some(self.address.port());
+        }
         Ok(())
+    }
+
+    /// Returns the machine's disk.
+    pub(super) fn disk(&mut self) -> &mut EmulatedDisk {
+        match &mut self.process {
+            Some(process) => &mut process.machine.disk,
+            None => &mut self.idle_disk,
+        }
     }
 
     /// Kills the process and returns what was observed of it.
     pub(super) fn kill(&mut self) -> Option<(NodeStateTracker, u64)> {
-        let process = self.process.take()?;
+        let mut process = self.process.take()?;
         if let Some(lines) = &process.binary.watched_lines {
             let hits = process.machine.breakpoint_hits().zip(&lines.lines_at);
             (self.reached_lines).extend(hits.filter(|(hit, _)| *hit).flat_map(|(_, ids)| ids));
         }
+        self.idle_disk = std::mem::take(&mut process.machine.disk);
         self.next_file = process.machine.files.next_id();
         Some((process.monitor, process.streamed))
     }

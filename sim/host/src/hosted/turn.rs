@@ -250,6 +250,7 @@ impl RealServerDeployment {
             Err(error) => return Err(self.servers[index].kernel_failure(&error)),
             Ok(()) => {}
         }
+        self.report_durability(index, context);
         let process = self.running(index);
         // The list keeps its capacity for the next iteration.
         outputs.append(&mut process.machine.files.output);
@@ -269,11 +270,14 @@ impl RealServerDeployment {
     ) -> Result<(), String> {
         let is_node = matches!(self.servers[index].party, InstanceId::Node(_));
         let in_run = self.in_run;
+        let output = self.close_if_client_sees_end(output);
+        self.check_durability(index, &output, context);
         let process = self.running(index);
         let (observer, operator) = (process.observer.socket(), process.operator.socket());
         match output {
             KernelOutput::Log(line) => self.handle_log_line(index, &line, context),
             KernelOutput::Renamed => process.status_is_stale |= is_node && in_run,
+            KernelOutput::Received { .. } => {}
             KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 for (query, reply) in process.observer.receive(&bytes)? {
@@ -321,6 +325,9 @@ impl RealServerDeployment {
             | KernelOutput::Keepalive(..)
             | KernelOutput::Wrote { .. }
             | KernelOutput::Read { .. }
+            | KernelOutput::Disk(_)
+            | KernelOutput::HalfClosed(_)
+            | KernelOutput::Reset(_)
             | KernelOutput::Closed(_) => {
                 turn.sockets.push(output);
             }
@@ -424,12 +431,18 @@ impl RealServerDeployment {
                     let events = notes.into_iter().map(|note| Event::Node(node, note));
                     context.effects.extend(events.map(Effect::Record));
                     self.watch_status(node, &status);
+                    if !status.loading {
+                        self.probe_promised_writes(index, status.belief.role);
+                    }
                 }
             }
             StatusQueryKind::WaitProbe(wait) => self.waits[wait].answer(node, &reply),
             StatusQueryKind::BlockedClients => self.confirm_pops(index, node, &reply, context),
             StatusQueryKind::ReplicaOffset => process.sampling.offset = status::role_offset(&reply),
             StatusQueryKind::Snapshot { last } => self.receive_snapshot(node, reply, last, context),
+            StatusQueryKind::PromisedWrite(key, write) => {
+                self.judge_promised_write(index, key, write, &reply);
+            }
             StatusQueryKind::Ignored => {}
             StatusQueryKind::Other => process.replies.push(reply),
         }
@@ -541,6 +554,8 @@ impl RealServerDeployment {
                     .effects
                     .push(Effect::Keepalive(socket.0.into(), options));
             }
+            KernelOutput::HalfClosed(socket) => self.half_close_link(socket, context.effects),
+            KernelOutput::Reset(socket) => context.effects.push(Effect::Abort(socket.0.into())),
             KernelOutput::Closed(socket) => {
                 if let Some(connection) = self.clients.remove(&socket) {
                     self.running(index).open_writes -= connection.open_writes();
@@ -548,7 +563,11 @@ impl RealServerDeployment {
                 self.drop_link(socket);
                 context.effects.push(Effect::Close(socket.0.into()));
             }
-            KernelOutput::Log(_) | KernelOutput::Renamed | KernelOutput::Exited { .. } => {}
+            KernelOutput::Disk(event) => self.mark_aof_append(index, &event),
+            KernelOutput::Log(_)
+            | KernelOutput::Received { .. }
+            | KernelOutput::Renamed
+            | KernelOutput::Exited { .. } => {}
         }
         Ok(())
     }
@@ -624,6 +643,11 @@ impl RealServerDeployment {
                 None => server.failure_with_log(&format!("{exit} at start-up")),
             });
         }
+        if self.excuse_exit(index, exit, report.as_deref(), context) {
+            context.effects.push(Effect::Exited(false));
+            return Ok(());
+        }
+        let server = &self.servers[index];
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
             let what = format!("{} {exit}.", server.name);

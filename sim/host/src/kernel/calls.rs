@@ -118,6 +118,7 @@ impl EmulatedKernel {
                 let bytes = self.gather(pid, number, arguments)?;
                 self.log(&bytes, delays)
             }
+            Sysno::write | Sysno::sendto | Sysno::writev => self.write(slot, number, arguments),
             Sysno::futex => self.futex(pid, arguments),
             Sysno::nanosleep => self.sleep(pid, first, None),
             Sysno::clock_nanosleep => {
@@ -156,55 +157,36 @@ impl EmulatedKernel {
                 let (name, bytes) = (name.as_str(), second);
                 Ok(self.after(delays(ServerDiskOrLogEvent::Read { name, bytes, size }), 0))
             }
-            request::FILE_WRITE | request::FILE_RENAME => {
-                let name = if call.number == request::FILE_RENAME {
-                    self.files
-                        .output
-                        .extend((second == 1).then_some(KernelOutput::Renamed));
-                    self.process(pid).read_file_name(first)?
-                } else {
-                    self.process(pid).open_file(first).unwrap_or_default().0
-                };
-                let activity = if second == 0 {
-                    ServerDiskOrLogEvent::Writing
-                } else {
-                    ServerDiskOrLogEvent::Wrote
-                };
-                let mut delay = delays(activity(&name));
-                if call.number == request::FILE_RENAME {
-                    delay = delay.max(self.child_time_left(pid));
-                }
-                Ok(self.after(delay, 0))
-            }
             request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
             request::EXHAUSTED => Err(EmulatedKernelError::Exhausted(
                 io::Error::from_raw_os_error(first as i32),
             )
             .into()),
             request::THREAD_RETURNED => unsupported("exit (of a single thread)"),
-            number => unsupported(format!("number {number}")),
+            number => (self.file_request(pid, call, delays))
+                .unwrap_or_else(|| unsupported(format!("number {number}"))),
         }
     }
 
     /// Returns the time until the process `pid` is due to finish, if it is a forked child.
-    fn child_time_left(&self, pid: u32) -> Duration {
+    pub(super) fn child_time_left(&self, pid: u32) -> Duration {
         if pid == self.server_pid {
             return Duration::ZERO;
         }
         Duration(self.child_deadline.saturating_sub(self.clock()))
     }
 
-    /// Completes a write of `bytes` to a pipe or socket. A forked child waits for their share of
-    /// `fork_delay`.
-    pub(super) fn finish_write(&self, pid: u32, bytes: usize) -> SyscallOutcome {
+    /// Returns how long a write of `bytes` to a pipe or socket takes. A forked child waits for
+    /// their share of `fork_delay`.
+    pub(super) fn write_delay(&self, pid: u32, bytes: usize) -> Duration {
         let share = self
             .child_output
             .map_or(0, |total| self.fork_delay.as_nanos() / total * bytes as u64);
-        self.after(Duration(share).min(self.child_time_left(pid)), bytes as i64)
+        Duration(share).min(self.child_time_left(pid))
     }
 
     /// Returns `result` to the calling thread after `delay`.
-    fn after(&self, delay: Duration, result: i64) -> SyscallOutcome {
+    pub(super) fn after(&self, delay: Duration, result: i64) -> SyscallOutcome {
         if delay == Duration::ZERO {
             SyscallOutcome::Return(result)
         } else {

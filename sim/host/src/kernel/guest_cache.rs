@@ -5,7 +5,7 @@
 use std::net::SocketAddrV4;
 use std::sync::atomic::Ordering::Relaxed;
 
-use rebound_preload::abi::{EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_READ};
+use rebound_preload::abi::{EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_FILE, JOURNAL_READ};
 
 use super::calls::Syscall;
 use super::{EmulatedKernel, FileId};
@@ -30,6 +30,8 @@ impl EmulatedKernel {
                 descriptor.writable.store(permitted, Relaxed);
                 let peer = self.files.peer(id).map_or(0, encode_address);
                 descriptor.peer.store(peer, Relaxed);
+                let epoll = self.files.watcher_fd(id).unwrap_or(0);
+                descriptor.epoll.store(epoll as u32, Relaxed);
             }
         }
     }
@@ -87,6 +89,11 @@ impl EmulatedKernel {
         while let Some((header, tail)) = rest.split_first_chunk() {
             let header = u64::from_le_bytes(*header);
             let (fd, length) = (header as u32, (header >> 32) as u32);
+            if length & JOURNAL_FILE != 0 {
+                self.replay_file_call(pid, fd, (length & !JOURNAL_FILE).into());
+                rest = tail;
+                continue;
+            }
             let is_read = length & JOURNAL_READ != 0;
             let count = (length & !(JOURNAL_READ | JOURNAL_EPOLL)) as usize;
             let payload;

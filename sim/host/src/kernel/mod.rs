@@ -6,6 +6,9 @@
 
 mod breakpoints;
 mod calls;
+#[cfg(test)]
+mod comparison;
+mod disk;
 mod files;
 mod guest_cache;
 mod keepalive;
@@ -25,6 +28,7 @@ use rebound_preload::SharedMemoryChannel;
 use rebound_preload::abi::request;
 use rustix::process::Pid;
 
+pub(crate) use disk::{DiskChangeId, DiskEvent, EmulatedDisk, InodeNumber, RenamedFile};
 pub(crate) use files::{FileId, KernelOutput, OpenFileTable};
 use process::SandboxedServerProcess;
 use scheduler::{SuspendedThread, ThreadWait};
@@ -130,6 +134,8 @@ pub(crate) struct EmulatedKernelOptions<'a> {
 /// A server process with its threads, children and open files. Dropping it kills them.
 pub(crate) struct EmulatedKernel {
     pub(crate) files: OpenFileTable,
+    pub(crate) disk: EmulatedDisk,
+    watch_files: bool,
     channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
     child: Pid,
@@ -169,12 +175,15 @@ impl EmulatedKernel {
         boot: EmulatedKernelOptions<'_>,
     ) -> Result<EmulatedKernel, EmulatedKernelError> {
         let (child, channel) = process::spawn(&boot).map_err(EmulatedKernelError::Spawn)?;
-        channel.watch_files.store(boot.watch_files, Relaxed);
+        let mut disk = EmulatedDisk::default();
+        disk.mount(boot.directory);
         let mut entropy = system::SeededEntropy::new(boot.seed);
         // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
         let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
         let mut machine = EmulatedKernel {
             files: boot.files,
+            disk,
+            watch_files: boot.watch_files,
             channel,
             child,
             processes: BTreeMap::new(),

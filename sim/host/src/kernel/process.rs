@@ -166,13 +166,12 @@ impl SandboxedServerProcess {
         Ok(u32::from_le_bytes(bytes))
     }
 
-    /// Reads a path and returns its last component.
-    pub(super) fn read_file_name(&self, address: u64) -> io::Result<String> {
+    /// Reads a path.
+    pub(super) fn read_path(&self, address: u64) -> io::Result<String> {
         let mut bytes = [0; 512];
         let length = self.memory.read_at(&mut bytes, address)?;
         let path = bytes[..length].split(|byte| *byte == 0).next();
-        let name = path.and_then(|path| path.rsplit(|byte| *byte == b'/').next());
-        Ok(String::from_utf8_lossy(name.unwrap_or_default()).into_owned())
+        Ok(String::from_utf8_lossy(path.unwrap_or_default()).into_owned())
     }
 
     /// Writes to the process's memory, unless `address` is null.
@@ -181,6 +180,11 @@ impl SandboxedServerProcess {
             return Ok(());
         }
         self.memory.write_all_at(bytes, address)
+    }
+
+    /// Returns the real path of what is open on a real descriptor.
+    pub(super) fn path_of(&self, fd: u64) -> Option<PathBuf> {
+        fs::read_link(self.proc(&format!("fd/{}", fd as u32))).ok()
     }
 
     /// Returns the name and size of the file that is open on a real descriptor.

@@ -33,6 +33,8 @@ pub(super) enum ThreadWait {
     Done(i64),
     /// Only the deadline, or a signal.
     Sleep,
+    /// Only the deadline. The call is then repeated.
+    Repeat,
     Epoll(FileId),
     /// Any of these events on these files. The call is then repeated.
     Files(Vec<(FileId, u32)>),
@@ -51,6 +53,8 @@ pub(super) struct SuspendedThread {
     /// On the machine's monotonic clock.
     pub(super) deadline: u64,
     call: Syscall,
+    /// The bytes that the call has written so far, if it is a blocking write.
+    pub(super) written: usize,
     /// True if its turn is over, even if it is ready again.
     yielded: bool,
 }
@@ -62,6 +66,7 @@ impl SuspendedThread {
             wait,
             deadline,
             call: Syscall::default(),
+            written: 0,
             yielded: false,
         }
     }
@@ -112,6 +117,7 @@ impl EmulatedKernel {
     /// iteration of its event loop.
     pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), EmulatedKernelError> {
         self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
+        self.publish_disk_state();
         for thread in self.threads.iter_mut().flatten() {
             thread.yielded = false;
         }
@@ -131,7 +137,10 @@ impl EmulatedKernel {
                 // not run twice in one.
                 thread.yielded = matches!(
                     wait,
-                    ThreadWait::Epoll(_) | ThreadWait::Sleep | ThreadWait::Done(_)
+                    ThreadWait::Epoll(_)
+                        | ThreadWait::Sleep
+                        | ThreadWait::Done(_)
+                        | ThreadWait::Repeat
                 );
                 (thread.wait, thread.deadline) = (wait, deadline);
             }
@@ -191,7 +200,9 @@ impl EmulatedKernel {
                 (files.iter()).any(|(id, events)| self.files.poll(*id, *events) != 0)
             }
             ThreadWait::Child => self.processes.values().any(|child| child.exit.is_some()),
-            ThreadWait::Done(_) | ThreadWait::Sleep | ThreadWait::Futex(_) => false,
+            ThreadWait::Done(_) | ThreadWait::Sleep | ThreadWait::Repeat | ThreadWait::Futex(_) => {
+                false
+            }
         };
         if ready || self.signal_for(slot, thread.pid).is_some() {
             0
@@ -210,13 +221,18 @@ impl EmulatedKernel {
         let thread = self.thread(slot);
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
         let wait = std::mem::replace(&mut thread.wait, ThreadWait::Sleep);
+        let written = thread.written as i64;
         if let Some(signal) = self.signal_for(slot, pid) {
             self.process(pid).pending_signal = None;
             self.channel.signal.store(signal as u32, Relaxed);
             return Ok(SyscallOutcome::Return(match wait {
                 ThreadWait::Done(result) => result,
                 ThreadWait::Sleep | ThreadWait::Epoll(_) => failure(Errno::INTR),
-                ThreadWait::Files(_) | ThreadWait::Futex(_) | ThreadWait::Child => RESTART,
+                ThreadWait::Files(_) | ThreadWait::Repeat if written > 0 => written,
+                ThreadWait::Files(_)
+                | ThreadWait::Repeat
+                | ThreadWait::Futex(_)
+                | ThreadWait::Child => RESTART,
             }));
         }
         Ok(match wait {
@@ -226,9 +242,15 @@ impl EmulatedKernel {
             ThreadWait::Epoll(epoll) => {
                 SyscallOutcome::Return(self.report_events(pid, epoll, call))
             }
+            ThreadWait::Repeat => self.serve(slot, call, delays)?,
             ThreadWait::Files(_) | ThreadWait::Child => match self.serve(slot, call, delays)? {
+                // The call has made progress, which takes its own time.
+                paced @ SyscallOutcome::Block(ThreadWait::Repeat | ThreadWait::Done(_), _) => paced,
                 SyscallOutcome::Block(..) if deadline <= now => {
-                    SyscallOutcome::Return(call.timeout_result())
+                    SyscallOutcome::Return(match self.thread(slot).written {
+                        0 => call.timeout_result(),
+                        written => written as i64,
+                    })
                 }
                 SyscallOutcome::Block(wait, _) => SyscallOutcome::Block(wait, deadline),
                 outcome @ (SyscallOutcome::Return(_) | SyscallOutcome::Exited) => outcome,
@@ -268,7 +290,8 @@ impl EmulatedKernel {
                 | ProcessExit::Spun(_)) => Ok(self.exit(pid, exit)),
             };
         };
-        self.thread(slot).call = call;
+        let thread = self.thread(slot);
+        (thread.call, thread.written) = (call, 0);
         self.serve(slot, call, delays)
     }
 

@@ -2,6 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use rebound_engine::Duration;
 use rebound_preload::abi::{FIRST_VIRTUAL_FD, MAX_FDS, UNSUPPORTED_EPOLL_FLAGS};
 use rustix::io::Errno;
 use syscalls::Sysno;
@@ -16,6 +17,10 @@ use super::{EmulatedKernel, FileId, KernelOutput};
 /// Also `SOCK_NONBLOCK`.
 const O_NONBLOCK: u64 = 0o4000;
 const SOL_SOCKET: u32 = 1;
+const TCP_NODELAY: (u32, u32) = (6, 1);
+const MSG_PEEK: u32 = 0x2;
+const MSG_DONTWAIT: u32 = 0x40;
+const MSG_NOSIGNAL: u32 = 0x4000;
 
 /// The most bytes that one call copies from or to the server's memory.
 const TRANSFER_LIMIT: usize = 4 << 20;
@@ -45,17 +50,16 @@ impl EmulatedKernel {
                 return Some(self.open(pid, EmulatedFileKind::Epoll(EmulatedEpoll::default()), 0));
             }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
-            Sysno::read | Sysno::recvfrom => EmulatedKernel::read,
-            Sysno::write | Sysno::sendto => {
-                |this, pid, id, all| this.write(pid, id, Sysno::write, all)
+            Sysno::read => {
+                |this, pid, id, [fd, to, size, ..]| this.read(pid, id, [fd, to, size, 0, 0, 0])
             }
-            Sysno::writev => |this, pid, id, all| this.write(pid, id, Sysno::writev, all),
+            Sysno::recvfrom => EmulatedKernel::read,
             Sysno::close => EmulatedKernel::close,
             Sysno::fcntl => EmulatedKernel::fcntl,
             Sysno::bind => EmulatedKernel::bind,
-            Sysno::listen => |this, _, id, _| {
+            Sysno::listen => |this, _, id, [_, backlog, ..]| {
                 this.files
-                    .listen(id)
+                    .listen(id, backlog as u32 as usize)
                     .map_or_else(|errno| Err(errno.into()), |()| SUCCESS)
             },
             Sysno::accept => {
@@ -63,10 +67,7 @@ impl EmulatedKernel {
             }
             Sysno::accept4 => EmulatedKernel::accept,
             Sysno::connect => EmulatedKernel::connect,
-            Sysno::shutdown => |this, _, id, _| {
-                this.files.shut_down(id);
-                SUCCESS
-            },
+            Sysno::shutdown => EmulatedKernel::shut_down,
             Sysno::getsockname => |this, pid, id, [_, to, size, ..]| {
                 let local = this.files.get(id).local;
                 this.write_address(pid, local, to, size)
@@ -185,18 +186,42 @@ impl EmulatedKernel {
         ))
     }
 
-    fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> SyscallResult {
-        let capacity = (capacity as usize).min(TRANSFER_LIMIT);
+    fn shut_down(&mut self, _: u32, id: FileId, [_, how, ..]: [u64; 6]) -> SyscallResult {
+        const SHUT_RD: u32 = 0;
+        const SHUT_WR: u32 = 1;
+        const SHUT_RDWR: u32 = 2;
+        let how = how as u32;
+        if how > SHUT_RDWR {
+            return Err(Errno::INVAL.into());
+        }
+        self.files.shut_down(id, how != SHUT_WR, how != SHUT_RD);
+        SUCCESS
+    }
+
+    fn read(
+        &mut self,
+        pid: u32,
+        id: FileId,
+        [_, buffer, capacity, flags, ..]: [u64; 6],
+    ) -> SyscallResult {
+        let (capacity, flags) = ((capacity as usize).min(TRANSFER_LIMIT), flags as u32);
+        if flags & !(MSG_PEEK | MSG_DONTWAIT | MSG_NOSIGNAL) != 0 {
+            return unsupported(format!("recv with the flags {flags:#x}"));
+        }
         if buffer == 0 && capacity > 0 && self.files.has_input(id) {
             return Err(Errno::FAULT.into());
         }
-        let bytes = if let EmulatedFileKind::Random = self.files.get(id).kind {
-            self.entropy.bytes(capacity)
+        let result = if let EmulatedFileKind::Random = self.files.get(id).kind {
+            Ok(self.entropy.bytes(capacity))
+        } else if flags & MSG_PEEK != 0 {
+            self.files.peek(id, capacity)
         } else {
-            match self.files.read(id, capacity) {
-                Ok(bytes) => bytes,
-                Err(errno) => return self.block_on(id, READABLE, errno),
-            }
+            self.files.read(id, capacity)
+        };
+        let bytes = match result {
+            Ok(bytes) => bytes,
+            Err(errno) if flags & MSG_DONTWAIT != 0 => return Err(errno.into()),
+            Err(errno) => return self.block_on(id, READABLE, errno),
         };
         self.process(pid).write(buffer, &bytes)?;
         Ok(SyscallOutcome::Return(bytes.len() as i64))
@@ -223,13 +248,47 @@ impl EmulatedKernel {
         Ok(bytes)
     }
 
-    fn write(&mut self, pid: u32, id: FileId, number: Sysno, arguments: [u64; 6]) -> SyscallResult {
-        if self.files.poll(id, WRITABLE) == 0 {
-            return self.block_on(id, WRITABLE, Errno::AGAIN);
+    /// Serves `write`, `sendto` or `writev` for the thread in `slot`. A blocking call is served
+    /// repeatedly, until all of its bytes are written.
+    pub(super) fn write(
+        &mut self,
+        slot: usize,
+        number: Sysno,
+        mut arguments: [u64; 6],
+    ) -> SyscallResult {
+        let (pid, done) = (self.thread(slot).pid, self.thread(slot).written);
+        let id = self.file_at(pid, arguments[0])?;
+        let dont_wait = number == Sysno::sendto && arguments[3] as u32 & MSG_DONTWAIT != 0;
+        let blocks = !dont_wait && !self.files.get(id).nonblocking;
+        match self.files.poll(id, WRITABLE) {
+            0 if blocks => return self.block_on(id, WRITABLE, Errno::AGAIN),
+            0 => return Err(Errno::AGAIN.into()),
+            _ => {}
         }
-        let bytes = self.gather(pid, number, arguments)?;
-        let written = self.files.write(id, &bytes)?;
-        Ok(self.finish_write(pid, written))
+        let (bytes, left) = if number == Sysno::writev {
+            let mut bytes = self.gather(pid, number, arguments)?;
+            bytes.drain(..done.min(bytes.len()));
+            let left = bytes.len();
+            (bytes, left)
+        } else {
+            arguments[1] += done as u64;
+            arguments[2] -= done as u64;
+            (self.gather(pid, number, arguments)?, arguments[2] as usize)
+        };
+        let count = match self.files.write(id, &bytes) {
+            Err(_) if done > 0 => return Ok(SyscallOutcome::Return(done as i64)),
+            result => result?,
+        };
+        let delay = self.write_delay(pid, count);
+        if count == left || !blocks {
+            return Ok(self.after(delay, (done + count) as i64));
+        }
+        self.thread(slot).written += count;
+        if delay > Duration::ZERO {
+            let until = self.clock() + delay.as_nanos();
+            return Ok(SyscallOutcome::Block(ThreadWait::Repeat, until));
+        }
+        self.block_on(id, WRITABLE, Errno::AGAIN)
     }
 
     fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, SyscallError> {
@@ -299,7 +358,11 @@ impl EmulatedKernel {
             }
             Some(stream) if stream.connecting => Errno::ALREADY,
             // Linux reports the outcome of the attempt to the next `connect`.
-            Some(stream) => return stream.error.map_or(SUCCESS, |errno| Err(errno.into())),
+            Some(stream) if stream.failed => {
+                let error = self.files.take_error(id);
+                return Err(error.unwrap_or(Errno::CONNABORTED).into());
+            }
+            Some(_) => return SUCCESS,
         };
         self.block_on(
             id,
@@ -314,7 +377,6 @@ impl EmulatedKernel {
         id: FileId,
         [_, level, name, value, ..]: [u64; 6],
     ) -> SyscallResult {
-        const TCP_NODELAY: (u32, u32) = (6, 1);
         const SO_RCVTIMEO: (u32, u32) = (SOL_SOCKET, 20);
         const SO_SNDTIMEO: (u32, u32) = (SOL_SOCKET, 21);
         match (level as u32, name as u32) {
@@ -341,15 +403,19 @@ impl EmulatedKernel {
         &mut self,
         pid: u32,
         id: FileId,
-        [_, level, name, value, ..]: [u64; 6],
+        [_, level, name, value, size, _]: [u64; 6],
     ) -> SyscallResult {
         const SO_ERROR: (u32, u32) = (SOL_SOCKET, 4);
-        if (level as u32, name as u32) != SO_ERROR {
-            return Err(Errno::NOPROTOOPT.into());
-        }
-        let error = self.files.stream(id).and_then(|stream| stream.error);
-        let error = error.map_or(0, Errno::raw_os_error);
-        self.process(pid).write(value, &error.to_le_bytes())?;
+        let answer = match (level as u32, name as u32) {
+            SO_ERROR => self.files.take_error(id).map_or(0, Errno::raw_os_error),
+            TCP_NODELAY => self.files.get(id).nodelay.into(),
+            SO_KEEPALIVE => self.files.keepalive(id).is_some().into(),
+            (level, name) => return unsupported(format!("getsockopt({level}, {name})")),
+        };
+        let process = self.process(pid);
+        let length = process.read_u32(size)?.min(4);
+        process.write(value, &answer.to_le_bytes()[..length as usize])?;
+        process.write(size, &length.to_le_bytes())?;
         SUCCESS
     }
 
@@ -359,8 +425,13 @@ impl EmulatedKernel {
         epoll: FileId,
         [_, operation, fd, event, ..]: [u64; 6],
     ) -> SyscallResult {
+        const EPOLL_CTL_ADD: u32 = 1;
         const EPOLL_CTL_DEL: u32 = 2;
         let file = self.file_at(pid, fd)?;
+        let adds = operation as u32 == EPOLL_CTL_ADD;
+        if adds == self.files.is_watched(epoll, fd as u32, file) {
+            return Err(if adds { Errno::EXIST } else { Errno::NOENT }.into());
+        }
         let mut interest = None;
         if operation as u32 != EPOLL_CTL_DEL {
             let process = self.process(pid);

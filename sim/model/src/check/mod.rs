@@ -481,7 +481,8 @@ macro_rules! checks {
         /// `BudgetExceeded`, and the world reports `ServerCrash`.
         const _: fn(CheckId) = |check| match check {
             $(CheckId::$Id)|* | CheckId::BudgetExceeded | CheckId::ServerCrash
-                | CheckId::UnsafeElection | CheckId::BrokenInvariant | CheckId::StillBlocked => {}
+                | CheckId::UnsafeElection | CheckId::BrokenInvariant | CheckId::StillBlocked
+                | CheckId::BrokenDurability => {}
         };
     };
 }

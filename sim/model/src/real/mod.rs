@@ -25,7 +25,7 @@ use crate::inspection::{InspectedNodeState, RawCommandReply};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::external_clients::ExternalClients;
-use rebound_scenario::scenario::{Plan, Trigger};
+use rebound_scenario::scenario::{DiskFault, Plan, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
     Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable, WriteId,
@@ -118,6 +118,11 @@ pub trait RealServerProcesses: Send {
     /// Returns when a process needs its next turn. The time may be in the past.
     fn next_turn(&self, process: InstanceId) -> Time;
 
+    /// Returns whether `host` drops SYNs, because too many connections wait to be accepted.
+    fn is_backlog_full(&self, _host: HostId) -> bool {
+        false
+    }
+
     /// Returns whether closing a socket resets its connection, because its process has not accepted
     /// it or has not read all of its input.
     fn has_unread_input(&self, _socket: SocketId) -> bool {
@@ -203,6 +208,13 @@ pub enum Input {
     ChangeVersion(usize),
     /// The workload at this index of `RealServerPlan::exercises` starts at the node.
     Exercise(u32),
+    /// The machine, whose process has been killed, loses the changes to its files that are not
+    /// durable.
+    PowerLoss,
+    /// A fault of the machine's disk begins. The process may be dead.
+    DiskFaultBegins(DiskFault),
+    /// Such a fault ends.
+    DiskFaultEnds(DiskFault),
 }
 
 /// The target of a connection attempt.
@@ -264,6 +276,10 @@ pub enum Effect {
     SentinelError(SentinelCommand, String),
     /// Report a finding that was judged from outside the process, with this explanation.
     Violation(Cause, String),
+    /// Close a connection with a reset.
+    Abort(SocketId),
+    /// Start a process again that has ended by itself, as its supervisor would.
+    Restart,
 }
 
 /// A node at the end of a run.

@@ -6,7 +6,7 @@ use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, Direction, HostId};
-use rebound_scenario::scenario::{PathFault, Paths, Plan, TimelineAction, fault_names};
+use rebound_scenario::scenario::{DiskFault, PathFault, Paths, Plan, TimelineAction, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{BusDirection, NodeId};
 
@@ -28,6 +28,7 @@ pub(super) enum FaultUndo {
     Listen(NodeId),
     ContinueSentinel(SentinelId, u16),
     SentinelHostUp(SentinelId),
+    RestoreDisk(InstanceId, DiskFault),
 }
 
 /// Returns the given direction, or both for `None`.
@@ -238,6 +239,7 @@ impl ActiveRun<'_> {
                 }
                 self.forget_process(id);
                 self.node(id).server.lose_page_cache(sched.now());
+                self.machine_input(InstanceId::Node(id), real::Input::PowerLoss, sched);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Restart(node) => self.restart(node, sched),
@@ -254,6 +256,11 @@ impl ActiveRun<'_> {
                 parts
                     .iter()
                     .for_each(|part| self.begin_fault(part, lasts, sched));
+            }
+            TimelineAction::Disk(process, fault, own) => {
+                self.machine_input(process, real::Input::DiskFaultBegins(fault), sched);
+                let undo = FaultUndo::RestoreDisk(process, fault);
+                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
@@ -314,6 +321,7 @@ impl ActiveRun<'_> {
             | FaultUndo::HostUp(_)
             | FaultUndo::Listen(_)
             | FaultUndo::ContinueSentinel(..)
+            | FaultUndo::RestoreDisk(..)
             | FaultUndo::SentinelHostUp(_) => None,
         });
         let worst = odds.max();
@@ -486,6 +494,9 @@ impl ActiveRun<'_> {
                 }
             }
             FaultUndo::ContinueSentinel(id, process) => self.continue_sentinel(id, process, sched),
+            FaultUndo::RestoreDisk(process, fault) => {
+                self.machine_input(process, real::Input::DiskFaultEnds(fault), sched);
+            }
             FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, sched),
         }
     }

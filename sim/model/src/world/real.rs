@@ -311,6 +311,12 @@ impl ActiveRun<'_> {
     /// Handles an event of the network.
     #[cold]
     pub(super) fn real_net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
+        if let NetEvent::SynArrives(conn) = event {
+            let host = self.state.net.host(conn, ConnectionSide::Acceptor);
+            if self.real().servers().is_backlog_full(host) {
+                return self.state.net.drop_syn(sched, conn);
+            }
+        }
         let Some(notice) = self.state.net.handle(sched, event) else {
             return;
         };
@@ -449,6 +455,11 @@ impl ActiveRun<'_> {
                     self.state.net.close(sched, at, conn, side);
                 }
             }
+            Effect::Abort(socket) => {
+                if let Some((_, conn, side)) = self.real().ends.remove(&socket) {
+                    self.state.net.abort(sched, at, conn, side);
+                }
+            }
             Effect::Keepalive(socket, options) => {
                 if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
                     self.state.net.set_keepalive(sched, conn, side, options);
@@ -483,11 +494,32 @@ impl ActiveRun<'_> {
                     steps.sentinel_error(sentinel, command, error);
                 }
             }
+            Effect::Restart => match process {
+                InstanceId::Node(node) => {
+                    if self.node(node).alive {
+                        self.panicked(node, sched);
+                    }
+                    self.restart(node, sched);
+                }
+                InstanceId::Sentinel(sentinel) => self.restart_sentinel(sentinel, sched),
+            },
             Effect::Exited(orderly) => match process {
                 InstanceId::Node(node) if orderly => self.exits(node, at, sched),
                 InstanceId::Node(node) => self.panicked(node, sched),
                 InstanceId::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
+        }
+    }
+
+    /// Hands a real server's machine an input. The model's servers ignore it.
+    pub(super) fn machine_input(
+        &mut self,
+        process: InstanceId,
+        input: Input,
+        sched: &mut Scheduler,
+    ) {
+        if self.is_real() {
+            self.real_input(process, input, sched);
         }
     }
 

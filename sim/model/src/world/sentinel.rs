@@ -473,6 +473,7 @@ impl ActiveRun<'_> {
                 self.state.net.set_host_up(sched, host, false);
                 self.state.net.abort_all(sched, host, |_, _| {});
                 self.end_process(id);
+                self.machine_input(InstanceId::Sentinel(id), real::Input::PowerLoss, sched);
                 let undo = FaultUndo::SentinelHostUp(id);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }

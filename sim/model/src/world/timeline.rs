@@ -189,6 +189,7 @@ impl ActiveRun<'_> {
             TimelineAction::Paths(..)
             | TimelineAction::Reset(_)
             | TimelineAction::Refuse(..)
+            | TimelineAction::Disk(..)
             | TimelineAction::HostDown(..) => too_late,
             TimelineAction::Sentinel(_, ref action) => {
                 let Some(sentinel) = sentinel else {

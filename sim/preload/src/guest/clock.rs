@@ -1,6 +1,6 @@
 //! Answers a real server's clock calls with simulated time.
 
-use core::sync::atomic::Ordering::Relaxed;
+use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::abi::SharedMemoryLayout;
 
@@ -8,6 +8,10 @@ const SECOND: u64 = 1_000_000_000;
 
 /// The cost of one reading in nanoseconds. It ends loops that work until a time budget is spent.
 const READING: u64 = 20;
+
+/// The processor time of the process, in nanoseconds. Only readings of it advance it, so it stands
+/// still during a sleep.
+static PROCESSOR_TIME: AtomicU64 = AtomicU64::new(0);
 
 /// Advances the monotonic clock by `nanos` and returns it.
 pub(super) fn advance(shared: &SharedMemoryLayout, nanos: u64) -> u64 {
@@ -35,10 +39,17 @@ unsafe fn store<T>(address: u64, value: T) {
 /// As for the system call.
 pub(super) unsafe fn clock_gettime(shared: &SharedMemoryLayout, clock: u64, timespec: u64) -> i64 {
     const REALTIME: u32 = 0;
+    const PROCESS_CPUTIME: u32 = 2;
+    const THREAD_CPUTIME: u32 = 3;
     const REALTIME_COARSE: u32 = 5;
     const TAI: u32 = 11;
     let now = match clock as u32 {
         REALTIME | REALTIME_COARSE | TAI => wall_clock(shared),
+        // A negative ID names the processor time of a given process or thread.
+        PROCESS_CPUTIME | THREAD_CPUTIME | 0x8000_0000.. => {
+            advance(shared, READING);
+            PROCESSOR_TIME.fetch_add(READING, Relaxed) + READING
+        }
         _ => advance(shared, READING),
     };
     // SAFETY: The caller passes a `struct timespec`.

@@ -69,6 +69,7 @@ overrides! {
     accept4(fd, address, length, flags) => ACCEPT4;
     setsockopt(fd, level, name, value, length) => SETSOCKOPT;
     close(fd) => CLOSE;
+    fsync(fd) => FSYNC;
     fdatasync(fd) => FDATASYNC;
     socket(family, kind, protocol) => SOCKET;
     connect(fd, address, length) => CONNECT;

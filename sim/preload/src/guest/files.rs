@@ -1,11 +1,14 @@
 //! System calls on real files, which are confined to the server's private directory.
+//!
+//! The simulator hears of each change, so that it knows what a power loss would destroy.
 
 use core::ffi::CStr;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::{exhausted, request};
+use super::sockets::{begin_entry, cached};
 use super::{clock, is_virtual};
-use crate::abi::{FIRST_VIRTUAL_FD, SharedMemoryLayout, request::*};
+use crate::abi::{FIRST_VIRTUAL_FD, JOURNAL_FILE, SharedMemoryLayout, request::*};
 use crate::paths::{SandboxPathKind, locate};
 use crate::syscall::{self as sys, Arguments, syscall};
 
@@ -30,36 +33,111 @@ pub(super) unsafe fn dispatch(
             sys::STAT | sys::LSTAT | sys::ACCESS | sys::READLINK | sys::STATFS => {
                 confined(number, arguments, &[0])
             }
-            sys::UNLINK | sys::MKDIR | sys::RMDIR | sys::CHDIR | sys::CHMOD | sys::TRUNCATE => {
+            sys::MKDIR | sys::RMDIR | sys::CHDIR | sys::CHMOD | sys::TRUNCATE => {
                 confined(number, arguments, &[0])
             }
             sys::NEWFSTATAT | sys::STATX | sys::FACCESSAT | sys::FACCESSAT2 | sys::READLINKAT => {
                 confined(number, arguments, &[1])
             }
-            sys::UNLINKAT | sys::MKDIRAT => confined(number, arguments, &[1]),
+            sys::MKDIRAT => confined(number, arguments, &[1]),
+            sys::UNLINK => unlink(shared, number, arguments, 0),
+            sys::UNLINKAT => unlink(shared, number, arguments, 1),
             sys::LINK => confined(number, arguments, &[0, 1]),
-            sys::RENAME => {
-                request(shared, FILE_RENAME, [arguments[1], 0]);
-                let result = confined(number, arguments, &[0, 1]);
-                request(shared, FILE_RENAME, [arguments[1], 1]);
+            sys::RENAME => rename(shared, arguments),
+            sys::READ if real => read(shared, arguments),
+            // The disk of a run can be full too, which is no failure of the real one.
+            sys::WRITE | sys::WRITEV if real => return Some(write(shared, number, arguments)),
+            sys::CLOSE if real => {
+                if !shared.cached.load(Relaxed) || is_open_for_writing(shared, arguments[0]) {
+                    request(shared, FILE_CLOSED, [arguments[0]]);
+                }
+                syscall(number, arguments)
+            }
+            sys::FCNTL | sys::IOCTL if real => syscall(number, arguments),
+            sys::FTRUNCATE => {
+                let result = syscall(number, arguments);
+                if result == 0 {
+                    request(shared, FILE_TRUNCATED, [arguments[0], arguments[1]]);
+                }
                 result
             }
-            sys::READ if real => read(shared, arguments),
-            sys::WRITE | sys::WRITEV if real => write(shared, number, arguments),
-            sys::CLOSE | sys::FCNTL | sys::IOCTL if real => syscall(number, arguments),
-            sys::FSYNC | sys::FDATASYNC => {
-                clock::advance(shared, SYNC);
-                0
-            }
+            sys::FSYNC | sys::FDATASYNC => sync(shared, arguments[0]),
             sys::SYNC_FILE_RANGE | sys::FADVISE64 => 0,
             _ => return None,
         }
     };
-    // The state of the real disk must not become part of a run.
+    Some(unless_exhausted(shared, result))
+}
+
+/// Ends the run if `result` shows a limit of the real machine, which must not become part of it.
+fn unless_exhausted(shared: &SharedMemoryLayout, result: i64) -> i64 {
     if let sys::ENOSPC | sys::EDQUOT | sys::EFBIG | sys::EMFILE | sys::ENFILE = -result {
         exhausted(shared, -result);
     }
-    Some(result)
+    result
+}
+
+/// Returns whether `fd` is a file that this process, the server itself, has opened for writing.
+fn is_open_for_writing(shared: &SharedMemoryLayout, fd: u64) -> bool {
+    !is_virtual(fd)
+        && shared.descriptors[fd as u32 as usize]
+            .writable
+            .load(Relaxed)
+}
+
+/// Returns whether a call on `fd` can go to the journal instead of waking the simulator.
+fn can_journal(shared: &SharedMemoryLayout, fd: u64) -> bool {
+    !shared.watch_files.load(Relaxed)
+        && cached(shared, fd, 0).is_some()
+        && is_open_for_writing(shared, fd)
+}
+
+/// Carries out `fsync`. The real file is never synced, because it does not outlive the run.
+fn sync(shared: &SharedMemoryLayout, fd: u64) -> i64 {
+    if can_journal(shared, fd) {
+        begin_entry(shared, fd, JOURNAL_FILE);
+    } else {
+        let begun = request(shared, FILE_SYNC, [fd]);
+        if begun < 0 {
+            return begun;
+        }
+        request(shared, FILE_SYNCED, [fd, begun as u64]);
+    }
+    clock::advance(shared, SYNC);
+    0
+}
+
+/// # Safety
+/// The arguments must be valid for `rename`.
+unsafe fn rename(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
+    let [from, to, ..] = arguments;
+    request(shared, FILE_RENAME, [to, 0, from]);
+    request(shared, FILE_DISCARDING, [to]);
+    // SAFETY: The caller guarantees it.
+    let result = unsafe { confined(sys::RENAME, arguments, &[0, 1]) };
+    if result == 0 {
+        request(shared, FILE_RENAME, [to, 1, from]);
+    }
+    result
+}
+
+/// Removes the path at index `path` of the arguments.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+unsafe fn unlink(
+    shared: &SharedMemoryLayout,
+    number: u64,
+    arguments: Arguments,
+    path: usize,
+) -> i64 {
+    request(shared, FILE_DISCARDING, [arguments[path]]);
+    // SAFETY: The caller guarantees it.
+    let result = unsafe { confined(number, arguments, &[path]) };
+    if result == 0 {
+        request(shared, FILE_UNLINKED, [arguments[path]]);
+    }
+    result
 }
 
 /// Classifies the path at an address. Fails with a negated `errno` if no path is there.
@@ -70,7 +148,9 @@ fn location(path: u64) -> Result<SandboxPathKind, i64> {
         return Err(probed);
     }
     // SAFETY: Linux has just read a C string there, and no other thread is running.
-    Ok(locate(unsafe { CStr::from_ptr(path as *const _) }.to_bytes()))
+    Ok(locate(
+        unsafe { CStr::from_ptr(path as *const _) }.to_bytes(),
+    ))
 }
 
 /// Makes a call whose arguments at `paths` must lie in the private directory.
@@ -102,7 +182,9 @@ unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i6
 unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, path: usize) -> i64 {
     // O_WRONLY | O_RDWR | O_CREAT | O_TRUNC
     const MODIFIES: u64 = 0o1103;
-    let kind = match location(arguments[path]) {
+    const O_TRUNC: u64 = 0o1000;
+    let (address, flags) = (arguments[path], arguments[path + 1]);
+    let kind = match location(address) {
         Ok(kind) => kind,
         Err(error) => return error,
     };
@@ -110,19 +192,24 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
     let fd = unsafe {
         match kind {
             SandboxPathKind::Random => return request(shared, OPEN_RANDOM, []),
-            SandboxPathKind::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
+            SandboxPathKind::Library if flags & MODIFIES != 0 => return -sys::EACCES,
             SandboxPathKind::Library | SandboxPathKind::Null => syscall(number, arguments),
             SandboxPathKind::Hidden => return -sys::ENOENT,
             SandboxPathKind::Private(_) | SandboxPathKind::PrivateRoot => {
+                if flags & O_TRUNC != 0 {
+                    request(shared, FILE_DISCARDING, [address]);
+                }
                 confined(number, arguments, &[path])
             }
         }
     };
     if fd >= FIRST_VIRTUAL_FD as i64 {
-        -sys::EMFILE
-    } else {
-        fd
+        return -sys::EMFILE;
     }
+    if fd >= 0 && flags & MODIFIES != 0 {
+        request(shared, FILE_OPENED, [fd as u64, address, flags]);
+    }
+    fd
 }
 
 /// # Safety
@@ -138,19 +225,29 @@ unsafe fn read(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
 
 /// # Safety
 /// The arguments must be valid for the call.
-unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
-    let report = |done| {
-        if shared.watch_files.load(Relaxed) {
-            request(shared, FILE_WRITE, [arguments[0], done]);
+unsafe fn write(shared: &SharedMemoryLayout, number: u64, mut arguments: Arguments) -> i64 {
+    let [fd, _, count, ..] = arguments;
+    if shared.watch_files.load(Relaxed) {
+        // A `writev` is refused or done as a whole.
+        let wanted = if number == sys::WRITE { count } else { 1 };
+        let admitted = request(shared, FILE_WRITE, [fd, 0, wanted]);
+        if admitted < 0 {
+            return admitted;
         }
-    };
-    report(0);
-    // SAFETY: The caller guarantees it.
-    let count = unsafe { syscall(number, arguments) };
-    // Linux reports a full disk as a short write first.
-    if number == sys::WRITE && (0..arguments[2] as i64).contains(&count) {
-        return -sys::ENOSPC;
+        if number == sys::WRITE {
+            arguments[2] = admitted as u64;
+        }
     }
-    report(1);
-    count
+    // SAFETY: The caller guarantees it, and the count has not grown.
+    let written = unless_exhausted(shared, unsafe { syscall(number, arguments) });
+    // Linux reports a full disk as a short write first.
+    if number == sys::WRITE && (0..arguments[2] as i64).contains(&written) {
+        exhausted(shared, sys::ENOSPC);
+    }
+    if (1..JOURNAL_FILE.into()).contains(&written) && can_journal(shared, fd) {
+        begin_entry(shared, fd, written as u32 | JOURNAL_FILE);
+    } else if written > 0 {
+        request(shared, FILE_WRITE, [fd, 1, written as u64]);
+    }
+    written
 }

@@ -13,13 +13,17 @@ use crate::syscall::{self as sys, Arguments};
 const ENTRY_HEADER_BYTES: usize = 8;
 
 /// Returns the cached state of `fd` if the journal has room for an entry with `payload` bytes.
-fn cached(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<&SharedFdFastPathState> {
+pub(super) fn cached(
+    shared: &SharedMemoryLayout,
+    fd: u64,
+    payload: usize,
+) -> Option<&SharedFdFastPathState> {
     let fits = shared.journal.free() >= ENTRY_HEADER_BYTES.saturating_add(payload);
     let descriptor = shared.descriptors.get(fd as u32 as usize);
     descriptor.filter(|_| fits && shared.cached.load(Relaxed))
 }
 
-fn begin_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
+pub(super) fn begin_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
     let header = u64::from(fd as u32) | u64::from(length) << 32;
     shared.journal.append(&header.to_le_bytes());
 }
@@ -39,7 +43,9 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
         let count = u64::from(descriptor.end.load(Relaxed) - start).min(capacity) as u32;
         if count > 0 {
             // SAFETY: The caller's buffer holds at least `count` bytes.
-            unsafe { (shared.read_ahead).read_to(start as usize, buffer as *mut u8, count as usize) };
+            unsafe {
+                (shared.read_ahead).read_to(start as usize, buffer as *mut u8, count as usize)
+            };
             descriptor.start.store(start + count, Relaxed);
             begin_entry(shared, fd, count | JOURNAL_READ);
             return count.into();
@@ -121,6 +127,7 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
         && epoll as u32 != 0
         && epoll as u32 == shared.epoll.load(Relaxed)
         && peer(shared, fd, EPOLL_EVENT_BYTES).is_some()
+        && epoll as u32 == shared.descriptors[fd as u32 as usize].epoll.load(Relaxed)
         // SAFETY: The caller passes a `struct epoll_event`, which is packed.
         && let Some(event) = unsafe { (event as *const [u8; EPOLL_EVENT_BYTES]).as_ref() }
         && let Some(flags) = event.first_chunk()

@@ -31,7 +31,6 @@ const UNTRAPPED: &[u64] = &[
     sys::PREAD64,
     sys::FLOCK,
     sys::FCHMOD,
-    sys::FTRUNCATE,
     sys::GETDENTS64,
     sys::UMASK,
     sys::GETUID,

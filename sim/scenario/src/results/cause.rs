@@ -259,6 +259,21 @@ pub enum Cause {
     NodeDemoted,
     /// The node at which the client is blocked has lost the key's slot.
     SlotLost,
+
+    /// Under `appendfsync always`, a reply left before its write was in the AOF.
+    ReplyBeforeWrite,
+    /// Under `appendfsync always`, a reply left before its write was synced.
+    ReplyBeforeSync,
+    /// Under `appendfsync everysec`, data stayed unsynced for too long.
+    LateSync,
+    /// `WAITAOF` counted a server that had not synced the write.
+    OverstatedWaitaof,
+    /// A file that a restart reads was renamed into place before its data was synced.
+    RenameBeforeSync,
+    /// The directory was not synced after such a rename.
+    UnsyncedRename,
+    /// A restarted node lacked a write that it had acknowledged under `appendfsync always`.
+    MissingAfterRestart,
 }
 
 impl Cause {
@@ -352,6 +367,13 @@ impl Cause {
             | Cause::CorruptSnapshot
             | Cause::CorruptAof
             | Cause::CorruptBusMessage => CheckId::BrokenInvariant,
+            Cause::ReplyBeforeWrite
+            | Cause::ReplyBeforeSync
+            | Cause::LateSync
+            | Cause::OverstatedWaitaof
+            | Cause::RenameBeforeSync
+            | Cause::UnsyncedRename
+            | Cause::MissingAfterRestart => CheckId::BrokenDurability,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,

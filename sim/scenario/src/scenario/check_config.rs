@@ -91,7 +91,8 @@ impl AllChecksConfig {
             | CheckId::ServerCrash
             | CheckId::UnsafeElection
             | CheckId::BrokenInvariant
-            | CheckId::StillBlocked => true,
+            | CheckId::StillBlocked
+            | CheckId::BrokenDurability => true,
         }
     }
 

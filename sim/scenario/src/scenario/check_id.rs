@@ -82,6 +82,8 @@ pub enum CheckId {
     BrokenInvariant,
     /// A client stayed blocked on a key at a real server that no longer serves the key.
     StillBlocked,
+    /// A real server did not sync what its configuration promises.
+    BrokenDurability,
 }
 
 impl CheckId {
@@ -107,6 +109,7 @@ impl CheckId {
                 | CheckId::UnsafeElection
                 | CheckId::BrokenInvariant
                 | CheckId::StillBlocked
+                | CheckId::BrokenDurability
         )
     }
 
@@ -118,6 +121,7 @@ impl CheckId {
                 | CheckId::UnsafeElection
                 | CheckId::BrokenInvariant
                 | CheckId::StillBlocked
+                | CheckId::BrokenDurability
         )
     }
 
@@ -130,6 +134,7 @@ impl CheckId {
                 | CheckId::FalseQuorum
                 | CheckId::UnsafeElection
                 | CheckId::BrokenInvariant
+                | CheckId::BrokenDurability
         )
     }
 }

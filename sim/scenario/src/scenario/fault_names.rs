@@ -43,6 +43,10 @@ fn action_name(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::Crash(node, _) => ("crash", plan.node_name(*node).to_owned()),
         TimelineAction::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
         TimelineAction::Send(process, _) => ("send", plan.names().party(*process)),
+        TimelineAction::Disk(process, fault, _) => {
+            let kind = fault.action_name().replace('_', "-");
+            return format!("{kind}/{}", plan.names().party(*process));
+        }
         TimelineAction::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
         TimelineAction::RestartWith(process, _) => ("restart", plan.names().party(*process)),
         TimelineAction::Terminate(process, _) => ("terminate", plan.names().party(*process)),

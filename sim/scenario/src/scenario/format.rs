@@ -568,6 +568,22 @@ pub enum ActionSpec {
         /// The duration. By default the commands continue until `phases.load_until`.
         lasts: Option<Duration>,
     },
+    /// A machine's disk is full for a while. Needs real servers.
+    FillDisk {
+        /// The node or Sentinel.
+        node: String,
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
+    /// A machine's disk is slow for a while. Needs real servers.
+    SlowDisk {
+        /// The node or Sentinel.
+        node: String,
+        /// The time that each `fsync` takes: a minute at most.
+        fsync: Duration,
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
 }
 
 /// A command for a real server.

@@ -241,6 +241,7 @@ fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
         TimelineAction::Send(..) | TimelineAction::Exercise(_) => {
             Some("the model cannot run its commands".to_owned())
         }
+        TimelineAction::Disk(..) => Some("servers share this machine's disk".to_owned()),
         TimelineAction::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
         TimelineAction::HostDown(..) => {
             Some("servers run on this machine, which cannot be taken down".to_owned())

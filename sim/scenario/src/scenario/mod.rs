@@ -55,7 +55,9 @@ pub use plan::{
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
-pub use real::{RawArgument, RawCommand, RealServerPlan, RealServerTrigger, ServerSetting};
+pub use real::{
+    DiskFault, RawArgument, RawCommand, RealServerPlan, RealServerTrigger, ServerSetting,
+};
 pub use rebound_server::text::{
     escape, hint, is_unprintable, nearest, no_such, portable_file_name, quoted, shell_path,
     shell_word, truncate,

@@ -333,6 +333,8 @@ pub enum TimelineAction {
     Zone(ZoneId, Vec<TimelineAction>),
     /// The workload at this index of [`RealServerPlan::exercises`] starts on real servers.
     Exercise(u32),
+    /// The disk of a real server's machine has a fault for a while.
+    Disk(InstanceId, super::DiskFault, Duration),
 }
 
 impl TimelineAction {
@@ -358,6 +360,7 @@ impl TimelineAction {
             | TimelineAction::Slow(..)
             | TimelineAction::Crash(..)
             | TimelineAction::HostDown(..)
+            | TimelineAction::Disk(..)
             | TimelineAction::JumpClock(..)
             | TimelineAction::Send(..)
             | TimelineAction::Exercise(_)

@@ -3,6 +3,7 @@
 use super::{
     ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger,
 };
+use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::NodeId;
 
@@ -82,6 +83,34 @@ impl std::fmt::Display for RawCommand {
     }
 }
 
+/// A fault of a real server's disk.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum DiskFault {
+    /// No file can grow.
+    Full,
+    /// Each `fsync` takes this long.
+    Slow(Duration),
+}
+
+impl DiskFault {
+    /// Returns the name of the action in scenarios.
+    pub const fn action_name(self) -> &'static str {
+        match self {
+            DiskFault::Full => "fill_disk",
+            DiskFault::Slow(_) => "slow_disk",
+        }
+    }
+
+    /// Returns the duration of an `fsync`, if the fault changes it.
+    pub const fn fsync_latency(self) -> Option<Duration> {
+        match self {
+            DiskFault::Full => None,
+            DiskFault::Slow(latency) => Some(latency),
+        }
+    }
+}
+
 /// An event that a step can wait for only on a real server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -126,6 +155,7 @@ impl Plan {
                 TimelineAction::JumpClock(..)
                     | TimelineAction::Send(..)
                     | TimelineAction::Exercise(_)
+                    | TimelineAction::Disk(..)
             )
         };
         let step = self

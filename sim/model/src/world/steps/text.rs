@@ -102,6 +102,9 @@ fn action(plan: &Plan, action: &TimelineAction) -> String {
         }
         TimelineAction::Exercise(_) => "exercise".to_owned(),
         TimelineAction::Wait => "wait".to_owned(),
+        TimelineAction::Disk(process, fault, _) => {
+            format!("{} {}", fault.action_name(), plan.names().party(*process))
+        }
         TimelineAction::JumpClock(process, _) => {
             format!("jump_clock {}", plan.names().party(*process))
         }

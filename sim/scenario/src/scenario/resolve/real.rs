@@ -7,7 +7,7 @@ use super::{FieldError, Result, check};
 use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{TimelineAction, Trigger};
-use crate::scenario::real::{RealServerPlan, RealServerTrigger, ServerSetting};
+use crate::scenario::real::{DiskFault, RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 
@@ -299,6 +299,24 @@ pub(super) fn exercise(
     Ok(TimelineAction::Exercise(plan.exercises.len() as u32 - 1))
 }
 
+/// Resolves a `fill_disk` or `slow_disk` action.
+pub(super) fn disk_fault(
+    path: &str,
+    node: &str,
+    fault: DiskFault,
+    lasts: Duration,
+    names: &ScenarioNameTable<'_>,
+) -> Result<TimelineAction> {
+    if let Some(latency) = fault.fsync_latency() {
+        check::positive(format!("{path}.fsync"), latency)?;
+        if latency > Duration::secs(60) {
+            bail!(format!("{path}.fsync"), "expected a minute at most");
+        }
+    }
+    let process = process(format!("{path}.node"), node, names)?;
+    Ok(TimelineAction::Disk(process, fault, lasts))
+}
+
 #[cfg(test)]
 mod tests {
     use crate::scenario::{Plan, parse};
@@ -382,12 +400,16 @@ mod tests {
         for needs in [
             format!(r#"{{"when": {{"node": "a", "logs": "Ready"}}, {crash}}}"#),
             r#"{"at": "1s", "do": {"jump_clock": {"node": "a", "back": "3s"}}}"#.to_owned(),
+            r#"{"at": "1s", "do": {"fill_disk": {"node": "a", "lasts": "1s"}}}"#.to_owned(),
         ] {
             assert_eq!(
                 step(&needs).unwrap().needs_real_servers().as_deref(),
                 Some("timeline[0]")
             );
         }
+        let slow =
+            r#"{"at": "1s", "do": {"slow_disk": {"node": "a", "fsync": "61s", "lasts": "1s"}}}"#;
+        assert!(step(slow).unwrap_err().contains("slow_disk.fsync"));
         let plain = step(&format!(r#"{{"at": "1s", {crash}}}"#)).unwrap();
         assert_eq!(plain.needs_real_servers(), None);
         let both = format!(r#"{{"when": {{"node": "a", "logs": "x", "wrote": "y"}}, {crash}}}"#);

@@ -4,6 +4,7 @@ use super::commands::{check_mode, open_transaction};
 use super::names::ScenarioNameTable;
 use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
+use crate::scenario::DiskFault;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
     StepSpec, TriggerSpec,
@@ -192,6 +193,8 @@ fn is_fault(act: &ActionSpec) -> bool {
         | ActionSpec::Slow { .. }
         | ActionSpec::Crash { .. }
         | ActionSpec::JumpClock { .. }
+        | ActionSpec::FillDisk { .. }
+        | ActionSpec::SlowDisk { .. }
         | ActionSpec::HostDown { .. } => true,
     }
 }
@@ -203,6 +206,7 @@ fn length(action: &TimelineAction) -> Option<Duration> {
         | TimelineAction::Pause(_, lasts)
         | TimelineAction::Refuse(_, lasts)
         | TimelineAction::Slow(_, _, lasts)
+        | TimelineAction::Disk(_, _, lasts)
         | TimelineAction::HostDown(_, lasts) => Some(*lasts),
         TimelineAction::Crash(_, restart_after) => *restart_after,
         TimelineAction::Zone(_, parts) => length(&parts[0]),
@@ -495,6 +499,20 @@ fn single_action(
         }
         ActionSpec::Terminate { node, grace } => {
             lifecycle::terminate(&at("terminate"), node, *grace, names)?
+        }
+        ActionSpec::FillDisk { node, lasts } => {
+            let lasts = duration("fill_disk", lasts)?;
+            real::disk_fault(&at("fill_disk"), node, DiskFault::Full, lasts, names)?
+        }
+        ActionSpec::SlowDisk { node, fsync, lasts } => {
+            let lasts = duration("slow_disk", lasts)?;
+            real::disk_fault(
+                &at("slow_disk"),
+                node,
+                DiskFault::Slow(*fsync),
+                lasts,
+                names,
+            )?
         }
         ActionSpec::JumpClock {
             node,

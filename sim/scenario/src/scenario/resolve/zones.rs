@@ -72,6 +72,8 @@ fn target_mut(action: &mut ActionSpec) -> Option<(&'static str, &mut String)> {
         | ActionSpec::Reset { .. }
         | ActionSpec::JumpClock { .. }
         | ActionSpec::Exercise { .. }
+        | ActionSpec::FillDisk { .. }
+        | ActionSpec::SlowDisk { .. }
         | ActionSpec::Send { .. } => None,
     }
 }

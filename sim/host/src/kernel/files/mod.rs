@@ -7,13 +7,14 @@ use rebound_net::TcpKeepalive;
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
-use super::ProcessExit;
 use super::keepalive::KeepaliveSocketOptions;
+use super::{DiskEvent, ProcessExit};
 
 pub(super) const READABLE: u32 = 0x01;
 pub(super) const WRITABLE: u32 = 0x04;
 const ERROR: u32 = 0x08;
 const HANG_UP: u32 = 0x10;
+const PEER_HANG_UP: u32 = 0x2000;
 
 /// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
 /// Linux's send buffer (`tcp_wmem`).
@@ -49,12 +50,22 @@ pub(crate) enum KernelOutput {
         socket: FileId,
         count: usize,
     },
+    /// Bytes have arrived on an accepted connection. See [`OpenFileTable::reports_input`].
+    Received {
+        socket: FileId,
+        bytes: Vec<u8>,
+    },
     /// It has changed a socket's keepalive options.
     Keepalive(FileId, Option<TcpKeepalive>),
+    /// It has ended its own direction of a connection, and can still read.
+    HalfClosed(FileId),
+    /// The `Closed` that follows sends a reset instead of a FIN.
+    Reset(FileId),
     Closed(FileId),
     Log(String),
     /// It has replaced a file by renaming another.
     Renamed,
+    Disk(DiskEvent),
     /// The server or, if `child` is set, one of its children has ended.
     Exited {
         child: bool,
@@ -68,6 +79,7 @@ pub(super) struct EmulatedStreamEnd {
     pub(super) peer: Option<SocketAddrV4>,
     /// The other end, if this is a pipe.
     pipe: Option<FileId>,
+    is_read_end_of_pipe: bool,
     pub(super) connecting: bool,
     inbox: VecDeque<u8>,
     /// The length at which the next read stops, to split a message over two reads.
@@ -76,9 +88,16 @@ pub(super) struct EmulatedStreamEnd {
     unread: usize,
     /// The other end has closed.
     finished: bool,
-    /// This end has been shut down.
+    /// No more bytes will arrive.
+    input_ended: bool,
+    /// No more bytes can be written.
+    output_ended: bool,
+    /// This end has been shut down in both directions.
     shut_down: bool,
-    pub(super) error: Option<Errno>,
+    /// The connection has been reset, or has failed in another way.
+    pub(super) failed: bool,
+    /// The error that the next call reports, and thereby clears.
+    error: Option<Errno>,
 }
 
 impl EmulatedStreamEnd {
@@ -88,7 +107,14 @@ impl EmulatedStreamEnd {
     }
 
     fn is_over(&self) -> bool {
-        self.finished || self.shut_down || self.error.is_some()
+        self.input_ended || self.output_ended
+    }
+
+    fn fail(&mut self, error: Errno) {
+        if !std::mem::replace(&mut self.failed, true) {
+            self.error = Some(error);
+        }
+        (self.connecting, self.input_ended, self.output_ended) = (false, true, true);
     }
 
     /// Returns how many bytes a read can return now.
@@ -103,12 +129,23 @@ impl EmulatedStreamEnd {
         [&front[..in_front], &back[..count - in_front]]
     }
 
+    /// Returns the events of `tcp_poll` or `pipe_poll` (Linux 6.18).
     fn readiness(&self) -> u32 {
         let when = |condition: bool, events: u32| if condition { events } else { 0 };
-        when(!self.inbox.is_empty(), READABLE)
-            | when(!self.connecting && self.room() > 0, WRITABLE)
-            | when(self.is_over(), READABLE | WRITABLE)
-            | when(self.error.is_some(), ERROR | HANG_UP)
+        let has_data = when(!self.inbox.is_empty(), READABLE);
+        let has_room = when(!self.connecting && self.room() > 0, WRITABLE);
+        match self.pipe {
+            Some(_) if self.is_read_end_of_pipe => has_data | when(self.finished, HANG_UP),
+            Some(_) => has_room | when(self.finished, ERROR),
+            None => {
+                has_data
+                    | has_room
+                    | when(self.input_ended, READABLE | PEER_HANG_UP)
+                    | when(self.finished || self.output_ended, WRITABLE)
+                    | when(self.input_ended && self.output_ended, HANG_UP)
+                    | when(self.error.is_some(), ERROR)
+            }
+        }
     }
 }
 
@@ -151,6 +188,8 @@ pub(super) struct File {
     pub(super) nonblocking: bool,
     pub(super) nodelay: bool,
     pub(super) keepalive: KeepaliveSocketOptions,
+    /// The second argument of `listen`.
+    backlog: usize,
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds; 0 means no timeout.
     pub(super) timeouts: [u64; 2],
     /// Its descriptor in the server's own process.
@@ -171,6 +210,8 @@ pub(crate) struct OpenFileTable {
     pub(super) changed: Vec<FileId>,
     /// The socket that epoll reports before all others.
     pub(crate) first: Option<FileId>,
+    /// The port whose connections, except `first`, yield [`KernelOutput::Received`].
+    pub(crate) reports_input: Option<u16>,
     pub(crate) output: Vec<KernelOutput>,
 }
 
@@ -184,6 +225,7 @@ impl OpenFileTable {
             first_id,
             changed: Vec::new(),
             first: None,
+            reports_input: None,
             output: Vec::new(),
         }
     }
@@ -215,6 +257,7 @@ impl OpenFileTable {
             nonblocking: false,
             nodelay: false,
             keepalive: KeepaliveSocketOptions::default(),
+            backlog: 0,
             timeouts: [0; 2],
             server_fd: None,
             watchers: Vec::new(),
@@ -312,15 +355,24 @@ impl OpenFileTable {
     /// Returns the peer of a connected socket.
     pub(super) fn peer(&self, id: FileId) -> Option<SocketAddrV4> {
         let stream = self.stream(id)?;
-        stream
-            .peer
-            .filter(|_| !stream.connecting && stream.error.is_none())
+        stream.peer.filter(|_| !stream.connecting && !stream.failed)
     }
 
     /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
     pub(super) fn would_drain(&self, id: FileId) -> bool {
         let ends = |stream: &EmulatedStreamEnd| stream.split.is_none() && !stream.is_over();
         self.stream(id).is_some_and(ends) && self.open(id).is_some_and(|file| file.nonblocking)
+    }
+
+    /// Returns whether `epoll` watches `file` by the descriptor `fd`.
+    pub(super) fn is_watched(&self, epoll: FileId, fd: u32, file: FileId) -> bool {
+        (self.open(file)).is_some_and(|file| file.watchers.contains(&(epoll, fd)))
+    }
+
+    /// Returns the server's descriptor of an epoll instance that watches `file`.
+    pub(super) fn watcher_fd(&self, file: FileId) -> Option<usize> {
+        let (epoll, _) = self.open(file)?.watchers.first()?;
+        self.open(*epoll)?.server_fd
     }
 
     /// Sets or removes what `epoll` watches `fd` for.
@@ -389,14 +441,20 @@ impl OpenFileTable {
         let ends =
             [(); 2].map(|()| self.create(EmulatedFileKind::Stream(EmulatedStreamEnd::default())));
         self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
+        self.update(ends[0], |stream| stream.is_read_end_of_pipe = true);
         self.update(ends[1], |stream| stream.pipe = Some(ends[0]));
         ends
     }
 
-    pub(super) fn listen(&mut self, id: FileId) -> Result<(), Errno> {
+    pub(super) fn listen(&mut self, id: FileId, backlog: usize) -> Result<(), Errno> {
+        /// The default of `net.core.somaxconn`.
+        const MAX_BACKLOG: usize = 4_096;
+        self.get(id).backlog = backlog.min(MAX_BACKLOG);
         let port = self.get(id).local.port();
-        if self.listeners.contains_key(&port) {
-            return Err(Errno::ADDRINUSE);
+        match self.listeners.get(&port) {
+            Some(listener) if *listener == id => return Ok(()),
+            Some(_) => return Err(Errno::ADDRINUSE),
+            None => {}
         }
         self.listeners.insert(port, id);
         self.get(id).kind = EmulatedFileKind::Listener(VecDeque::new());
@@ -427,26 +485,42 @@ impl OpenFileTable {
         }
     }
 
-    /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
-    pub(super) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+    /// Returns what [`read`](Self::read) would, and leaves the bytes in the stream.
+    pub(super) fn peek(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         if stream.available() > 0 {
-            let bytes = stream.peek(capacity.min(stream.available())).concat();
-            self.consume(id, bytes.len());
-            return Ok(bytes);
+            return Ok(stream.peek(capacity.min(stream.available())).concat());
         }
-        match stream.error {
+        // A FIN hides a later error from the reader.
+        let (finished, ended) = (stream.finished, stream.input_ended);
+        match (!finished).then(|| self.take_error(id)).flatten() {
             Some(error) => Err(error),
-            None if stream.is_over() => Ok(Vec::new()),
+            None if ended => Ok(Vec::new()),
             None => Err(Errno::AGAIN),
         }
+    }
+
+    /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
+    pub(super) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+        let bytes = self.peek(id, capacity)?;
+        if !bytes.is_empty() {
+            self.consume(id, bytes.len());
+        }
+        Ok(bytes)
+    }
+
+    /// Returns and clears a socket's pending error.
+    pub(super) fn take_error(&mut self, id: FileId) -> Option<Errno> {
+        self.stream(id)?.error?;
+        self.update(id, |stream| stream.error.take())?
     }
 
     /// Writes as many bytes as the window allows, and returns how many.
     pub(super) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
-        let (pipe, error, over) = (stream.pipe, stream.error, stream.is_over());
-        if stream.shut_down || (over && pipe.is_some()) {
+        let (pipe, failed) = (stream.pipe, stream.failed);
+        let over = failed || stream.finished;
+        if stream.shut_down || (stream.output_ended && !failed) || (over && pipe.is_some()) {
             return Err(Errno::PIPE);
         }
         if !over && (stream.connecting || stream.room() == 0) {
@@ -454,11 +528,12 @@ impl OpenFileTable {
         }
         let room = if over { bytes.len() } else { stream.room() };
         let bytes = &bytes[..bytes.len().min(room)];
+        let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
         self.update(id, |stream| {
             stream.unread += bytes.len();
             if over {
                 // The closed peer answers the first write with a reset, which fails the next.
-                stream.error.get_or_insert(Errno::PIPE);
+                stream.fail(Errno::PIPE);
             }
         });
         let nodelay = self.get(id).nodelay;
@@ -485,12 +560,20 @@ impl OpenFileTable {
         error.map_or(Ok(bytes.len()), Err)
     }
 
-    /// Ends a connection, even if a forked child still has it open.
-    pub(super) fn shut_down(&mut self, id: FileId) {
-        let was = self.update(id, |stream| std::mem::replace(&mut stream.shut_down, true));
-        if was == Some(false) {
-            self.output.push(KernelOutput::Closed(id));
-        }
+    /// Ends one or both directions of a connection, even if a forked child still has it open.
+    pub(super) fn shut_down(&mut self, id: FileId, input: bool, output: bool) {
+        let announced = self.update(id, |stream| {
+            let is_first_fin = output && !stream.output_ended;
+            stream.input_ended |= input;
+            stream.output_ended |= output;
+            if input && output {
+                (!std::mem::replace(&mut stream.shut_down, true))
+                    .then_some(KernelOutput::Closed(id))
+            } else {
+                is_first_fin.then_some(KernelOutput::HalfClosed(id))
+            }
+        });
+        self.output.extend(announced.flatten());
     }
 
     /// Drops one reference to a file, and closes the file with the last.
@@ -509,17 +592,33 @@ impl OpenFileTable {
             EmulatedFileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
                 None if stream.shut_down => {}
-                None => self.output.push(KernelOutput::Closed(id)),
+                None => {
+                    let reset = (!stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
+                    self.output.extend(reset);
+                    self.output.push(KernelOutput::Closed(id));
+                }
             },
             EmulatedFileKind::Listener(backlog) => {
                 let port = file.local.port();
                 self.listeners.remove(&port);
                 self.output
                     .push(KernelOutput::Listening { port, up: false });
-                backlog.into_iter().for_each(|socket| self.release(socket));
+                for socket in backlog {
+                    self.output.push(KernelOutput::Reset(socket));
+                    self.release(socket);
+                }
             }
             EmulatedFileKind::Socket | EmulatedFileKind::Epoll(_) | EmulatedFileKind::Random => {}
         }
+    }
+
+    /// Returns whether `port` drops SYNs, because too many connections wait to be accepted. Linux
+    /// queues one more than the backlog (`sk_acceptq_is_full`, 6.18).
+    pub(crate) fn is_backlog_full(&self, port: u16) -> bool {
+        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
+        listener.is_some_and(|file| {
+            matches!(&file.kind, EmulatedFileKind::Listener(queue) if queue.len() > file.backlog)
+        })
     }
 
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
@@ -563,6 +662,13 @@ impl OpenFileTable {
 
     /// Delivers bytes. With `split`, a read stops after that many of them.
     pub(crate) fn receive(&mut self, id: FileId, bytes: &[u8], split: Option<usize>) {
+        if let Some(port) = self.reports_input
+            && self.first != Some(id)
+            && self.open(id).is_some_and(|file| file.local.port() == port)
+        {
+            let (socket, bytes) = (id, bytes.to_vec());
+            self.output.push(KernelOutput::Received { socket, bytes });
+        }
         self.update(id, |stream| {
             let split = split.filter(|at| (1..bytes.len()).contains(at));
             stream.split = stream.split.or(split.map(|at| stream.inbox.len() + at));
@@ -582,15 +688,19 @@ impl OpenFileTable {
 
     /// Records that the peer has closed the connection.
     pub(crate) fn finish(&mut self, id: FileId) {
-        self.update(id, |stream| stream.finished = true);
+        self.update(id, |stream| {
+            (stream.finished, stream.input_ended) = (true, true)
+        });
+    }
+
+    /// Records that the peer has ended its direction of the connection, and still reads.
+    pub(crate) fn end_input(&mut self, id: FileId) {
+        self.update(id, |stream| stream.input_ended = true);
     }
 
     /// Fails a connection or a connection attempt.
     pub(crate) fn fail(&mut self, id: FileId, error: Errno) {
-        self.update(id, |stream| {
-            stream.connecting = false;
-            stream.error = Some(error);
-        });
+        self.update(id, |stream| stream.fail(error));
     }
 }
 
@@ -600,114 +710,4 @@ fn ephemeral_port(id: FileId) -> u16 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn connection() -> (OpenFileTable, FileId) {
-        let mut files = OpenFileTable::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
-        let listener = files.create(EmulatedFileKind::Socket);
-        files.get(listener).local.set_port(6379);
-        files.listen(listener).unwrap();
-        let socket = files.incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
-        files.output.clear();
-        (files, socket)
-    }
-
-    #[test]
-    fn a_full_window_blocks_the_writer_until_the_peer_reads() {
-        let (mut files, socket) = connection();
-        assert_eq!(
-            files.write(socket, &vec![0; SOCKET_WINDOW + 9]),
-            Ok(SOCKET_WINDOW)
-        );
-        assert_eq!(files.write(socket, b"more"), Err(Errno::AGAIN));
-        assert_eq!(files.poll(socket, WRITABLE), 0);
-        files.acknowledge(socket, 3);
-        assert_eq!(files.poll(socket, WRITABLE), WRITABLE);
-        assert_eq!(files.write(socket, b"more"), Ok(3));
-    }
-
-    #[test]
-    fn writes_are_merged_only_with_nodelay() {
-        let (mut files, socket) = connection();
-        for (bytes, nodelay) in [(b"a", false), (b"b", false), (b"c", true), (b"d", true)] {
-            files.get(socket).nodelay = nodelay;
-            files.write(socket, bytes).unwrap();
-        }
-        let wrote = |(bytes, nodelay): (&str, bool)| KernelOutput::Wrote {
-            socket,
-            bytes: bytes.into(),
-            nodelay,
-        };
-        assert_eq!(
-            files.output,
-            [("a", false), ("b", false), ("cd", true)].map(wrote)
-        );
-    }
-
-    #[test]
-    fn a_split_message_takes_two_reads() {
-        let (mut files, socket) = connection();
-        files.receive(socket, b"+PONG\r\n", Some(2));
-        assert_eq!(files.read(socket, 99).unwrap(), b"+P");
-        assert_eq!(files.read(socket, 99).unwrap(), b"ONG\r\n");
-        assert_eq!(files.read(socket, 99), Err(Errno::AGAIN));
-    }
-
-    #[test]
-    fn queued_data_comes_before_a_reset() {
-        let (mut files, socket) = connection();
-        files.receive(socket, b"last", None);
-        files.fail(socket, Errno::CONNRESET);
-        assert_eq!(files.read(socket, 99).unwrap(), b"last");
-        assert_eq!(files.read(socket, 99), Err(Errno::CONNRESET));
-    }
-
-    #[test]
-    fn only_the_first_write_to_a_closed_peer_succeeds() {
-        let (mut files, socket) = connection();
-        files.finish(socket);
-        assert_eq!(files.read(socket, 99).unwrap(), b"");
-        assert_eq!(files.write(socket, b"a"), Ok(1));
-        assert_eq!(files.write(socket, b"b"), Err(Errno::PIPE));
-    }
-
-    #[test]
-    fn a_pipe_ends_when_its_last_writer_closes() {
-        let (mut files, _) = connection();
-        let [reader, writer] = files.pipe();
-        files.get(writer).references += 1;
-        assert_eq!(
-            files.write(writer, &vec![1; PIPE_WINDOW * 2]),
-            Ok(PIPE_WINDOW)
-        );
-        assert_eq!(files.read(reader, usize::MAX).unwrap().len(), PIPE_WINDOW);
-        files.release(writer);
-        assert_eq!(files.read(reader, 1), Err(Errno::AGAIN));
-        files.release(writer);
-        assert_eq!(files.read(reader, 1).unwrap(), b"");
-        assert_eq!(files.output, []);
-    }
-
-    #[test]
-    fn epoll_is_level_triggered_and_keeps_the_order_of_arrival() {
-        let (mut files, one) = connection();
-        let two = files.incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
-        let epoll = files.create(EmulatedFileKind::Epoll(EmulatedEpoll::default()));
-        files.watch(epoll, 40, one, Some((READABLE, 0)));
-        files.watch(epoll, 41, two, Some((READABLE, 0)));
-        let ready = |files: &mut OpenFileTable| -> Vec<u32> {
-            let mut events = Vec::new();
-            files.list_events(epoll, &mut events);
-            events.iter().map(|(fd, _)| *fd).collect()
-        };
-        assert!(ready(&mut files).is_empty());
-        files.receive(two, b"x", None);
-        files.receive(one, b"x", None);
-        assert_eq!(ready(&mut files), [41, 40]);
-        files.read(two, 1).unwrap();
-        assert_eq!(ready(&mut files), [40]);
-        files.release(one);
-        assert!(!files.has_events(epoll));
-    }
-}
+mod tests;

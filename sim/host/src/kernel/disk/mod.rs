@@ -1,0 +1,244 @@
+//! A machine's disk: which files are open for writing, what is durable, and its faults.
+//!
+//! The server changes real files, and the preloaded library reports each change here. The disk
+//! outlives the machine's processes.
+
+mod page_cache;
+mod requests;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+
+pub(crate) use page_cache::{DiskChangeId, InodeNumber, PowerLossDamage};
+use page_cache::{DiskChangeKind, PageCache, RemovedFile};
+
+/// A rename reports the contents of files up to this size, which suffices for configuration files.
+const SMALL_FILE: u64 = 256 << 10;
+
+/// A change of a file that matters for durability.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum DiskEvent {
+    /// The server itself, and not a child, has appended to a file.
+    Appended {
+        inode: InodeNumber,
+        path: Arc<str>,
+        change: DiskChangeId,
+    },
+    /// An `fsync` of the file has ended. It covers the changes before `end`.
+    Synced {
+        inode: InodeNumber,
+        end: DiskChangeId,
+    },
+    /// The file's writer has closed it, or it has lost its name.
+    Closed(InodeNumber),
+    Renamed(Box<RenamedFile>),
+}
+
+/// A file that has got a new name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RenamedFile {
+    pub(crate) to: Arc<str>,
+    pub(crate) change: DiskChangeId,
+    /// True if all of its data was durable before the rename.
+    pub(crate) was_synced: bool,
+    /// The contents of the replaced file and its own. A large or missing file has none.
+    pub(crate) versions: [Vec<u8>; 2],
+}
+
+/// A process and one of its real descriptors.
+type ProcessDescriptor = (u32, u32);
+
+/// A file that is open for writing.
+#[derive(Debug)]
+struct WritableFile {
+    inode: InodeNumber,
+    path: Arc<str>,
+    /// The file's length, or `None` if the writes replace its contents in place.
+    end: Option<u64>,
+}
+
+/// The disk of one machine.
+#[derive(Debug, Default)]
+pub(crate) struct EmulatedDisk {
+    directory: PathBuf,
+    cache: PageCache,
+    /// The files that have been changed, by path.
+    inodes: BTreeMap<Arc<str>, InodeNumber>,
+    next_inode: u64,
+    open: BTreeMap<ProcessDescriptor, WritableFile>,
+    /// The contents of the file that the running call is about to truncate, replace or remove.
+    discarded: Option<Vec<u8>>,
+    /// The bytes that can still be appended, while the disk is full.
+    pub(crate) free_bytes: Option<u64>,
+    /// The duration of an `fsync`, while the disk is slow.
+    pub(crate) sync_latency: Option<Duration>,
+    /// The end of the last slow `fsync`.
+    busy_until: Time,
+    /// True if the running or last process has had a write refused.
+    pub(crate) has_refused_write: bool,
+}
+
+impl EmulatedDisk {
+    /// Prepares for a new process, whose files are in `directory`.
+    pub(crate) fn mount(&mut self, directory: &Path) {
+        directory.clone_into(&mut self.directory);
+        self.open.clear();
+        self.has_refused_write = false;
+    }
+
+    /// Returns whether a fault is in effect, or still delays an `fsync`.
+    pub(crate) fn is_impaired(&self, now: Time) -> bool {
+        self.free_bytes.is_some() || self.sync_latency.is_some() || now < self.busy_until
+    }
+
+    pub(crate) fn is_durable(&self, change: DiskChangeId) -> bool {
+        self.cache.is_durable(change)
+    }
+
+    /// Returns whether anything that was written at or after `time` is durable.
+    pub(crate) fn has_durable_write_since(&self, time: Time) -> bool {
+        self.cache.newest_durable_write >= Some(time)
+    }
+
+    /// Makes every change durable.
+    pub(crate) fn write_back(&mut self) {
+        self.cache.write_back();
+    }
+
+    /// Destroys changes that are not durable. The machine's processes must be dead. `draw` decides
+    /// what survives; with 0, nothing does.
+    pub(crate) fn lose_power(&mut self, now: Time, draw: u32) -> io::Result<PowerLossDamage> {
+        self.inodes.clear();
+        self.cache.lose_power(&self.directory, now, draw)
+    }
+
+    fn inode(&mut self, path: &Arc<str>) -> InodeNumber {
+        *self.inodes.entry(Arc::clone(path)).or_insert_with(|| {
+            self.next_inode += 1;
+            InodeNumber(self.next_inode)
+        })
+    }
+
+    fn contents(&self, path: &str) -> Option<Vec<u8>> {
+        fs::read(self.directory.join(path)).ok()
+    }
+
+    fn length(&self, path: &str) -> u64 {
+        fs::metadata(self.directory.join(path)).map_or(0, |metadata| metadata.len())
+    }
+
+    /// Saves the contents of a file that the next call destroys.
+    fn before_discarding(&mut self, path: &str) {
+        self.discarded = self.contents(path);
+    }
+
+    /// Registers a descriptor that has been opened for writing with these `flags`.
+    fn opened(&mut self, now: Time, descriptor: ProcessDescriptor, path: Arc<str>, flags: u64) {
+        const O_TRUNC: u64 = 0o1000;
+        const O_APPEND: u64 = 0o2000;
+        let length = self.length(&path);
+        let in_place = length > 0 && flags & O_APPEND == 0;
+        let old_contents = if flags & O_TRUNC != 0 {
+            self.discarded.take()
+        } else {
+            in_place.then(|| self.contents(&path)).flatten()
+        };
+        let is_new = length == 0 && !self.inodes.contains_key(&path);
+        let inode = self.inode(&path);
+        let change = old_contents.map(DiskChangeKind::Overwrite);
+        if let Some(kind) = change.or(is_new.then_some(DiskChangeKind::Create)) {
+            self.cache.record(now, inode, Arc::clone(&path), kind);
+        }
+        let end = (!in_place).then_some(length);
+        (self.open).insert(descriptor, WritableFile { inode, path, end });
+    }
+
+    /// Returns how many of `count` bytes a write may store. `None` means that the disk is full.
+    fn admit(&mut self, descriptor: ProcessDescriptor, count: u64) -> Option<u64> {
+        let appends = (self.open.get(&descriptor)).is_some_and(|file| file.end.is_some());
+        let Some(free) = self.free_bytes.as_mut().filter(|_| appends && count > 0) else {
+            return Some(count);
+        };
+        let admitted = count.min(*free);
+        *free -= admitted;
+        self.has_refused_write |= admitted < count;
+        (admitted > 0).then_some(admitted)
+    }
+
+    fn wrote(
+        &mut self,
+        now: Time,
+        descriptor: ProcessDescriptor,
+        length: u64,
+    ) -> Option<DiskEvent> {
+        let file = self.open.get_mut(&descriptor).filter(|_| length > 0)?;
+        let offset = file.end?;
+        file.end = Some(offset + length);
+        let (inode, path) = (file.inode, Arc::clone(&file.path));
+        let kind = DiskChangeKind::Append { offset, length };
+        let change = self.cache.record(now, inode, Arc::clone(&path), kind);
+        Some(DiskEvent::Appended {
+            inode,
+            path,
+            change,
+        })
+    }
+
+    fn truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
+        if let Some(file) = self.open.get_mut(&descriptor) {
+            file.end = file.end.map(|_| length);
+        }
+    }
+
+    /// Completes an `fsync` of a file that began before the change `end`.
+    fn synced(&mut self, inode: InodeNumber, end: DiskChangeId) -> DiskEvent {
+        self.cache.sync(Some(inode), end);
+        DiskEvent::Synced { inode, end }
+    }
+
+    /// Forgets the file that has lost the name `path`, if there was one.
+    fn remove(&mut self, path: &Arc<str>) -> Option<RemovedFile> {
+        let contents = self.discarded.take()?;
+        let inode = self.inode(path);
+        self.inodes.remove(path);
+        self.open.retain(|_, file| file.inode != inode);
+        Some(RemovedFile { inode, contents })
+    }
+
+    fn unlinked(&mut self, now: Time, path: Arc<str>) -> Option<DiskEvent> {
+        let file = self.remove(&path)?;
+        let inode = file.inode;
+        (self.cache).record(now, inode, path, DiskChangeKind::Unlink(file));
+        Some(DiskEvent::Closed(inode))
+    }
+
+    fn renamed(&mut self, now: Time, from: Arc<str>, to: Arc<str>) -> Vec<DiskEvent> {
+        let replaced = self.remove(&to);
+        let inode = self.inode(&from);
+        self.inodes.remove(&from);
+        self.inodes.insert(Arc::clone(&to), inode);
+        for file in self.open.values_mut().filter(|file| file.inode == inode) {
+            file.path = Arc::clone(&to);
+        }
+        let old = (replaced.as_ref()).filter(|file| file.contents.len() as u64 <= SMALL_FILE);
+        let new = (self.length(&to) <= SMALL_FILE).then(|| self.contents(&to));
+        let versions = [old.map(|file| file.contents.clone()), new.flatten()];
+        let mut events =
+            Vec::from_iter(replaced.as_ref().map(|file| DiskEvent::Closed(file.inode)));
+        let kind = DiskChangeKind::Rename { from, replaced };
+        events.push(DiskEvent::Renamed(Box::new(RenamedFile {
+            was_synced: !self.cache.has_unsynced_data(inode),
+            change: self.cache.record(now, inode, Arc::clone(&to), kind),
+            to,
+            versions: versions.map(Option::unwrap_or_default),
+        })));
+        events
+    }
+}
