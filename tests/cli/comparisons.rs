@@ -306,3 +306,16 @@ fn quiet_prints_the_verdicts_alone() {
          handover-slow under merged, seeds 0..2: 2 clean, 0 flagged (0%), 0 inconclusive\n"
     );
 }
+
+#[test]
+fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
+    let lab = Lab::new();
+    let (plain, fixed) = ("9.1", "9.1+idempotent-promotion");
+    for behaviours in [format!("{fixed},{plain}"), format!("{plain},{fixed}")] {
+        let arguments = ["compare", "psync-reply-lost", "--seeds", "0..3"];
+        let ran = lab.run(&[&arguments[..], &["--behaviours", &behaviours]].concat());
+        let text = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("two-primaries in 3 runs"), "{text}");
+        assert!(!text.contains("none measured"), "{text}");
+    }
+}

@@ -5,7 +5,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::compare::{BehaviourResults, Metric, MetricUnit, ScenarioComparison};
+use rebound_batch::compare::{
+    BehaviourResults, CheckFindingCounts, Metric, MetricUnit, ScenarioComparison,
+};
 use rebound_sim::results::VerdictCounts;
 
 use super::rows::{ComparisonRow, change, spread, sum};
@@ -145,14 +147,26 @@ fn describe_problems(column: &BehaviourResults) -> String {
     }
 }
 
-/// Lists the costs that exceed the baseline's significantly and by more than [`NEGLIGIBLE`].
+/// Names the checks that flag runs of `column` and none of `other`.
+fn findings_only_in(column: &BehaviourResults, other: &BehaviourResults) -> Vec<String> {
+    let own = column.findings.iter();
+    let own = own.filter(|(check, _)| !other.findings.contains_key(*check));
+    let describe = |(check, found): (_, &CheckFindingCounts)| {
+        format!("{check} in {}", count(found.runs, "run"))
+    };
+    own.map(describe).collect()
+}
+
+/// Lists the findings that the baseline lacks, and the costs that exceed the baseline's
+/// significantly and by more than [`NEGLIGIBLE`].
 fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String {
     let against = &first.behaviour;
-    let Some(differences) = &column.against_first else {
+    let mut costs = findings_only_in(column, first);
+    if column.against_first.is_none() && costs.is_empty() {
         return format!("Its cost relative to {against} is unknown");
-    };
+    }
     let increase = |metric: &Metric| {
-        let difference = differences.get(metric.name())?;
+        let difference = column.against_first.as_ref()?.get(metric.name())?;
         let before = spread(first, *metric).mean;
         let matters = difference.low > 0.0 && difference.mean > before * NEGLIGIBLE;
         matters.then(|| {
@@ -163,10 +177,11 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
             }
         })
     };
-    let costs: Vec<String> = COSTS.iter().filter_map(increase).collect();
-    if costs.is_empty() {
-        format!("Its cost relative to {against}: none measured")
-    } else {
-        format!("Its cost relative to {against}: {}", costs.join(", "))
+    costs.extend(COSTS.iter().filter_map(increase));
+    let fixed = findings_only_in(first, column).join(", ");
+    match (costs.is_empty(), fixed.is_empty()) {
+        (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),
+        (true, false) => format!("It costs no more than {against}, which alone has {fixed}"),
+        (true, true) => format!("Its cost relative to {against}: none measured"),
     }
 }
