@@ -25,6 +25,8 @@ mod draw;
 mod network;
 pub mod parts;
 mod servers;
+#[doc(hidden)]
+pub mod setup;
 mod smallest;
 mod stress;
 pub mod swarm;

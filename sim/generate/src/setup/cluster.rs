@@ -1,0 +1,179 @@
+//! Setups with three shards `a`, `b` and `c`. Shard `a` has the replicas `a2` and `a3`, and shard
+//! `b` has `b2`.
+
+use serde_json::json;
+
+use super::script::SetupScript;
+use super::{NamedScript, SetupDeployment};
+use crate::draw::Draw;
+
+pub(super) const SCRIPTS: &[NamedScript] = &[
+    ("manual-failover", manual_failover),
+    ("crash", crash),
+    ("partition", partition),
+    ("slot-migration", slot_migration),
+    ("two-elections", two_elections),
+    ("stale-replica", stale_replica),
+    ("key-migration", key_migration),
+    ("forced-failover", forced_failover),
+    ("replica-migration", replica_migration),
+    ("shutdown", shutdown),
+    ("membership", membership),
+];
+
+/// The slot of the hash tag `{b}`, which shard `a` owns.
+const SLOT: u16 = 3_300;
+
+pub(super) fn deployment(draw: &mut Draw) -> SetupDeployment {
+    let timeout = draw.one_of(&["1s", "1500ms", "2s"]);
+    let mut config = json!({"cluster-node-timeout": timeout});
+    for (setting, value) in [
+        ("cluster-require-full-coverage", false),
+        ("cluster-allow-reads-when-down", true),
+    ] {
+        if draw.once_in(4) {
+            config[setting] = json!(value);
+        }
+    }
+    SetupDeployment {
+        fields: json!({
+            "cluster": {},
+            "config": config,
+            "nodes": [
+                {"name": "a"},
+                {"name": "b"},
+                {"name": "c"},
+                {"name": "a2", "replica_of": "a"},
+                {"name": "a3", "replica_of": "a"},
+                {"name": "b2", "replica_of": "b"},
+            ],
+            "phases": {"faults_until": "7s", "load_until": "12s", "settle_within": "3s"},
+        }),
+        policy: "warm-cluster",
+        faults_until: 7_000,
+        workload_once_in: 2,
+        workload_period: "100ms",
+        scripts: SCRIPTS,
+    }
+}
+
+fn manual_failover(script: &mut SetupScript<'_>) {
+    script.run("a2", "CLUSTER FAILOVER");
+    script.wait(1_500, 3_000);
+    let next = script.draw.one_of(&["a", "a3", "b2"]);
+    script.run(next, "CLUSTER FAILOVER");
+}
+
+/// The primary returns after it has been replaced.
+fn crash(script: &mut SetupScript<'_>) {
+    script.kill("a", 3_200, 4_500);
+}
+
+fn partition(script: &mut SetupScript<'_>) {
+    let others = ["b", "c", "a2", "b2"];
+    if script.draw.once_in(2) {
+        script.cut(&["a", "a3"], &others, 3_500, 5_000);
+    } else {
+        script.cut(&["a"], &[&others[..], &["a3"]].concat(), 3_500, 5_000);
+    }
+}
+
+/// Slots move with their keys, and then the new owner fails over.
+fn slot_migration(script: &mut SetupScript<'_>) {
+    if script.release < (9, 0) {
+        return key_migration(script);
+    }
+    script.run("a", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b");
+    script.wait(0, 3_000);
+    let replica = script.draw.one_of(&["b2", "b2", "a2"]);
+    script.run(replica, "CLUSTER FAILOVER");
+}
+
+/// Two shards need the same voters, and one of those restarts meanwhile.
+fn two_elections(script: &mut SetupScript<'_>) {
+    script.run("b2", "CLUSTER FAILOVER");
+    script.wait(0, 300);
+    script.kill("a", 4_000, 5_000);
+    let when = json!({"node": "c", "logs": "Failover auth granted"});
+    let crash = json!({"crash": {"node": "c", "restart_after": "10ms"}});
+    script.push(json!({"when": when, "not_before": "2s", "after": "1ms", "do": crash}));
+}
+
+/// One replica has missed writes when its primary dies.
+fn stale_replica(script: &mut SetupScript<'_>) {
+    let stale = script.draw.one_of(&["a2", "a3"]);
+    if script.draw.once_in(2) {
+        script.set("cluster-replica-validity-factor", json!(1));
+        script.set("repl-ping-replica-period", json!(1));
+        script.act(json!({"refuse": {"node": "a", "lasts": "2s"}}));
+        script.reset_link(stale, "a");
+    } else {
+        script.cut(&[stale], &["a"], 2_000, 2_000);
+    }
+    script.wait(700, 1_500);
+    script.kill("a", 3_500, 4_000);
+}
+
+/// A slot moves key by key, as with `valkey-cli --cluster reshard`.
+fn key_migration(script: &mut SetupScript<'_>) {
+    // `MIGRATE` would need the password.
+    script.set("requirepass", json!(false));
+    script.set("primaryauth", json!(false));
+    let keys = ["SET {b}text x PX 60000", "HSET {b}hash field x"];
+    script.send("a", json!(keys));
+    let set_slot = |script: &mut SetupScript<'_>, node, what| {
+        script.wait(200, 400);
+        script.run(node, &format!("CLUSTER SETSLOT {SLOT} {what}"));
+    };
+    set_slot(script, "b", "IMPORTING a");
+    set_slot(script, "a", "MIGRATING b");
+    for key in ["{b}text", "{b}hash"] {
+        script.wait(200, 400);
+        script.send("a", json!([format!("MIGRATE <ip:b> 6379 {key} 0 500")]));
+    }
+    set_slot(script, "b", "NODE b");
+    set_slot(script, "a", "NODE b");
+    script.wait(200, 1_500);
+    script.run("b2", "CLUSTER FAILOVER");
+}
+
+fn forced_failover(script: &mut SetupScript<'_>) {
+    let lasts = script.draw.span(300, 2_500);
+    script.act(json!({"pause": {"node": "a", "lasts": lasts}}));
+    script.wait(10, 200);
+    // The plain failover times out, or ends late.
+    let how = script.draw.one_of(&["", " FORCE", " TAKEOVER"]);
+    script.run("a2", &format!("CLUSTER FAILOVER{how}"));
+    script.wait(3_000, 4_000);
+    script.run("a", "CLUSTER FAILOVER");
+}
+
+/// Shard `b` loses its replica, so one of shard `a` moves there after five seconds.
+fn replica_migration(script: &mut SetupScript<'_>) {
+    script.act(json!({"crash": {"node": "b2"}}));
+}
+
+fn shutdown(script: &mut SetupScript<'_>) {
+    for node in ["a3", "a", "b"] {
+        let hands_over = node != "a3" && script.release >= (9, 0) && !script.draw.once_in(3);
+        let option = if hands_over { " FAILOVER" } else { "" };
+        script.run(node, &format!("SHUTDOWN{option}"));
+        script.restart_once_stopped(node);
+        script.wait(1_200, 2_200);
+    }
+}
+
+/// A node joins, a replica changes its shard, and another one is removed.
+fn membership(script: &mut SetupScript<'_>) {
+    script.add_node(json!({"name": "d", "alone": true}));
+    script.run("d", "CLUSTER MEET a 6379");
+    script.run("a3", "CLUSTER REPLICATE c");
+    script.wait(2_000, 2_500);
+    script.run("d", "CLUSTER REPLICATE b");
+    script.run("a3", "CLUSTER FAILOVER");
+    script.wait(1_000, 1_500);
+    for node in ["a", "b", "c", "a2", "a3", "d"] {
+        script.run(node, "CLUSTER FORGET b2");
+    }
+    script.send("b2", json!(["CLUSTER RESET SOFT"]));
+}

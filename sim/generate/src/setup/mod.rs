@@ -1,0 +1,194 @@
+//! The setups that an audit searches on real servers.
+//!
+//! A setup is a small scenario: a deployment with random settings and lagging replicas, light
+//! clients, often a workload of all commands, and a script of ordinary operations or failures. The fault
+//! search adds its injections to that. Consecutive numbers take the deployments and their scripts
+//! in turn, so a short audit meets each of them.
+
+mod cluster;
+mod script;
+mod sentinel;
+mod settings;
+mod standalone;
+
+use rebound_sim::scenario::{Plan, parse};
+use serde_json::{Value, json};
+
+use crate::draw::Draw;
+use script::SetupScript;
+
+/// The major and minor number of a Valkey release. A setup uses only what that release has.
+pub type ValkeyRelease = (u32, u32);
+
+/// The events after which a run is stopped. Only a storm of retries reaches this.
+const MAX_EVENTS: u64 = 60_000;
+
+/// A deployment with its scripts, before settings, clients and workload are added.
+struct SetupDeployment {
+    /// The fields that describe the servers and the phases.
+    fields: Value,
+    /// The client library.
+    policy: &'static str,
+    /// The time at which faults heal, in milliseconds.
+    faults_until: u64,
+    /// One setup in this many has the workload of all commands, which triples the cost of a run.
+    workload_once_in: u64,
+    /// The time between that workload's batches at each primary.
+    workload_period: &'static str,
+    scripts: &'static [NamedScript],
+}
+
+/// A script's name, and the function that writes its steps.
+type NamedScript = (&'static str, fn(&mut SetupScript<'_>));
+
+/// Returns the setup with this `number`, for servers of `release` or later.
+pub fn generated(number: u64, release: ValkeyRelease) -> Value {
+    let draw = |part| Draw::of(number, part);
+    let topology = &mut draw("topology");
+    let (kind, deployment) = match number % 3 {
+        0 => ("standalone", standalone::deployment(topology)),
+        1 => ("cluster", cluster::deployment(topology)),
+        _ => ("sentinel", sentinel::deployment(topology, release)),
+    };
+    let mut scenario = deployment.fields;
+    let (name, write) = deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
+    scenario["name"] = json!(format!("{kind}-{name}"));
+    scenario["behaviour"] = json!("9.1");
+    scenario["budget"] = json!({"max_events": MAX_EVENTS});
+    scenario["clients"] = clients(deployment.policy);
+    let steps = (draw("workload").once_in(deployment.workload_once_in))
+        .then(|| workload(deployment.faults_until, deployment.workload_period));
+    scenario["timeline"] = json!(steps.as_slice());
+    scenario["checks"] = json!({
+        "bounce": {"max_hops": 2},
+        "error-surfaced": {"ignore": ["DISCONNECTED", "UNREACHABLE"]},
+        "orphaned-replica": {"allowed_for": "4s"},
+        "stuck-client": {"within": "3s"},
+    });
+    settings::add(&mut scenario, release, &mut draw("settings"));
+    settings::delay_replicas(&mut scenario, &mut draw("network"));
+    write(&mut SetupScript::new(
+        &mut scenario,
+        release,
+        &mut draw("script"),
+    ));
+    scenario
+}
+
+fn clients(policy: &str) -> Value {
+    let workload = json!({
+        "mix": {"get": 1, "set": 3, "incr": 1, "multi": 1},
+        "keys": 12,
+        "transaction_size": 1,
+        "pace": {"closed": {"workers": 1, "think": "80ms"}},
+    });
+    json!([{"name": "app", "count": 2, "policy": policy, "workload": workload}])
+}
+
+/// Returns the step that sends every kind of command for `millis`.
+fn workload(millis: u64, period: &str) -> Value {
+    json!({"at": "0s", "do": {"exercise": {"every": period, "lasts": format!("{millis}ms")}}})
+}
+
+/// Returns `plan` with the workload of all commands, until its faults heal.
+pub fn with_workload(plan: &Plan) -> Value {
+    let mut scenario = Value::Object(plan.runnable_fields());
+    let step = workload((plan.limits.heal_at.nanos() / 1_000_000).max(1), "50ms");
+    match scenario["timeline"].as_array_mut() {
+        Some(timeline) => timeline.push(step),
+        None => scenario["timeline"] = json!([step]),
+    }
+    scenario
+}
+
+/// Returns `scenario` without its workload of all commands, or `None` if it has none that can go.
+pub fn without_workload(scenario: &Value) -> Option<Value> {
+    let mut lighter = scenario.clone();
+    let timeline = lighter.get_mut("timeline")?.as_array_mut()?;
+    let is_workload = |step: &Value| step["do"].get("exercise").is_some();
+    timeline.remove(timeline.iter().position(is_workload)?);
+    let is_valid = parse(&lighter.to_string(), "lighter.json").is_ok();
+    is_valid.then_some(lighter)
+}
+
+/// Returns `plan` with few and slow clients, because each command costs a real server a turn.
+/// Returns `None` if it is still too large for a search, or needs several binaries.
+pub fn lightened(plan: &Plan) -> Option<Value> {
+    const MAX_NODES: usize = 12;
+    const MAX_MILLIS: u64 = 120_000;
+    const COMMANDS_PER_CLIENT: u64 = 100;
+
+    let millis = plan.limits.load_until.nanos() / 1_000_000;
+    let changes_version = (plan.restart_changes()).any(|(_, changes)| changes.version.is_some());
+    if plan.nodes.len() > MAX_NODES || millis > MAX_MILLIS || changes_version {
+        return None;
+    }
+    let mut fields = plan.runnable_fields();
+    fields.remove("choices");
+    let mut scenario = Value::Object(fields);
+    scenario["budget"] = json!({"max_events": MAX_EVENTS});
+    let think = format!("{}ms", (millis / COMMANDS_PER_CLIENT).max(20));
+    let groups = scenario.get_mut("clients").and_then(Value::as_array_mut);
+    for (group, resolved) in groups.into_iter().flatten().zip(&plan.groups) {
+        group["count"] = json!(resolved.count.min(2));
+        // A client with few commands is usually timed to hit one instant.
+        let limit = resolved.workload.commands;
+        if limit.is_none_or(|commands| commands > COMMANDS_PER_CLIENT) {
+            group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": think}});
+        }
+    }
+    Some(scenario)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_setup_is_valid_and_the_first_ones_have_every_script() {
+        let mut names = BTreeSet::new();
+        for number in 0..600 {
+            for release in [(6, 2), (9, 1)] {
+                let text = generated(number, release).to_string();
+                let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
+                assert!(!names.insert(plan.name) || number < 36, "{number}");
+            }
+        }
+        let scripts = [standalone::SCRIPTS, cluster::SCRIPTS, sentinel::SCRIPTS];
+        assert_eq!(names.len(), scripts.concat().len());
+    }
+
+    #[test]
+    fn a_setup_uses_only_what_its_release_has() {
+        let uses = |release, feature| {
+            (0..120).any(|number| generated(number, release).to_string().contains(feature))
+        };
+        for (feature, before, since) in [
+            ("dual-channel", (7, 2), (8, 0)),
+            ("MIGRATESLOTS", (8, 1), (9, 0)),
+            ("coordinated\"", (8, 1), (9, 0)),
+        ] {
+            assert!(!uses(before, feature) && uses(since, feature), "{feature}");
+        }
+    }
+
+    #[test]
+    fn a_lightened_scenario_keeps_its_steps_and_has_few_clients() {
+        let text = r#"{"name": "busy", "nodes": [{"name": "a"}],
+            "clients": [{"name": "app", "count": 500}],
+            "timeline": [{"at": "1s", "do": {"crash": {"node": "a"}}}]}"#;
+        let plan = parse(text, "busy.json").unwrap();
+        let light = parse(&lightened(&plan).unwrap().to_string(), "light.json").unwrap();
+        assert_eq!((light.clients(), light.timeline.len()), (2, 1));
+        let loaded = parse(&with_workload(&plan).to_string(), "loaded.json").unwrap();
+        assert_eq!((loaded.clients(), loaded.timeline.len()), (500, 2));
+        assert_eq!(
+            without_workload(&loaded.written).as_ref(),
+            Some(&*plan.written)
+        );
+        let large = r#"{"name": "large", "cluster": {"shards": 20}}"#;
+        assert_eq!(lightened(&parse(large, "large.json").unwrap()), None);
+    }
+}

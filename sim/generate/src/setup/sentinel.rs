@@ -1,0 +1,125 @@
+//! Setups in which Sentinels watch a primary `a` and its replicas `b` and `c`.
+
+use serde_json::json;
+
+use super::script::SetupScript;
+use super::{NamedScript, SetupDeployment, ValkeyRelease};
+use crate::draw::Draw;
+
+pub(super) const SCRIPTS: &[NamedScript] = &[
+    ("crash", crash),
+    ("partition", partition),
+    ("requested-failover", requested_failover),
+    ("voter-restart", voter_restart),
+    ("minority", minority),
+    ("two-outages", two_outages),
+    ("stale-replica", stale_replica),
+    ("reconfiguration", reconfiguration),
+];
+
+pub(super) fn deployment(draw: &mut Draw, release: ValkeyRelease) -> SetupDeployment {
+    let mut replicas = ["b", "c"].map(|name| json!({"name": name, "replica_of": "a"}));
+    if draw.once_in(3) {
+        let priority = draw.entry(&[0, 10, 200]);
+        replicas[draw.between(0, 1) as usize]["config"] = json!({"replica-priority": priority});
+    }
+    let [b, c] = replicas;
+    SetupDeployment {
+        fields: json!({
+            "nodes": [{"name": "a"}, b, c],
+            "sentinel": {
+                "version": if release >= (9, 0) { "9.1" } else { "8.0" },
+                "quorum": draw.entry(&[1, 2, 2, 2, 3]),
+                "down_after": draw.one_of(&["1200ms", "1500ms"]),
+                "failover_timeout": "3s",
+                "parallel_syncs": draw.between(1, 2),
+            },
+            "phases": {"faults_until": "9s", "load_until": "22s", "settle_within": "3s"},
+        }),
+        policy: "sentinel-aware",
+        faults_until: 9_000,
+        workload_once_in: 3,
+        workload_period: "100ms",
+        scripts: SCRIPTS,
+    }
+}
+
+fn crash(script: &mut SetupScript<'_>) {
+    script.kill("a", 3_000, 7_000);
+}
+
+fn partition(script: &mut SetupScript<'_>) {
+    let majority = ["b", "c", "sentinel/1", "sentinel/2"];
+    script.cut(&["a", "sentinel/0"], &majority, 4_000, 7_000);
+}
+
+fn requested_failover(script: &mut SetupScript<'_>) {
+    for _ in 0..2 {
+        let coordinates = script.release >= (9, 0) && !script.draw.once_in(3);
+        let how = if coordinates {
+            "coordinated"
+        } else {
+            "classic"
+        };
+        script.act(json!({"sentinel": {"failover": how}}));
+        script.wait(5_000, 7_000);
+    }
+}
+
+fn voter_restart(script: &mut SetupScript<'_>) {
+    script.kill("a", 5_000, 7_000);
+    let voter = format!("sentinel/{}", script.draw.between(0, 2));
+    let when = json!({"node": voter, "logs": "+vote-for-leader"});
+    let crash = json!({"crash": {"node": voter, "restart_after": "10ms"}});
+    let after = script.draw.span(1, 500);
+    script.push(json!({"when": when, "after": after, "do": crash}));
+}
+
+/// One Sentinel alone loses the primary, and perhaps its peers.
+fn minority(script: &mut SetupScript<'_>) {
+    if script.draw.once_in(2) {
+        let others = ["a", "sentinel/1", "sentinel/2"];
+        script.cut(&["sentinel/0"], &others, 4_000, 7_000);
+    } else {
+        script.cut(&["sentinel/0"], &["a"], 4_000, 7_000);
+    }
+}
+
+/// An outage that is about as long as `down-after-milliseconds`, and then a second one.
+fn two_outages(script: &mut SetupScript<'_>) {
+    let lasts = script.draw.span(1_200, 2_800);
+    script.act(json!({"pause": {"node": "a", "lasts": lasts}}));
+    script.wait(4_000, 5_000);
+    let node = script.draw.one_of(&["a", "b", "c"]);
+    script.kill(node, 2_000, 2_700);
+}
+
+/// One replica has missed writes, or is down, when its primary dies.
+fn stale_replica(script: &mut SetupScript<'_>) {
+    let stale = script.draw.one_of(&["b", "c"]);
+    if script.draw.once_in(3) {
+        script.kill(stale, 2_000, 6_000);
+    } else {
+        script.cut(&[stale], &["a"], 3_000, 3_000);
+    }
+    script.wait(500, 1_500);
+    script.kill("a", 4_000, 6_000);
+}
+
+fn reconfiguration(script: &mut SetupScript<'_>) {
+    script.run("sentinel/0", "SENTINEL SET mymaster quorum 2");
+    let down_after = "SENTINEL SET mymaster down-after-milliseconds 1100";
+    script.run("sentinel/1", down_after);
+    script.run("sentinel/2", "SENTINEL REMOVE mymaster");
+    script.run("sentinel/2", "SENTINEL MONITOR mymaster a 6379 2");
+    let queries = [
+        "SENTINEL CKQUORUM mymaster",
+        "SENTINEL MASTERS",
+        "SENTINEL REPLICAS mymaster",
+        "SENTINEL SENTINELS mymaster",
+        "SENTINEL FLUSHCONFIG",
+    ];
+    script.send("sentinel/0", json!(queries));
+    script.wait(500, 2_500);
+    script.kill("a", 3_000, 5_000);
+}

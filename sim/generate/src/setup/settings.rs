@@ -1,0 +1,124 @@
+//! The random settings and latencies of a setup.
+
+use serde_json::{Value, json};
+
+use super::ValkeyRelease;
+use crate::draw::Draw;
+
+/// Settings of which a setup has all or none.
+struct SettingGroup {
+    /// One setup in this many has the group.
+    once_in: u64,
+    since: ValkeyRelease,
+    /// The scenario's field that takes them: `config`, or `server_config` if the model lacks them.
+    field: &'static str,
+    settings: &'static [(&'static str, &'static str)],
+}
+
+const fn modelled(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
+    SettingGroup {
+        once_in,
+        since: (0, 0),
+        field: "config",
+        settings,
+    }
+}
+
+const fn real(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
+    SettingGroup {
+        field: "server_config",
+        ..modelled(once_in, settings)
+    }
+}
+
+/// A later group overrides an earlier one.
+const GROUPS: &[SettingGroup] = &[
+    modelled(1, &[("repl-diskless-sync-delay", "0s")]),
+    modelled(8, &[("repl-diskless-sync-delay", "1s")]),
+    modelled(3, &[("repl-diskless-sync", "no")]),
+    modelled(4, &[("repl-diskless-load", "swapdb")]),
+    modelled(8, &[("repl-diskless-load", "on-empty-db")]),
+    SettingGroup {
+        since: (8, 0),
+        ..modelled(3, &[("dual-channel-replication-enabled", "yes")])
+    },
+    modelled(3, &[("repl-backlog-size", "16kb")]),
+    modelled(
+        3,
+        &[("repl-timeout", "3s"), ("repl-ping-replica-period", "1")],
+    ),
+    modelled(8, &[("client-output-buffer-limit", "replica 64kb 0 0")]),
+    modelled(
+        10,
+        &[
+            ("min-replicas-to-write", "1"),
+            ("min-replicas-max-lag", "2s"),
+        ],
+    ),
+    modelled(8, &[("requirepass", "yes"), ("primaryauth", "yes")]),
+    modelled(6, &[("save", "1 20")]),
+    real(3, &[("aof-use-rdb-preamble", "no")]),
+    real(
+        3,
+        &[
+            ("auto-aof-rewrite-min-size", "16kb"),
+            ("auto-aof-rewrite-percentage", "200"),
+        ],
+    ),
+    // With these limits, a few elements reach the general encodings.
+    real(
+        2,
+        &[
+            ("hash-max-ziplist-entries", "2"),
+            ("zset-max-ziplist-entries", "2"),
+            ("set-max-intset-entries", "2"),
+            ("list-max-ziplist-size", "2"),
+            ("stream-node-max-entries", "2"),
+        ],
+    ),
+    real(
+        4,
+        &[
+            ("lazyfree-lazy-expire", "no"),
+            ("lazyfree-lazy-user-del", "no"),
+            ("replica-lazy-flush", "no"),
+        ],
+    ),
+];
+
+/// Adds settings for replication, persistence and encodings.
+pub(super) fn add(scenario: &mut Value, release: ValkeyRelease, draw: &mut Draw) {
+    for group in GROUPS {
+        // The draw comes first, so that a setup differs between releases only where it must.
+        if draw.once_in(group.once_in) && release >= group.since {
+            for (name, value) in group.settings {
+                scenario[group.field][*name] = json!(value);
+            }
+        }
+    }
+    let config = &mut scenario["config"];
+    match draw.between(0, 5) {
+        0 | 1 => config["persistence"] = json!("everything"),
+        2 => config["appendonly"] = json!(true),
+        3 => config["persistence"] = json!("none"),
+        _ => {}
+    }
+}
+
+/// Gives most replicas a slow replication link, each with its own latency, so that their offsets
+/// differ from their primary's and from each other's.
+pub(super) fn delay_replicas(scenario: &mut Value, draw: &mut Draw) {
+    let nodes = scenario["nodes"].as_array().into_iter().flatten();
+    let mut paths = Vec::new();
+    for node in nodes.filter(|node| node.get("replica_of").is_some()) {
+        let latency = draw.span(2, 90);
+        if !draw.once_in(3) {
+            paths.push(json!({"from": node["name"], "to": node["replica_of"], "latency": latency}));
+        }
+    }
+    if scenario.get("cluster").is_some() {
+        // A node's name includes its bus port, and the bus must be able to overtake the stream.
+        paths.push(json!({"from": "bus", "to": "bus", "latency": "200us"}));
+    }
+    scenario["network"] = json!({"paths": paths});
+}
