@@ -12,7 +12,7 @@ branding:
 
 inputs:
   command:
-    description: "check (regression seeds and expectations) or sweep (one scenario over many seeds)"
+    description: "check (regression seeds and expectations), sweep (one scenario over many seeds) or audit (a build of the server)"
     default: check
   scenarios:
     description: "check: the folder with the scenarios and regressions.json"
@@ -21,19 +21,25 @@ inputs:
     description: "check: seeds that each expectation is tried with; empty for Rebound's own choice"
     default: ""
   scenario:
-    description: "sweep: the scenario's file"
+    description: "sweep: the scenario's file; audit: a scenario to search instead of all setups"
     default: ""
   seeds:
-    description: "sweep: the seeds A..B, from A up to but not including B"
+    description: "sweep, audit: the seeds A..B, from A up to but not including B"
     default: ""
   behaviour:
     description: "sweep: whose rules nodes follow, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
     default: ""
   server:
-    description: "check, sweep: a valkey-server or redis-server to run in virtual time; empty for the model"
+    description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
+    default: ""
+  baseline:
+    description: "audit: the build to compare the server with; empty to report only broken guarantees"
+    default: ""
+  diff:
+    description: "audit: the patch as a unified diff, to report which of its lines were reached"
     default: ""
   max-time:
-    description: "sweep: stop after so much time, such as 10m; empty for no limit"
+    description: "sweep, audit: stop after so much time, such as 10m; empty for no limit, or 10m in an audit without seeds"
     default: ""
   jobs:
     description: "Threads; empty for as many as the machine has"
@@ -76,6 +82,10 @@ runs:
         COMMAND: ${{ inputs.command }}
         SCENARIO: ${{ inputs.scenario }}
         SEEDS: ${{ inputs.seeds }}
+        SERVER: ${{ inputs.server }}
+        BASELINE: ${{ inputs.baseline }}
+        DIFF: ${{ inputs.diff }}
+        BEHAVIOUR: ${{ inputs.behaviour }}
         SUMMARY: ${{ inputs.summary }}
         ANNOTATIONS: ${{ inputs.annotations }}
       run: |
@@ -92,6 +102,9 @@ runs:
         }
         switch summary "$SUMMARY"
         switch annotations "$ANNOTATIONS"
+        if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
+            refuse "The inputs baseline and diff are for an audit: expected command: audit."
+        fi
         case $COMMAND in
         check)
             if [ -n "$SCENARIO$SEEDS" ]; then
@@ -106,7 +119,15 @@ runs:
                 refuse "The input seeds is missing: a sweep is over a range, such as 0..1000."
             fi
             ;;
-        *) refuse "The input command is neither check nor sweep." ;;
+        audit)
+            if [ -z "$SERVER" ]; then
+                refuse "The input server is missing: an audit is of a build, such as src/valkey-server."
+            fi
+            if [ -n "$BEHAVIOUR" ]; then
+                refuse "The input behaviour is for a sweep: an audit runs the build in server."
+            fi
+            ;;
+        *) refuse "The input command is not check, sweep or audit." ;;
         esac
 
     - name: Build Rebound
@@ -127,6 +148,8 @@ runs:
         SCENARIO: ${{ inputs.scenario }}
         SEEDS: ${{ inputs.seeds }}
         SERVER: ${{ inputs.server }}
+        BASELINE: ${{ inputs.baseline }}
+        DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
         JOBS: ${{ inputs.jobs }}
@@ -174,6 +197,14 @@ runs:
             if [ -n "$HTML" ]; then arguments+=(--detail); fi
             # A scenario whose name begins with a dash is no option.
             arguments+=(-- "$SCENARIO")
+            ;;
+        audit)
+            option --server "$SERVER"
+            option --baseline "$BASELINE"
+            option --diff "$DIFF"
+            option --seeds "$SEEDS"
+            option --max-time "$MAX_TIME"
+            if [ -n "$SCENARIO" ]; then arguments+=(-- "$SCENARIO"); fi
             ;;
         esac
         code=0

@@ -8,9 +8,9 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use rebound_sim::scenario::escape;
 
 use crate::commands::{
-    behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, init,
-    man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep,
-    tui,
+    audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
+    init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink,
+    sweep, tui,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
@@ -39,6 +39,8 @@ pub struct Cli {
 /// A subcommand with its arguments.
 #[derive(Subcommand)]
 pub enum CliCommand {
+    /// Find out whether a build of the server breaks failover
+    Audit(audit::Arguments),
     /// Write a scenario from your configuration files and a drill
     Init(init::Arguments),
     /// Run a scenario once and explain its findings
@@ -47,7 +49,7 @@ pub enum CliCommand {
     Sweep(sweep::Arguments),
     /// Compare versions, settings or scenarios, or suggest changes
     Compare(compare::Arguments),
-    /// Combine the shards of a sweep or comparison
+    /// Combine the shards of a sweep, comparison or audit
     Merge(merge::Arguments),
     /// Print a run event by event
     Replay(replay::Arguments),

@@ -13,7 +13,10 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["replay", "report", "tui", "shrink", "cause", "bisect"],
     ),
     ("Verify at scale", &["check", "explore", "mutate", "merge"]),
-    ("Test real software", &["serve", "conform", "check-history"]),
+    (
+        "Test real software",
+        &["audit", "serve", "conform", "check-history"],
+    ),
     (
         "Look things up",
         &["behaviours", "policies", "schema", "completions", "man"],
@@ -22,6 +25,8 @@ const GROUPS: &[(&str, &[&str])] = &[
 
 /// Each example starts with the command that it belongs to.
 const EXAMPLES: &[&str] = &[
+    "audit --server ./patched/valkey-server --baseline ./unstable/valkey-server --max-time 10m",
+    "audit --server src/valkey-server --seeds 0..200 sentinel-classic-crash",
     "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
     "init --mode cluster > starter.json",
@@ -68,11 +73,11 @@ fn applies(option: &str, command: &str) -> bool {
         "quiet" => !is_a_listing && command != "tui",
         "verbose" => matches!(
             command,
-            "init" | "run" | "sweep" | "compare" | "merge" | "serve"
+            "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit"
         ),
         "git_bisect" => matches!(
             command,
-            "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history"
+            "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history" | "audit"
         ),
         "color" => !prints_a_file && !matches!(command, "init" | "report" | "shrink" | "cause"),
         _ => true,

@@ -44,6 +44,11 @@ impl BaselineArguments {
         !self.since.is_empty() || self.exit_zero_on_findings.is_some()
     }
 
+    /// Returns whether `--since` was given.
+    pub fn has_earlier_reports(&self) -> bool {
+        !self.since.is_empty()
+    }
+
     /// Reads the findings of the `--since` reports.
     ///
     /// # Errors
@@ -100,12 +105,13 @@ pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfR
     match document {
         ReportDocument::Run(run) => Ok((&run.report).into()),
         ReportDocument::Sweep(report) => Ok((&**report).into()),
-        ReportDocument::SideBySide(_) | ReportDocument::Compare(_) | ReportDocument::Check(_) => {
-            Err(Failure::usage(format!(
-                "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
-                path.display(),
-                document.kind().name()
-            )))
-        }
+        ReportDocument::SideBySide(_)
+        | ReportDocument::Compare(_)
+        | ReportDocument::Check(_)
+        | ReportDocument::Audit(_) => Err(Failure::usage(format!(
+            "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
+            path.display(),
+            document.kind().name()
+        ))),
     }
 }

@@ -20,7 +20,11 @@ use crate::render::report::run::RunPageData;
 use crate::render::report::{ReportDocument, ReportPageKind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
-const OTHER_SCHEMAS: [(&str, &str); 10] = [
+const OTHER_SCHEMAS: [(&str, &str); 11] = [
+    (
+        "rebound.audit-state",
+        "the checkpoint of an audit (--resume)",
+    ),
     (
         "rebound.serve",
         "the output of serve (`serve --html` writes its page)",
@@ -46,8 +50,7 @@ const OTHER_SCHEMAS: [(&str, &str); 10] = [
 const MAX_SCENARIO_BYTES: usize = 16 << 20;
 
 /// The end of most error messages.
-const EXPECTED: &str =
-    "expected a scenario, or JSON that run, sweep, compare or check wrote with --format json";
+const EXPECTED: &str = "expected a scenario, or JSON that run, sweep, compare, check or audit wrote with --format json";
 
 /// The contents of an input path.
 pub enum ReportInput {
@@ -80,6 +83,7 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
         ReportInput::Document(match inspect(path, &find_scenario)? {
             ReportFromCheckpoints::Sweep(sweep) => ReportDocument::Sweep(Box::new(sweep.report)),
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
+            ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
             _ => return Err(unsupported()),
         })
     } else {
@@ -203,7 +207,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
                 "; `rebound run SCENARIO --schedule FILE --format json` produces a report"
             }
             "rebound.regressions" => "; `rebound check --format json` produces a report",
-            "rebound.sweep-state" | "rebound.compare-state" => {
+            "rebound.sweep-state" | "rebound.compare-state" | "rebound.audit-state" => {
                 "; name its file instead of piping it"
             }
             _ => "",
@@ -228,6 +232,7 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
             Some(bytes) => deserialize(&bytes, kind)?,
         })),
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }

@@ -23,6 +23,6 @@ pub use load::{
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
-pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
+pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};
 pub use servers::{ModelOrServerArguments, RealServerArguments};
 pub use window::{TimeWindowArguments, parse_wall_time};

@@ -1,6 +1,6 @@
 //! Options that select seeds, and resume or split a sweep: `--seeds`, `--resume` and `--shard`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rand::rngs::{StdRng, SysRng};
@@ -63,24 +63,32 @@ pub struct SeedArguments {
 }
 
 impl SeedArguments {
+    /// Calls [`SeedRange::resolve`] with these options.
+    pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
+        self.seeds.resolve(self.shard, self.resume.as_deref())
+    }
+}
+
+impl SeedRange {
     /// Returns the seeds that this process runs and, for a shard, the whole range.
     ///
     /// # Errors
     /// If there are fewer seeds than shards, or a random range is sharded or resumed.
-    pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
-        let whole = &self.seeds.seeds;
-        let why = match (
-            &self.shard,
-            self.resume.as_ref().filter(|path| path.exists()),
-        ) {
+    pub fn resolve(
+        &self,
+        shard: Option<Shard>,
+        resume: Option<&Path>,
+    ) -> Result<(Seeds, Option<Seeds>), Failure> {
+        let whole = &self.seeds;
+        let why = match (shard, resume.filter(|path| path.exists())) {
             (Some(_), _) => Some("each shard would pick different seeds".to_owned()),
             (None, path) => path.map(|it| format!("{} already has a seed range", it.display())),
         };
-        if let Some(why) = why.filter(|_| self.seeds.is_random) {
+        if let Some(why) = why.filter(|_| self.is_random) {
             let message = format!("--seeds random:N: {why}: expected A..B");
             return Err(Failure::usage(message));
         }
-        match self.shard {
+        match shard {
             None => Ok((whole.clone(), None)),
             Some(shard) => {
                 let part = shard.seeds(whole).map_err(Failure::usage)?;
@@ -97,7 +105,8 @@ const JOB_INDEX_VARIABLES: [&str; 3] = [
     "AWS_BATCH_JOB_ARRAY_INDEX",
 ];
 
-fn parse_shard(text: &str) -> Result<Shard, String> {
+/// Parses `K/N` or `auto/N`.
+pub fn parse_shard(text: &str) -> Result<Shard, String> {
     let Some(total) = text.strip_prefix("auto/") else {
         return text.parse();
     };

@@ -1,8 +1,9 @@
 //! `rebound merge`: combines the checkpoint files of a job that `--shard` split into one result.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, combine};
@@ -10,6 +11,7 @@ use rebound_batch::stored::{ReportFromCheckpoints, combine};
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
+use crate::commands::audit;
 use crate::commands::compare::TableFormatArgument;
 use crate::commands::sweep::FinishedSweep;
 use crate::exit::{Exit, Failure};
@@ -25,6 +27,9 @@ pub struct Arguments {
     /// Write the merged checkpoint to this file
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Save the scenarios of an audit's findings in this folder [default: rebound-audit]
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
     #[command(flatten)]
     table: TableFormatArgument,
     #[command(flatten)]
@@ -42,6 +47,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
     let outcome = match merged {
         Err(failure) => Err(failure),
+        Ok(ReportFromCheckpoints::Audit(report)) => {
+            print_audit(arguments, *report, &mut ci_report, out)
+        }
+        Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
+            "--keep is for the shards of an audit: the other jobs have no scenarios to save",
+        )),
         Ok(ReportFromCheckpoints::Comparison(report)) => {
             return print_comparison(arguments, &report, out);
         }
@@ -80,6 +91,27 @@ fn list_shards(arguments: &Arguments) -> Result<Vec<PathBuf>, Failure> {
         shards.extend(found);
     }
     Ok(shards)
+}
+
+fn print_audit(
+    arguments: &Arguments,
+    mut report: AuditReport,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    if arguments.since.has_earlier_reports() {
+        return Err(Failure::usage(
+            "--since is for sweeps: an audit compares with its --baseline",
+        ));
+    }
+    // This refuses `--exit-zero-on-findings=known`, which needs `--since`.
+    arguments.since.load(&report.server)?;
+    warn_if_other_model("the result", &report.model);
+    let folder = arguments.keep.as_deref();
+    let folder = folder.unwrap_or(Path::new(audit::DEFAULT_FOLDER));
+    let exit = audit::print(&mut report, Some(folder), ci_report, out)?;
+    let is_excused = exit == Exit::Flagged && !arguments.since.fails(&[]);
+    Ok(if is_excused { Exit::Clean } else { exit })
 }
 
 fn print_comparison(

@@ -1,5 +1,6 @@
 //! The subcommands. Each reads its arguments, calls the libraries and renders the result.
 
+pub mod audit;
 pub mod behaviours;
 pub mod bisect;
 pub mod cause;

@@ -1,6 +1,7 @@
 //! `rebound schema`: prints the JSON Schema of a file or output format.
 
 use clap::{Args, ValueEnum};
+use rebound_batch::audit::AuditReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::swarm::FaultSearchReport;
@@ -83,6 +84,8 @@ enum SchemaName {
     Session,
     /// The output of `init --format json`
     Init,
+    /// The output of `audit --format json`
+    Audit,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -111,6 +114,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(ClientRecordingFile)),
+        SchemaName::Audit => out.json(&schema_for!(AuditReport)),
         SchemaName::Init => out.json(&schema_for!(InitReport)),
     }?;
     Ok(Exit::Clean)

@@ -3,13 +3,14 @@
 use std::ops::ControlFlow;
 
 use indicatif::ProgressBar;
+use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::check::SkippedFile;
 use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_until_failure};
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
-    ProgressListener, RegressionCheckOptions, ShrinkOptions, ShrinkProgress, ShrinkReport,
+    ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
@@ -43,6 +44,27 @@ pub fn swarm(
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
     Ok(swarm_until_failure(options, &mut observer))
+}
+
+/// Runs an audit. The first Ctrl-C returns the results so far.
+pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failure> {
+    interrupts::enable_graceful_stop()?;
+    let seconds = options.max_time.map_or(0, |time| time.as_secs());
+    let length = options.seeds.as_ref().map_or(seconds, Seeds::count);
+    let show = |bar: &ProgressBar, progress: &AuditProgress| {
+        let found = match &progress.regressions[..] {
+            [] => "nothing found".to_owned(),
+            [first, ..] => format!("worse: {first}"),
+        };
+        bar.set_message(format!("{}  {found}", count(progress.runs, "run")));
+        match options.seeds {
+            Some(_) => (progress.resumed, progress.seeds),
+            None => (0, progress.elapsed.as_secs().min(seconds)),
+        }
+    };
+    let bar = out.progress(length, "{bar:24} {percent}%  ETA {eta}  {wide_msg}");
+    let mut observer = ProgressBarUpdater::new(bar, &show);
+    Ok(rebound_batch::audit::audit(options, &mut observer)?)
 }
 
 /// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.

@@ -95,9 +95,10 @@ fn every_option_of_the_action_exists() {
     let action = yaml("action.yml");
     let script = text(step(&action, "run"), "run");
     let (_, after) = script.split_once("case $COMMAND in").expect("the commands");
-    let (check, sweep) = after.split_once("sweep)").expect("a sweep");
+    let (check, others) = after.split_once("sweep)").expect("a sweep");
+    let (sweep, audit) = others.split_once("audit)").expect("an audit");
     let (common, _) = script.split_once("case $COMMAND in").expect("the commands");
-    for (command, own) in [("check", check), ("sweep", sweep)] {
+    for (command, own) in [("check", check), ("sweep", sweep), ("audit", audit)] {
         let help = lab.run(&[command, "--help"]).stdout;
         let known = names(&help, "--");
         let used: BTreeSet<_> = names(&format!("{common}{own}"), " --")
@@ -260,7 +261,9 @@ fn the_action_names_what_is_missing() {
             "The input seeds is missing",
         ),
         (&[("scenario", CLEAN)], "expected command: sweep"),
-        (&[("command", "run")], "neither check nor sweep"),
+        (&[("command", "run")], "not check, sweep or audit"),
+        (&[("command", "audit")], "The input server is missing"),
+        (&[("baseline", "old")], "are for an audit"),
         (
             &[("annotations", "yes")],
             "The input annotations is neither",

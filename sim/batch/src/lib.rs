@@ -1,5 +1,5 @@
 //! Batch jobs over Rebound's model: seed sweeps, comparisons of behaviours, regression checks,
-//! fault search, and the analysis of findings.
+//! fault search, audits of real builds, and the analysis of findings.
 //!
 //! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options
 //! and an [`ProgressListener`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads,
@@ -20,6 +20,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod audit;
 pub mod baseline;
 pub mod bisect;
 pub mod cause;

@@ -1,4 +1,4 @@
-//! Sweep and comparison reports, rebuilt from checkpoint files without running any seed.
+//! The reports of sweeps, comparisons and audits, rebuilt from checkpoint files without running any seed.
 //!
 //! A checkpoint of any model version can be read, even if its scenario file is gone.
 
@@ -9,6 +9,7 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
+use crate::audit::{AuditCheckpointState, AuditReport};
 pub use crate::checkpoint::CheckpointScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
 use crate::compare::{CompareCheckpointState, CompareReport};
@@ -17,7 +18,7 @@ use crate::files;
 use crate::seeds::Seeds;
 use crate::sweep::SweepCheckpointState;
 
-const EXPECTED: &str = "the result of a sweep or a comparison (--resume)";
+const EXPECTED: &str = "the result of a sweep, a comparison or an audit (--resume)";
 
 /// The report of one or more checkpoints.
 #[derive(Debug)]
@@ -27,6 +28,16 @@ pub enum ReportFromCheckpoints {
     Sweep(Box<SweepFromCheckpoints>),
     /// A comparison.
     Comparison(Box<CompareReport>),
+    /// An audit.
+    Audit(Box<AuditReport>),
+}
+
+/// The kind of job that a checkpoint belongs to.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum CheckpointedJob {
+    Sweep,
+    Comparison,
+    Audit,
 }
 
 /// A sweep that was read from checkpoints.
@@ -52,10 +63,7 @@ pub type ScenarioLookup<'a> =
 
 /// Returns whether `path` is a regular file with the schema of a checkpoint.
 pub fn is_checkpoint(path: &Path) -> bool {
-    path.is_file()
-        && files::read_json::<CheckpointHeader>(path, EXPECTED).is_ok_and(|header| {
-            [SweepCheckpointState::KIND, CompareCheckpointState::KIND].contains(&header.kind())
-        })
+    path.is_file() && job_of(path).is_ok()
 }
 
 /// Reports the seeds that the checkpoint at `path` has finished, even if they are not all.
@@ -64,8 +72,10 @@ pub fn is_checkpoint(path: &Path) -> bool {
 /// If the file is not a checkpoint or is damaged, or `find` fails.
 pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckpoints, Error> {
     let file = CheckpointFile::to_report(path);
-    if is_sweep(path)? {
-        return report_sweep(&file.load()?, find);
+    match job_of(path)? {
+        CheckpointedJob::Sweep => return report_sweep(&file.load()?, find),
+        CheckpointedJob::Audit => return Ok(report_audit(&file.load()?)),
+        CheckpointedJob::Comparison => {}
     }
     let mut checkpoint = file.load::<CompareCheckpointState>()?;
     checkpoint.state.drop_unstarted();
@@ -91,10 +101,12 @@ pub fn combine(
     if let Some(out) = out {
         files::probe(out)?;
     }
-    if is_sweep(first)? {
-        merge_and_report(files, out, |sum| report_sweep(sum, find))
-    } else {
-        merge_and_report(files, out, |sum| report_comparison(sum, find))
+    match job_of(first)? {
+        CheckpointedJob::Sweep => merge_and_report(files, out, |sum| report_sweep(sum, find)),
+        CheckpointedJob::Comparison => {
+            merge_and_report(files, out, |sum| report_comparison(sum, find))
+        }
+        CheckpointedJob::Audit => merge_and_report(files, out, |sum| Ok(report_audit(sum))),
     }
 }
 
@@ -148,13 +160,19 @@ fn report_comparison(
     Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
 }
 
-/// Tells the checkpoint of a sweep from that of a comparison, and refuses any other file.
-fn is_sweep(path: &Path) -> Result<bool, Error> {
+fn report_audit(saved: &Checkpoint<AuditCheckpointState>) -> ReportFromCheckpoints {
+    let complete = saved.state.remaining_seeds().is_empty();
+    ReportFromCheckpoints::Audit(Box::new(saved.state.report(&saved.origin.model, complete)))
+}
+
+/// Returns the kind of a checkpoint, and refuses any other file.
+fn job_of(path: &Path) -> Result<CheckpointedJob, Error> {
     files::reject_special(path)?;
     let header: CheckpointHeader = files::read_json(path, EXPECTED)?;
     match header.kind() {
-        SweepCheckpointState::KIND => Ok(true),
-        CompareCheckpointState::KIND => Ok(false),
+        SweepCheckpointState::KIND => Ok(CheckpointedJob::Sweep),
+        CompareCheckpointState::KIND => Ok(CheckpointedJob::Comparison),
+        AuditCheckpointState::KIND => Ok(CheckpointedJob::Audit),
         other => Err(Error::Input(format!(
             "{} is not {EXPECTED}: its schema is {}",
             path.display(),

@@ -32,13 +32,11 @@ mod program;
 pub mod reply;
 pub mod resp;
 mod selection;
-mod write_commands;
 
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
 pub use selection::{DebuggerAttachPoint, ServerBinarySelection};
-pub use write_commands::WriteCommandCoverage;
 
 impl ServerBinarySelection {
     /// Checks that each program is a server that can be hosted, and returns their behaviour.

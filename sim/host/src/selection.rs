@@ -7,7 +7,6 @@ use std::sync::Arc;
 use rebound_engine::Time;
 
 use crate::coverage::WatchedLines;
-use crate::write_commands::WriteCommandCoverage;
 
 /// The binaries of a run.
 ///
@@ -30,8 +29,6 @@ pub struct ServerBinarySelection {
     pub warn: fn(&str),
     /// The lines whose coverage each run measures, in the processes that run their binary.
     pub watched_lines: Option<Arc<WatchedLines>>,
-    /// Collects the write commands that `exercise` sends. Clone it before the selection is consumed.
-    pub write_commands: WriteCommandCoverage,
 }
 
 impl ServerBinarySelection {
@@ -45,7 +42,6 @@ impl ServerBinarySelection {
             breakpoint: None,
             warn: |_| {},
             watched_lines: None,
-            write_commands: WriteCommandCoverage::default(),
         }
     }
 }

@@ -31,7 +31,7 @@ pub struct CiReport {
     /// Renders the HTML page. `None` until there is a result.
     pub page: Option<Box<dyn Fn() -> String>>,
     /// The command's input, for failures without a location of their own.
-    default_location: SourceLocation,
+    pub default_location: SourceLocation,
 }
 
 impl CiReport {
@@ -145,7 +145,9 @@ pub enum CiAssertionKind {
     Expectation,
     /// A check has no finding in any run.
     Check(CheckId),
-    /// The overall verdict of a sweep or session is clean.
+    /// A figure of an audited build is no worse than that of its baseline.
+    Baseline,
+    /// The overall verdict of a sweep, session or audit is clean.
     Verdict,
     /// A scenario file or a regression entry is valid.
     File,
@@ -244,6 +246,7 @@ impl CiCase {
             (CiCaseStatus::Passed | CiCaseStatus::NotJudged | CiCaseStatus::Skipped, _)
             | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiAssertionKind::Verdict) => None,
             (_, CiAssertionKind::Check(check)) => Some(CiRule::Check(check)),
+            (_, CiAssertionKind::Baseline) => Some(CiRule::Worse),
             (_, CiAssertionKind::File) => Some(CiRule::File),
             (CiCaseStatus::Broken, _) | (_, CiAssertionKind::Command) => Some(CiRule::Command),
             (CiCaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
@@ -263,6 +266,7 @@ impl CiCase {
             CiAssertionKind::Regression(seed) => format!("regression seed {seed}"),
             CiAssertionKind::Expectation => "expectation".to_owned(),
             CiAssertionKind::Check(check) => check.name().to_owned(),
+            CiAssertionKind::Baseline => "no worse than the baseline".to_owned(),
             CiAssertionKind::Verdict => "verdict".to_owned(),
             CiAssertionKind::File => "can be read".to_owned(),
             CiAssertionKind::Command => "runs to its end".to_owned(),

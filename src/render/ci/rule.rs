@@ -21,6 +21,8 @@ pub enum CiRule {
     File,
     /// The command finishes.
     Command,
+    /// An audited build is no worse than its baseline.
+    Worse,
 }
 
 /// The severity of a violation.
@@ -44,6 +46,7 @@ impl CiRule {
             CiRule::Inconclusive,
             CiRule::File,
             CiRule::Command,
+            CiRule::Worse,
         ];
         CheckId::ALL.into_iter().map(CiRule::Check).chain(own)
     }
@@ -66,7 +69,8 @@ impl CiRule {
             | CiRule::Regression
             | CiRule::Expectation
             | CiRule::File
-            | CiRule::Command => Severity::Error,
+            | CiRule::Command
+            | CiRule::Worse => Severity::Error,
         }
     }
 
@@ -120,6 +124,7 @@ impl CiRule {
             CiRule::Inconclusive => "The command was stopped before the result was known.",
             CiRule::File => "A scenario or an entry of the regression file cannot be used.",
             CiRule::Command => "The command did not finish.",
+            CiRule::Worse => "An audited build fails over worse than its baseline.",
         }
     }
 
@@ -155,6 +160,11 @@ impl CiRule {
             CiRule::Command => {
                 "The message gives the error that ended the command. `rebound --help` lists the \
                  exit codes."
+            }
+            CiRule::Worse => {
+                "On several seeds of one scenario, it had a longer outage, more full resyncs, more \
+                 lost writes, or a step or run that failed. Run the replay command with each build \
+                 to see where they part."
             }
         };
         format!("{} {advice}", self.summary())
@@ -209,7 +219,8 @@ mod tests {
                 | CiRule::Expectation
                 | CiRule::Inconclusive
                 | CiRule::File
-                | CiRule::Command => assert!(page.contains(&row), "{row}"),
+                | CiRule::Command
+                | CiRule::Worse => assert!(page.contains(&row), "{row}"),
             }
         }
     }

@@ -1,5 +1,6 @@
 //! The results that can be rendered as an HTML page.
 
+use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
@@ -15,6 +16,7 @@ pub enum ReportDocument {
     Sweep(Box<SweepReport>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
+    Audit(Box<AuditReport>),
 }
 
 impl ReportDocument {
@@ -34,6 +36,7 @@ impl ReportDocument {
             ReportDocument::Sweep(report) => &report.model,
             ReportDocument::Compare(report) => &report.model,
             ReportDocument::Check(report) => &report.model,
+            ReportDocument::Audit(report) => &report.model,
         }
     }
 
@@ -43,6 +46,7 @@ impl ReportDocument {
             ReportDocument::Sweep(_) => ReportPageKind::Sweep,
             ReportDocument::Compare(_) => ReportPageKind::Compare,
             ReportDocument::Check(_) => ReportPageKind::Check,
+            ReportDocument::Audit(_) => ReportPageKind::Audit,
         }
     }
 }
@@ -55,6 +59,7 @@ pub enum ReportPageKind {
     Sweep,
     Compare,
     Check,
+    Audit,
 }
 
 impl ReportPageKind {
@@ -70,6 +75,7 @@ impl ReportPageKind {
             ReportPageKind::Sweep => SweepReport::SCHEMA,
             ReportPageKind::Compare => CompareReport::SCHEMA,
             ReportPageKind::Check => ScenarioTestReport::SCHEMA,
+            ReportPageKind::Audit => AuditReport::SCHEMA,
         }
     }
 }

@@ -11,6 +11,7 @@ use super::document::ReportDocument;
 use super::{check, sweep};
 use crate::output::sanitize;
 use crate::render::html::markup;
+use crate::render::text::audit;
 use crate::render::text::comparison::variants::best;
 use crate::render::text::format::{check_totals, count, found_by, grouped};
 
@@ -21,7 +22,7 @@ const META_NAME: &str = "rebound-page";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "PageMetadata")]
 pub struct ReportIndexColumns {
-    /// `run`, `sweep`, `compare`, `check` or `index`.
+    /// `run`, `sweep`, `compare`, `check`, `audit` or `index`.
     pub kind: String,
     /// The verdict, which selects the colour. A comparison has none.
     pub verdict: Option<Verdict>,
@@ -69,6 +70,17 @@ impl ReportIndexColumns {
             },
             ReportDocument::Compare(report) => of_comparison(kind, report),
             ReportDocument::Check(report) => of_check(kind, report),
+            ReportDocument::Audit(report) => {
+                let (verdict, result) = audit::verdict(report);
+                let builds = [&report.server].into_iter().chain(&report.baseline);
+                ReportIndexColumns {
+                    kind,
+                    verdict: Some(verdict),
+                    result: result.to_owned(),
+                    seeds: report.seeds.to_string(),
+                    behaviours: builds.cloned().collect(),
+                }
+            }
         }
     }
 

@@ -1,6 +1,7 @@
-//! Self-contained HTML pages for a run, a sweep, a comparison or a check, and an index of pages.
+//! Self-contained HTML pages for a run, a sweep, a comparison, a check or an audit, and their index.
 
 mod assets;
+mod audit;
 mod baseline;
 mod check;
 mod command_line;
@@ -43,6 +44,7 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
         ReportDocument::Sweep(report) => sweep::page(report, followed),
         ReportDocument::Compare(report) => compare::page(report),
+        ReportDocument::Audit(report) => audit::page(report),
         ReportDocument::Check(report) => check::page(report),
     };
     let page = match model_notice(document.model()) {

@@ -1,5 +1,6 @@
 //! Plain-text formatting that the commands and the other renderers share.
 
+pub mod audit;
 pub mod baseline;
 pub mod comparison;
 pub mod format;

@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use rebound_host::ServerBinarySelection;
 use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
-use rebound_sim::trace::{Record, Sink};
 use rebound_sim::{ScenarioRunner, scenario};
 
-use super::Workspace;
+use super::{CoverageRecorder, Workspace};
 
 const SOURCE: &str = include_str!("fake_server.c");
 
@@ -28,26 +27,15 @@ fn diff(path: &str, hunks: &str) -> LineSelection {
     selection
 }
 
-#[derive(Default)]
-struct ReachedLineSink(Option<Vec<u32>>);
-
-impl Sink for ReachedLineSink {
-    fn record(&mut self, _: &Record) {}
-
-    fn reached_lines(&mut self, lines: &[u32]) {
-        self.0 = Some(lines.to_vec());
-    }
-}
-
 /// Runs one idle node twice, and returns the trace hash and the reached lines of the second run.
-fn run(server: &Path, watched: Option<&Arc<WatchedLines>>) -> (String, Option<Vec<u32>>) {
+fn run(server: &Path, watched: Option<&Arc<WatchedLines>>) -> (String, BTreeSet<u32>) {
     let plan = scenario::parse(r#"{"name": "s", "nodes": [{"name": "a"}]}"#, "s.json").unwrap();
     let mut selection = ServerBinarySelection::new(server);
     selection.watched_lines = watched.cloned();
     let mut runner = ScenarioRunner::new(plan.into(), selection.behaviour().unwrap());
     let [first, second] = [(); 2].map(|()| {
-        let mut sink = ReachedLineSink::default();
-        (runner.run(1, &mut sink).trace_hash, sink.0)
+        let mut sink = CoverageRecorder::default();
+        (runner.run(1, &mut sink).trace_hash, sink.0.lines)
     });
     assert_eq!(first, second);
     second
@@ -61,17 +49,17 @@ fn a_run_reports_the_lines_of_the_server_and_its_child_and_keeps_its_trace() {
     selection.files.push("fake.c".to_owned());
     let watched = Arc::new(WatchedLines::load(&server, &selection).unwrap());
     let (hash, reached) = run(&server, Some(&watched));
-    assert_eq!(run(&server, None), (hash, None));
-    let reached = reached.unwrap().into_iter();
-    let lines: BTreeSet<u32> = reached.map(|id| watched.location(id).1).collect();
+    assert_eq!(run(&server, None), (hash, BTreeSet::new()));
+    let ids = &watched.files()[0].lines;
     assert_eq!(
-        ["in the parent", "in the child", "never"].map(|comment| lines.contains(&line(comment))),
+        ["in the parent", "in the child", "never"]
+            .map(|comment| reached.contains(&ids[&line(comment)])),
         [true, true, false]
     );
 }
 
 #[test]
-fn the_summary_of_a_diff_lists_the_lines_that_were_not_reached() {
+fn a_diff_selects_its_added_lines_with_code_and_a_neighbour_of_each_deletion() {
     let workspace = Workspace::new();
     let server = workspace.fake_server("serve", "-rdynamic -g");
     let (parent, child, never) = (line("in the parent"), line("in the child"), line("never"));
@@ -82,15 +70,11 @@ fn the_summary_of_a_diff_lists_the_lines_that_were_not_reached() {
         child - 1
     );
     let watched = Arc::new(WatchedLines::load(&server, &diff("fake.c", &hunks)).unwrap());
-    let reached = run(&server, Some(&watched)).1.unwrap();
-    assert!(reached.iter().all(|id| watched.is_changed(*id)));
-    assert_eq!(
-        watched.summarize_changes(reached)[0].to_string(),
-        format!(
-            "fake.c: 2 of 4 lines reached, 1 more has no code; not reached: {never}-{}",
-            never + 1
-        )
-    );
+    let reached = run(&server, Some(&watched)).1;
+    let lines = &watched.files()[0].lines;
+    let missed = lines.iter().filter(|(_, id)| !reached.contains(id));
+    assert_eq!((reached.len(), lines.len()), (2, 4));
+    assert!(missed.map(|(line, _)| *line).eq([never, never + 1]));
 }
 
 #[test]

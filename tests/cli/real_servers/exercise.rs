@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rebound_host::ServerBinarySelection;
-use rebound_sim::{ScenarioRunner, scenario, trace::NoTrace};
+use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
-use super::{Workspace, findings, server, servers};
+use super::{CoverageRecorder, Workspace, findings, server, servers};
 
 /// Returns a scenario with the primary `a` and its replica `b`.
 fn pair(timeline: &[Value]) -> Value {
@@ -89,18 +89,20 @@ fn a_failover_under_all_families_is_clean_on_every_valkey() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn nearly_all_write_commands_succeed_and_runs_repeat() {
     let selection = ServerBinarySelection::new(server("9.1.0"));
-    let coverage = selection.write_commands.clone();
     let step = json!({"at": "0s", "do": {"exercise": {"every": "4ms"}}});
     let plan = scenario::parse(&pair(&[step]).to_string(), "s.json").unwrap();
     let mut runner = ScenarioRunner::new(plan.into(), selection.behaviour().unwrap());
-    let [first, second] = [1, 1].map(|seed| runner.run(seed, &mut NoTrace).trace_hash);
+    let mut sink = CoverageRecorder::default();
+    let [first, second] = [1, 1].map(|seed| runner.run(seed, &mut sink).trace_hash);
     assert_eq!(first, second);
+    let commands = sink.0.write_commands;
+    let unsent = commands.keys().filter(|name| !commands[*name]);
     assert_eq!(
-        coverage.unsent(),
+        Vec::from_iter(unsent),
         ["CLUSTER FLUSHSLOT", "MIGRATE", "PFDEBUG", "RESTORE-ASKING"]
     );
     // No template names this command.
-    assert!(coverage.sent().contains(&"HSETNX".to_owned()));
+    assert!(commands["HSETNX"]);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! The others need real servers, are ignored by default, and use those in `REBOUND_SERVERS`, which
 //! `.ci/servers` provides.
 
+mod audit;
 mod conform;
 mod coverage;
 mod disks;
@@ -17,7 +18,20 @@ mod safety;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use rebound_sim::trace::{Record, ServerCoverage, Sink};
 use serde_json::Value;
+
+/// A sink that keeps the coverage of a run.
+#[derive(Default)]
+struct CoverageRecorder(ServerCoverage);
+
+impl Sink for CoverageRecorder {
+    fn record(&mut self, _: &Record) {}
+
+    fn server_coverage(&mut self, coverage: &ServerCoverage) {
+        self.0.clone_from(coverage);
+    }
+}
 
 /// A working directory that is also the temporary directory of the commands run in it.
 struct Workspace(tempfile::TempDir);

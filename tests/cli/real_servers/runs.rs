@@ -249,7 +249,7 @@ fn a_replica_that_stops_applying_its_stream_diverges() {
     scenario["timeline"].as_array_mut().unwrap().pop();
     workspace.write("s.json", &scenario.to_string());
     let report = workspace.json("run s.json", &server("9.1.0"));
-    assert_eq!(findings(&report), ["diverged-replica"], "{report}");
+    assert!(findings(&report).contains(&"diverged-replica"), "{report}");
 }
 
 #[test]

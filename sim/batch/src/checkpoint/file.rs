@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
 
-/// The format version that is written.
-const VERSION: &str = "5";
+/// The format version of sweeps and comparisons. Only they have earlier versions.
+const SWEEP_VERSION: &str = "5";
 
 /// The most characters of a file's text that a message repeats.
 const MAX_QUOTED: usize = 160;
@@ -25,9 +25,11 @@ pub(crate) trait CheckpointedJobState: Serialize + DeserializeOwned {
     const KIND: &str;
     /// The kind of job, for messages.
     const JOB: &str;
+    /// The format version that is written.
+    const VERSION: &str = SWEEP_VERSION;
 
-    /// Rewrites the fields of format version 1 into the current layout.
-    fn migrate(fields: &mut Map<String, Value>);
+    /// Rewrites the fields of the format without an envelope into the current layout.
+    fn migrate(_fields: &mut Map<String, Value>) {}
 
     /// Returns the seeds that the job was asked to run.
     fn seeds(&self) -> &Seeds;
@@ -116,7 +118,7 @@ pub(super) fn write<T: CheckpointedJobState>(
     content: &T,
 ) -> Result<(), FileError> {
     let envelope = CheckpointEnvelope {
-        schema: format!("{}/{VERSION}", T::KIND),
+        schema: format!("{}/{}", T::KIND, T::VERSION),
         origin,
         checksum: checksum::of_value(Some(origin), content),
         content,
@@ -196,21 +198,26 @@ impl CheckpointFile {
         let header: CheckpointHeader = files::read_json(&self.path, &expected)?;
         let version = header.schema.strip_prefix(T::KIND);
         let version = version.and_then(|rest| rest.strip_prefix('/'));
+        let is_current = version == Some(T::VERSION);
         let origin = match (version, &header.origin) {
-            (Some(VERSION), Some(origin)) => origin.clone(),
-            (Some(VERSION), None) => return Err(self.refusal("it has no field \"origin\"")),
+            (_, Some(origin)) if is_current => origin.clone(),
+            (_, None) if is_current => return Err(self.refusal("it has no field \"origin\"")),
+            (_, _) if T::VERSION != SWEEP_VERSION => {
+                let ours = format!("not {}/{}", T::KIND, T::VERSION);
+                return Err(self.mismatch("schema", &header.schema, &ours));
+            }
             (Some("4"), _) => CheckpointBuildInfo::of_release("5b112ed"),
             (Some("1"), _) => {
                 let content = self.read_version_1(&expected)?;
                 return Ok((CheckpointBuildInfo::of_release("d236899"), content));
             }
             (_, _) => {
-                let ours = format!("not {}/{VERSION}, /4 or /1", T::KIND);
+                let ours = format!("not {}/{SWEEP_VERSION}, /4 or /1", T::KIND);
                 return Err(self.mismatch("schema", &header.schema, &ours));
             }
         };
         let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
-        let covered = (version == Some(VERSION)).then_some(&origin);
+        let covered = is_current.then_some(&origin);
         if checksum::of_value(covered, &content) != header.checksum
             && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
         {

@@ -1,6 +1,6 @@
 //! Checkpoint files, which save a batch job's partial results for `--resume`, `merge` and `report`.
 //!
-//! Sweeps and comparisons share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
+//! Sweeps, comparisons and audits share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
 
 mod checksum;
 mod file;

@@ -66,6 +66,8 @@ pub(crate) struct Fuzzer {
     pub(super) coverage: CoveragePointSet,
     corpus: Corpus,
     found: BTreeSet<FindingSignature>,
+    /// The watched source lines that real servers have reached.
+    lines: BTreeSet<u32>,
 }
 
 impl Fuzzer {
@@ -90,6 +92,7 @@ impl Fuzzer {
             coverage: CoveragePointSet::default(),
             corpus: Corpus::default(),
             found: BTreeSet::new(),
+            lines: BTreeSet::new(),
         }
     }
 
@@ -101,6 +104,11 @@ impl Fuzzer {
         self.done += seeds.len();
         let trials = seeds.iter().map(|seed| (*seed, self.trial(*seed)));
         (!seeds.is_empty()).then(|| trials.collect())
+    }
+
+    /// Returns the trial of the next seed, for a search that learns from each run at once.
+    pub(crate) fn next_trial(&mut self) -> Option<FaultSearchTrial> {
+        self.seeds.next().map(|seed| self.trial(seed))
     }
 
     fn trial(&mut self, seed: u64) -> FaultSearchTrial {
@@ -127,7 +135,7 @@ impl Fuzzer {
         FaultSearchTrial { added, seed, entry }
     }
 
-    pub(super) fn scenario(&self, trial: &FaultSearchTrial) -> Value {
+    pub(crate) fn scenario(&self, trial: &FaultSearchTrial) -> Value {
         self.swarm.scenario(&trial.added)
     }
 
@@ -226,12 +234,14 @@ impl Fuzzer {
         Error::Panicked { what, panic }
     }
 
-    /// Adds a run, in the order of seeds. Returns whether it had a new coverage point or a new kind
-    /// of finding.
+    /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind
+    /// of finding, or a new source line.
     pub(crate) fn learn(&mut self, executed: &ExecutedFaultTrial) -> bool {
-        let known = self.found.len();
+        let known = self.found.len() + self.lines.len();
+        self.lines.extend(&executed.visited.servers.lines);
         self.found.extend(signatures(&executed.report));
-        let is_new = self.coverage.add(&executed.visited.points) || self.found.len() > known;
+        let is_new = self.coverage.add(&executed.visited.points)
+            || self.found.len() + self.lines.len() > known;
         self.corpus
             .add(&executed.trial, &executed.visited.route, is_new);
         is_new

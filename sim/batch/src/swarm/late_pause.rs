@@ -6,7 +6,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, TimelineAction};
-use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 use rebound_sim::valkey::{Command, CommandKind, NodeId, Reply, ServerEvent};
 
 /// Many pauses are planned to end exactly with the fault phase, and start slightly late.
@@ -74,6 +74,10 @@ impl<S: Sink> Sink for LatePauseDetector<'_, S> {
 
     fn log(&mut self, at: Time, host: HostId, line: &str) {
         self.inner.log(at, host, line);
+    }
+
+    fn server_coverage(&mut self, coverage: &ServerCoverage) {
+        self.inner.server_coverage(coverage);
     }
 
     fn step(&mut self, at: Time, step: usize) {

@@ -3,15 +3,13 @@
 //! [`WatchedLines`] turns a diff, or the names of source files, into addresses from the binary's
 //! line table. Each server process gets a breakpoint at those addresses and removes it at the first
 //! hit. No virtual time passes meanwhile, so the trace is the same as without breakpoints. A run
-//! passes its lines to [`Sink::reached_lines`](rebound_sim::trace::Sink::reached_lines).
+//! passes its lines to [`Sink::server_coverage`](rebound_sim::trace::Sink::server_coverage).
 
 mod diff;
 mod error;
 mod source_path;
-mod summary;
 mod watched;
 
 pub use diff::ChangedLines;
 pub use error::CoverageError;
-pub use summary::FileCoverage;
-pub use watched::{LineSelection, WatchedLines};
+pub use watched::{LineSelection, WatchedFile, WatchedLines};

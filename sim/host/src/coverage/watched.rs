@@ -7,7 +7,6 @@ use std::path::Path;
 use super::diff::{ChangedFile, ChangedLines};
 use super::error::CoverageError;
 use super::source_path::SourcePath;
-use super::summary::FileCoverage;
 use crate::debug_info::{Executable, LineRow, LineTable};
 use crate::program;
 
@@ -26,13 +25,16 @@ type SourceLine = (usize, u32);
 
 /// A file of a [`LineSelection`], resolved against the line table.
 #[derive(Debug)]
-struct WatchedFile {
-    path: String,
-    /// Its index in the line table.
+#[non_exhaustive]
+pub struct WatchedFile {
+    /// The path as the diff or the selection gives it.
+    pub path: String,
+    /// `true` if only its changed lines are watched.
+    pub changed: bool,
+    /// The number of each selected line that has code, with the ID by which runs report the line.
+    pub lines: BTreeMap<u32, u32>,
+    /// Its index in the line table, unless the binary was not built from it.
     source: Option<usize>,
-    /// The selected lines that have code, each with its position among all such lines of the file.
-    lines: BTreeMap<u32, usize>,
-    without_code: u32,
 }
 
 impl WatchedFile {
@@ -41,12 +43,12 @@ impl WatchedFile {
         let has_code = |file| table.rows.iter().any(|row| row.file == file);
         let source = path.find_in(&table.files, has_code);
         let rows = table.rows.iter().filter(|row| Some(row.file) == source);
-        let lines: BTreeSet<u32> = rows.map(|row| row.line).collect();
         WatchedFile {
             path: path.text.clone(),
             source,
-            lines: lines.into_iter().zip(0..).collect(),
-            without_code: 0,
+            changed: false,
+            // The IDs are assigned once all files are known.
+            lines: rows.map(|row| (row.line, 0)).collect(),
         }
     }
 
@@ -60,13 +62,13 @@ impl WatchedFile {
                 nearby.into_iter().find(has_code)
             })
             .collect();
-        file.without_code = change.added.iter().filter(|line| !has_code(line)).count() as u32;
+        file.changed = true;
         (file.lines).retain(|line, _| change.added.contains(line) || neighbours.contains(line));
         file
     }
 }
 
-/// The lines of a [`LineSelection`] that have code in one binary. Their IDs are `0..len()`.
+/// The lines of a [`LineSelection`] that have code in one binary.
 #[derive(Debug)]
 #[cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),
@@ -79,11 +81,7 @@ pub struct WatchedLines {
     pub(crate) offsets: Vec<i32>,
     /// For each breakpoint, the IDs of the lines that start there.
     pub(crate) lines_at: Vec<Vec<u32>>,
-    sources: Vec<String>,
-    /// By ID, in ascending order.
-    lines: Vec<SourceLine>,
-    changes: Vec<WatchedFile>,
-    whole_files: Vec<WatchedFile>,
+    files: Vec<WatchedFile>,
 }
 
 /// Returns the line table of a server, and the address of its `aeMain`.
@@ -152,11 +150,13 @@ impl WatchedLines {
             .collect();
         if selection.changed.is_some() {
             require_source(&changes, "the files in the diff")?;
-        } else if !whole_files.is_empty() {
-            require_source(&whole_files, "the files to watch")?;
         }
+        for file in whole_files.chunks(1) {
+            require_source(file, "the files to watch")?;
+        }
+        let mut files: Vec<WatchedFile> = changes.into_iter().chain(whole_files).collect();
         let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
-        for file in changes.iter().chain(&whole_files) {
+        for file in &files {
             let lines = (file.lines.keys()).filter_map(|line| Some((file.source?, *line)));
             rows_by_line.extend(lines.map(|line| (line, Vec::new())));
         }
@@ -176,85 +176,22 @@ impl WatchedLines {
                 breakpoints.entry(offset).or_default().push(id);
             }
         }
+        let ids: BTreeMap<SourceLine, u32> = rows_by_line.into_keys().zip(0..).collect();
+        for file in &mut files {
+            for (line, id) in &mut file.lines {
+                *id = ids[&(file.source.expect("a file with lines is a source"), *line)];
+            }
+        }
         Ok(WatchedLines {
             hash: program::hash(bytes).map_err(|error| error.to_string())?,
             offsets: breakpoints.keys().copied().collect(),
             lines_at: breakpoints.into_values().collect(),
-            sources: table.files,
-            lines: rows_by_line.into_keys().collect(),
-            changes,
-            whole_files,
+            files,
         })
     }
 
-    /// Returns the number of watched lines.
-    pub fn len(&self) -> usize {
-        self.lines.len()
-    }
-
-    /// Returns whether no selected line has code, as in a patch that only changes comments.
-    pub fn is_empty(&self) -> bool {
-        self.lines.is_empty()
-    }
-
-    /// Returns whether the diff has selected a line.
-    ///
-    /// # Panics
-    /// If no line has this ID.
-    pub fn is_changed(&self, id: u32) -> bool {
-        let (source, line) = self.lines[id as usize];
-        (self.changes.iter())
-            .any(|file| file.source == Some(source) && file.lines.contains_key(&line))
-    }
-
-    /// Returns the path of a line's file, as the compiler saw it, and the line's number.
-    ///
-    /// # Panics
-    /// If no line has this ID.
-    pub fn location(&self, id: u32) -> (&str, u32) {
-        let (source, line) = self.lines[id as usize];
-        (&self.sources[source], line)
-    }
-
-    /// Returns the coverage of the changed lines in each file of the diff, given the reached IDs.
-    pub fn summarize_changes(&self, reached: impl IntoIterator<Item = u32>) -> Vec<FileCoverage> {
-        self.summarize(&self.changes, reached)
-    }
-
-    /// Returns the coverage of each of [`LineSelection::files`], given the reached IDs.
-    pub fn summarize_files(&self, reached: impl IntoIterator<Item = u32>) -> Vec<FileCoverage> {
-        self.summarize(&self.whole_files, reached)
-    }
-
-    fn summarize(
-        &self,
-        files: &[WatchedFile],
-        reached: impl IntoIterator<Item = u32>,
-    ) -> Vec<FileCoverage> {
-        let reached: BTreeSet<&SourceLine> = (reached.into_iter())
-            .filter_map(|id| self.lines.get(id as usize))
-            .collect();
-        let summarize = |file: &WatchedFile| {
-            let mut coverage = FileCoverage {
-                path: file.path.clone(),
-                compiled: file.source.is_some(),
-                with_code: file.lines.len() as u32,
-                without_code: file.without_code,
-                ..FileCoverage::default()
-            };
-            let mut continues_at = None;
-            for (&line, &position) in &file.lines {
-                if (file.source).is_some_and(|source| reached.contains(&(source, line))) {
-                    coverage.reached += 1;
-                    continue;
-                }
-                let previous = (coverage.not_reached).pop_if(|_| continues_at == Some(position));
-                let first = previous.map_or(line, |range| *range.start());
-                coverage.not_reached.push(first..=line);
-                continues_at = Some(position + 1);
-            }
-            coverage
-        };
-        files.iter().map(summarize).collect()
+    /// Returns the files of the diff, and then those that are watched whole.
+    pub fn files(&self) -> &[WatchedFile] {
+        &self.files
     }
 }

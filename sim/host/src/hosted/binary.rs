@@ -22,7 +22,7 @@ use crate::kernel::{
     OpenFileTable, ProcessExit,
 };
 use crate::program::{find, hash};
-use crate::{DebuggerAttachPoint, ServerBinarySelection, WriteCommandCoverage};
+use crate::{DebuggerAttachPoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
 pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
@@ -222,7 +222,6 @@ pub(crate) struct VerifiedBinarySet {
     alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
-    pub(super) write_commands: WriteCommandCoverage,
     breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
     warn: fn(&str),
     warned: Arc<Once>,
@@ -254,7 +253,6 @@ impl VerifiedBinarySet {
             default,
             overrides,
             logs: selection.logs,
-            write_commands: selection.write_commands,
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
             warn: selection.warn,
             warned: Arc::new(Once::new()),
@@ -264,7 +262,7 @@ impl VerifiedBinarySet {
     }
 
     fn check_watchable(&self, lines: &WatchedLines) -> Result<(), ServerError> {
-        if !self.watches_lines() {
+        if self.all().all(|binary| binary.watched_lines.is_none()) {
             return Err(ServerError::new(
                 "the binary that was read for line coverage has changed, or is not one of the servers; run the command again",
             ));
@@ -276,11 +274,6 @@ impl VerifiedBinarySet {
             )));
         }
         Ok(())
-    }
-
-    /// Returns whether any binary measures line coverage.
-    pub(super) fn watches_lines(&self) -> bool {
-        self.all().any(|binary| binary.watched_lines.is_some())
     }
 
     /// Returns every binary that a process may run, the default first.

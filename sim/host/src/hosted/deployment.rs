@@ -15,7 +15,7 @@ use rebound_sim::real::{
 use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{Plan, no_such};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand};
-use rebound_sim::trace::Event;
+use rebound_sim::trace::{Event, ServerCoverage};
 use rebound_sim::valkey::{LinkState, Message, Persistence};
 use rustix::io::Errno;
 
@@ -595,14 +595,12 @@ impl RealServerProcesses for RealServerDeployment {
         Ok(finals)
     }
 
-    fn reached_lines(&self) -> Option<Vec<u32>> {
-        let servers = self.servers.iter();
-        let mut lines: Vec<u32> = servers
-            .flat_map(|server| &server.reached_lines)
-            .copied()
-            .collect();
-        lines.sort_unstable();
-        lines.dedup();
-        self.binaries.watches_lines().then_some(lines)
+    fn coverage(&self) -> ServerCoverage {
+        let mut coverage = ServerCoverage::default();
+        for server in &self.servers {
+            coverage.lines.extend(&server.reached_lines);
+        }
+        (coverage.write_commands).clone_from(&self.exercise.write_commands);
+        coverage
     }
 }

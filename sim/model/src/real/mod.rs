@@ -22,7 +22,7 @@ use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
 use crate::inspection::{InspectedNodeState, RawCommandReply};
-use crate::trace::Event;
+use crate::trace::{Event, ServerCoverage};
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{DiskFault, Plan, Trigger};
@@ -138,10 +138,9 @@ pub trait RealServerProcesses: Send {
     /// If a process fails during the inspection, or its log cannot be saved.
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError>;
 
-    /// Returns the IDs of the watched source lines that the finished run has reached, in ascending
-    /// order, or `None` if no lines are watched.
-    fn reached_lines(&self) -> Option<Vec<u32>> {
-        None
+    /// Returns the parts of the servers that the finished run has used.
+    fn coverage(&self) -> ServerCoverage {
+        ServerCoverage::default()
     }
 }
 

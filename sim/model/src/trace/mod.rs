@@ -3,6 +3,8 @@
 mod event;
 mod hash;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::Finding;
@@ -26,6 +28,17 @@ pub enum TraceLevel {
     /// All records, and each message when it is sent. Sends are not part of the trace hash, which
     /// covers deliveries.
     Sendings,
+}
+
+/// The parts of real servers that one run has used.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ServerCoverage {
+    /// The IDs of the watched source lines that it has reached.
+    pub lines: BTreeSet<u32>,
+    /// The server's write commands in upper case, each with whether `exercise` has run it without
+    /// an error. Empty if the scenario has no such step.
+    pub write_commands: BTreeMap<String, bool>,
 }
 
 /// Receives the records of a run.
@@ -52,9 +65,8 @@ pub trait Sink {
     /// Receives the index of a timeline step when it is due.
     fn step(&mut self, _at: Time, _index: usize) {}
 
-    /// Receives the IDs of the watched source lines that real servers have reached, in ascending
-    /// order. A run that watches lines calls this once at its end, at every level of detail.
-    fn reached_lines(&mut self, _lines: &[u32]) {}
+    /// Receives the coverage of a run on real servers, once at its end and at every level of detail.
+    fn server_coverage(&mut self, _: &ServerCoverage) {}
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
@@ -101,8 +113,8 @@ impl<'a> SinkWithTraceLevel<'a> {
         self.sink.step(at, index);
     }
 
-    pub(crate) fn reached_lines(&mut self, lines: &[u32]) {
-        self.sink.reached_lines(lines);
+    pub(crate) fn server_coverage(&mut self, coverage: &ServerCoverage) {
+        self.sink.server_coverage(coverage);
     }
 
     pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {

@@ -152,9 +152,8 @@ impl ActiveRun<'_> {
         let (finals, effects) =
             self.with_servers(sched, |servers, context| servers.finish(context));
         self.real().finals = finals;
-        if let Some(lines) = self.real().servers().reached_lines() {
-            self.sink.reached_lines(&lines);
-        }
+        let coverage = self.real().servers().coverage();
+        self.sink.server_coverage(&coverage);
         for effect in effects {
             if let Effect::Crashed(why) = effect {
                 let why = format!("During the final inspection: {why}");

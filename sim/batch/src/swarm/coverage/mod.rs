@@ -13,12 +13,16 @@ pub(crate) use abstract_state::{AbstractDeploymentState, AbstractStateSequence};
 pub(crate) use domain::CoverageReachabilityFacts;
 pub(crate) use sink::CoverageSink;
 
+use rebound_sim::trace::ServerCoverage;
+
 use point::{CoveragePoint, POINTS};
 
 /// The coverage points and abstract states of one run.
 pub(crate) struct RunCoverage {
     pub points: CoveragePointSet,
     pub route: AbstractStateSequence,
+    /// The lines and commands of real servers.
+    pub servers: ServerCoverage,
 }
 
 /// A bit set of coverage points.

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_net::{ConnId, TcpEvent};
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
-use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 use rebound_sim::valkey::{
     BusKind, Command, CommandKind, Flags, GateVerdict, Message, Reply, Request, Role, ServerEvent,
 };
@@ -20,6 +20,7 @@ pub(crate) struct CoverageSink<'p> {
     servers: AbstractStateTracker<'p>,
     in_flight: Vec<(ConnId, InFlightMessageKind)>,
     points: CoveragePointSet,
+    real_servers: ServerCoverage,
     /// The time of the latest record. A message counts as in flight from the turn that sends it,
     /// although it leaves slightly later.
     now: Time,
@@ -32,6 +33,7 @@ impl<'p> CoverageSink<'p> {
             servers: AbstractStateTracker::new(plan),
             in_flight: Vec::new(),
             points: CoveragePointSet::default(),
+            real_servers: ServerCoverage::default(),
             now: Time::ZERO,
         }
     }
@@ -40,6 +42,7 @@ impl<'p> CoverageSink<'p> {
         RunCoverage {
             points: self.points,
             route: self.servers.route,
+            servers: self.real_servers,
         }
     }
 
@@ -95,6 +98,10 @@ impl<'p> CoverageSink<'p> {
 }
 
 impl Sink for CoverageSink<'_> {
+    fn server_coverage(&mut self, coverage: &ServerCoverage) {
+        self.real_servers.clone_from(coverage);
+    }
+
     fn wants(&self) -> TraceLevel {
         TraceLevel::Sendings
     }

@@ -64,6 +64,8 @@ pub(super) struct ExerciseState {
     tags: BTreeMap<u32, BTreeSet<NodeId>>,
     /// The acknowledged writes, each with its node and its hash tag.
     writes: Vec<(NodeId, u32, OpaqueWrite)>,
+    /// The server's write commands, each with whether it has succeeded in this run.
+    pub(super) write_commands: BTreeMap<String, bool>,
 }
 
 fn slot_of(tag: u32) -> HashSlot {
@@ -90,6 +92,7 @@ impl ExerciseState {
             running: Vec::new(),
             tags: BTreeMap::new(),
             writes: Vec::new(),
+            write_commands: BTreeMap::new(),
         }
     }
 
@@ -101,11 +104,13 @@ impl ExerciseState {
             running,
             tags,
             writes,
+            write_commands,
         } = self;
         running.clear();
         running.resize_with(plan.nodes.len(), Vec::new);
         tags.clear();
         writes.clear();
+        write_commands.values_mut().for_each(|sent| *sent = false);
     }
 
     /// Ends all steps.
@@ -311,7 +316,9 @@ impl RealServerDeployment {
                 .0
                 .iter()
                 .filter(|(_, command)| command.has_flag("write"));
-            writes.for_each(|(name, _)| self.binaries.write_commands.add(name));
+            for (name, _) in writes {
+                state.write_commands.entry(name.clone()).or_default();
+            }
             let rows = ExerciseRows::new(&self.plan, &exercise.families, &tables);
             entry.insert(Arc::new(rows));
         }

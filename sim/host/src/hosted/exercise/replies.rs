@@ -66,7 +66,9 @@ impl RealServerDeployment {
                     !has_failed && !matches!(&reply, Resp::Simple(text) if text == "QUEUED");
                 batch.was_writable = has_run && may_write;
                 if batch.was_writable {
-                    self.binaries.write_commands.mark_sent(&name);
+                    if let Some(sent) = self.exercise.write_commands.get_mut(&name) {
+                        *sent = true;
+                    }
                     if !matches!(reply, Resp::Nil | Resp::Int(0)) && !batch.writes.contains(&name) {
                         batch.writes.push(name);
                     }

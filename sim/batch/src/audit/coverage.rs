@@ -1,0 +1,75 @@
+//! The source lines that an audit watches, and the summary of those that it reached.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The watched lines of one source file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct WatchedSourceFile {
+    path: String,
+    pub(super) changed: bool,
+    lines: BTreeMap<u32, u32>,
+}
+
+impl WatchedSourceFile {
+    /// Describes the lines of `path` that have code: those that a patch has `changed`, or else all.
+    /// `lines` maps each line number to the ID by which runs report that line.
+    pub fn new(path: String, changed: bool, lines: BTreeMap<u32, u32>) -> WatchedSourceFile {
+        WatchedSourceFile {
+            path,
+            changed,
+            lines,
+        }
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = u32> {
+        self.lines.values().copied()
+    }
+
+    /// Summarizes the file, given the IDs of the lines that were `reached`.
+    pub(super) fn summarize(&self, reached: &BTreeSet<u32>) -> SourceFileCoverage {
+        let lines = self.lines.iter();
+        let lines: Vec<(u32, bool)> = lines.map(|(at, id)| (*at, reached.contains(id))).collect();
+        let stretches = lines.chunk_by(|one, next| one.1 == next.1);
+        let missed = stretches.filter(|stretch| !stretch[0].1);
+        SourceFileCoverage {
+            path: self.path.clone(),
+            lines: lines.len() as u64,
+            reached: lines.iter().filter(|(_, reached)| *reached).count() as u64,
+            not_reached: missed.map(|it| [it[0].0, it[it.len() - 1].0]).collect(),
+        }
+    }
+}
+
+/// The lines of one source file that an audit reached.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SourceFileCoverage {
+    /// The file.
+    pub path: String,
+    /// The watched lines that have code in the binary.
+    pub lines: u64,
+    /// The lines that some run reached.
+    pub reached: u64,
+    /// The first and last line of each stretch that no run reached.
+    pub not_reached: Vec<[u32; 2]>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_without_code_does_not_split_a_stretch() {
+        let lines = [10, 11, 14, 20, 21].into_iter().zip(0..).collect();
+        let file = WatchedSourceFile::new("a.c".to_owned(), true, lines);
+        let summary = file.summarize(&BTreeSet::from([0, 3, 99]));
+        assert_eq!((summary.lines, summary.reached), (5, 2));
+        assert_eq!(summary.not_reached, [[11, 14], [21, 21]]);
+    }
+}

@@ -1,0 +1,417 @@
+//! The examination of a difference between two builds: its confirmation on further seeds, the
+//! shrinking of its scenario, and the log lines that go with it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_generate::setup;
+use rebound_net::HostId;
+use rebound_sim::scenario::{Plan, portable_file_name, truncate};
+use rebound_sim::trace::{NoTrace, Record, Sink};
+use rebound_sim::valkey::Behaviour;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::AuditOptions;
+use super::setups::load;
+use super::state::AuditDirection;
+use super::symptom::{RunOutcome, Symptom};
+use crate::error::Error;
+use crate::pool::StopFlag;
+use crate::shrink;
+use crate::verify::RunSpec;
+
+/// The most further seeds on which a difference is tried.
+const MAX_SEEDS: u64 = 48;
+
+/// The most candidates that are run to shrink a scenario.
+const SHRINK_TRIES: u32 = 50;
+
+/// The number of log lines that are quoted.
+const LOG_LINES: usize = 6;
+
+/// A count of seeds by the build that was worse.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SeedComparison {
+    /// The seeds on which the builds were compared.
+    pub tried: u64,
+    /// The seeds that show the difference.
+    pub agree: u64,
+    /// The seeds that show the opposite.
+    pub disagree: u64,
+}
+
+impl SeedComparison {
+    /// One seed that disagrees outweighs this many that agree.
+    const PENALTY: u64 = 3;
+
+    /// Returns whether the difference is no accident.
+    ///
+    /// This is a sequential sign test. If either build is equally likely to be the worse one, the
+    /// score ever reaches 6 with a probability of 2.6%, and 10 with one of 0.23%. A broken guarantee
+    /// gets the lower threshold, because few of them are tested in an audit.
+    pub(super) fn is_significant(self, is_guarantee: bool) -> bool {
+        let threshold = if is_guarantee { 6 } else { 10 };
+        self.agree >= threshold + Self::PENALTY * self.disagree
+    }
+
+    /// Returns whether further seeds are unlikely to make the difference significant.
+    fn is_hopeless(self, is_guarantee: bool) -> bool {
+        let patience = if is_guarantee { 6 } else { 3 };
+        self.tried >= MAX_SEEDS.min(patience * (self.agree + 1))
+            || self.agree < Self::PENALTY * self.disagree
+    }
+}
+
+/// A run that shows a symptom.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AuditEvidence {
+    /// The explanation of the symptom in this run.
+    pub why: String,
+    /// `true` if further seeds confirmed the difference. Without a baseline, repeating the run does.
+    pub confirmed: bool,
+    /// The comparison of the builds on further seeds of the scenario, before it was shrunk.
+    pub seeds: SeedComparison,
+    /// The seed of the audit that found it, as a decimal string.
+    pub first_seed: String,
+    /// The seed with which `scenario` shows the symptom, as a decimal string.
+    pub run_seed: String,
+    /// The scenario. That of a confirmed regression is shrunk.
+    pub scenario: Value,
+    /// The options of `rebound replay` that select the build with the symptom.
+    pub options: String,
+    /// Log lines of that build, each with its virtual time and its process.
+    pub log: Vec<String>,
+}
+
+impl AuditEvidence {
+    /// Returns the scenario as the text of a file.
+    pub fn text(&self) -> String {
+        shrink::text(&self.scenario)
+    }
+
+    /// Returns a name for that file. It contains a hash of the text, so saving the file never
+    /// replaces another scenario.
+    pub(super) fn file_name(&self) -> String {
+        let name = portable_file_name(self.scenario["name"].as_str().unwrap_or("audit"));
+        format!("{name}-{:08x}.json", xxh3_64(self.text().as_bytes()) as u32)
+    }
+
+    /// Returns a clause for each step of the scenario.
+    pub fn steps(&self) -> Vec<String> {
+        let steps = self.scenario["timeline"].as_array().into_iter().flatten();
+        steps.map(shrink::describe_step).collect()
+    }
+}
+
+/// A run in which one build was worse than the other.
+pub(super) struct Suspect {
+    pub(super) scenario: Value,
+    pub(super) seed: u64,
+}
+
+/// The work that a suspect is worth.
+#[derive(Copy, Clone)]
+pub(super) struct ExaminationScope {
+    /// The seed of the audit that found the suspect.
+    pub(super) audit_seed: u64,
+    /// `true` if the suspect is tried on further seeds.
+    pub(super) confirms: bool,
+    /// `true` if its evidence is wanted even if those do not confirm it.
+    pub(super) keeps_unconfirmed: bool,
+}
+
+/// Executes a run. A server that cannot continue is an outcome, and not an error.
+///
+/// # Errors
+/// If Rebound panics.
+pub(super) fn execute(
+    plan: &Arc<Plan>,
+    build: &'static Behaviour,
+    seed: u64,
+    sink: &mut dyn Sink,
+) -> Result<RunOutcome, Error> {
+    let report = match RunSpec::new(Arc::clone(plan), build, seed).run(sink) {
+        Ok(report) => Ok(report),
+        Err(Error::Input(why)) => Err(why),
+        Err(error) => return Err(error),
+    };
+    Ok(RunOutcome::new(plan, report))
+}
+
+/// The build that is suspected of being worse, and the other one.
+pub(super) struct BuildPair {
+    suspected: &'static Behaviour,
+    other: Option<&'static Behaviour>,
+    direction: AuditDirection,
+}
+
+impl BuildPair {
+    pub(super) fn new(options: &AuditOptions, direction: AuditDirection) -> BuildPair {
+        let (suspected, other) = match (direction, options.baseline) {
+            (AuditDirection::Better, Some(baseline)) => (baseline, Some(options.server)),
+            (AuditDirection::Better | AuditDirection::Worse, other) => (options.server, other),
+        };
+        BuildPair {
+            suspected,
+            other,
+            direction,
+        }
+    }
+
+    /// Returns the evidence for a suspect. Returns `None` if it is not wanted, or if the run does
+    /// not repeat, as when a server reads uninitialized memory.
+    ///
+    /// # Errors
+    /// If Rebound panics.
+    pub(super) fn examine(
+        &self,
+        suspect: &Suspect,
+        symptom: &Symptom,
+        scope: ExaminationScope,
+        stop: &StopFlag,
+    ) -> Result<Option<AuditEvidence>, Error> {
+        let mut scenario = suspect.scenario.clone();
+        let mut showing = vec![suspect.seed];
+        let seeds = match self.other {
+            Some(other) if scope.confirms => {
+                self.confirm(other, suspect, symptom, &mut showing, stop)?
+            }
+            Some(_) | None => SeedComparison::default(),
+        };
+        let confirmed = self.other.is_none() || seeds.is_significant(symptom.is_guarantee());
+        if !confirmed && !scope.keeps_unconfirmed {
+            return Ok(None);
+        }
+        if confirmed && self.direction == AuditDirection::Worse {
+            // With one seed, the shrinker could drift to a scenario that differs only by chance.
+            showing.truncate(if symptom.is_guarantee() { 1 } else { 2 });
+            scenario = self.shrink(scenario, symptom, &showing, stop)?;
+        }
+        let Some((why, log)) = self.explain(&scenario, symptom, suspect.seed)? else {
+            return Ok(None);
+        };
+        let (seed, build) = (suspect.seed, self.suspected.name);
+        scenario["description"] = json!(format!("With --seed {seed} it shows {}.", symptom.name()));
+        scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
+        Ok(Some(AuditEvidence {
+            why,
+            confirmed,
+            seeds,
+            first_seed: scope.audit_seed.to_string(),
+            run_seed: seed.to_string(),
+            scenario,
+            options: self.suspected.options(),
+            log,
+        }))
+    }
+
+    /// Compares the builds on the seeds after the suspect's, until the answer is clear. Adds those
+    /// that show the symptom to `showing`.
+    fn confirm(
+        &self,
+        other: &'static Behaviour,
+        suspect: &Suspect,
+        symptom: &Symptom,
+        showing: &mut Vec<u64>,
+        stop: &StopFlag,
+    ) -> Result<SeedComparison, Error> {
+        let plan = load(&suspect.scenario, "suspect.json")?;
+        let is_guarantee = symptom.is_guarantee();
+        let mut seeds = SeedComparison::default();
+        while !(seeds.is_significant(is_guarantee)
+            || seeds.is_hopeless(is_guarantee)
+            || stop.is_set())
+        {
+            seeds.tried += 1;
+            let seed = suspect.seed.wrapping_add(seeds.tried);
+            let ours = execute(&plan, self.suspected, seed, &mut NoTrace)?;
+            let theirs = execute(&plan, other, seed, &mut NoTrace)?;
+            if ours.is_worse(symptom, &theirs) {
+                seeds.agree += 1;
+                showing.push(seed);
+            }
+            seeds.disagree += u64::from(theirs.is_worse(symptom, &ours));
+        }
+        Ok(seeds)
+    }
+
+    /// Removes the parts of `scenario` without which each of `seeds` still shows the symptom.
+    fn shrink(
+        &self,
+        scenario: Value,
+        symptom: &Symptom,
+        seeds: &[u64],
+        stop: &StopFlag,
+    ) -> Result<Value, Error> {
+        // Without these, the defaults would make the runs longer and heavier.
+        let limits = |it: &Value| [it["phases"].clone(), it["budget"].clone()];
+        let original = limits(&scenario);
+        let reproduces = |smaller: &Value| -> Result<bool, Error> {
+            if stop.is_set() || limits(smaller) != original {
+                return Ok(false);
+            }
+            let plan = load(smaller, "smaller.json")?;
+            for seed in seeds {
+                if !self.shows(&plan, symptom, *seed)? {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        };
+        // The workload of all commands is most of a run's cost, so it goes first.
+        let scenario = match setup::without_workload(&scenario) {
+            Some(lighter) if reproduces(&lighter)? => lighter,
+            Some(_) | None => scenario,
+        };
+        rebound_generate::smallest(scenario, SHRINK_TRIES, reproduces)
+    }
+
+    fn shows(&self, plan: &Arc<Plan>, symptom: &Symptom, seed: u64) -> Result<bool, Error> {
+        let ours = execute(plan, self.suspected, seed, &mut NoTrace)?;
+        Ok(ours.may_be_worse(symptom)
+            && match self.other {
+                Some(other) => ours.is_worse(symptom, &execute(plan, other, seed, &mut NoTrace)?),
+                None => true,
+            })
+    }
+
+    /// Repeats a run. Returns the description of the symptom and the relevant log lines.
+    fn explain(
+        &self,
+        scenario: &Value,
+        symptom: &Symptom,
+        seed: u64,
+    ) -> Result<Option<(String, Vec<String>)>, Error> {
+        let plan = load(scenario, "evidence.json")?;
+        let (mut own_log, mut other_log) = (LogCollector::default(), LogCollector::default());
+        let ours = execute(&plan, self.suspected, seed, &mut own_log)?;
+        let theirs = self
+            .other
+            .map(|it| execute(&plan, it, seed, &mut other_log));
+        let theirs = theirs.transpose()?;
+        let repeats = match &theirs {
+            Some(theirs) => ours.is_worse(symptom, theirs),
+            None => ours.may_be_worse(symptom),
+        };
+        let until = ours.finding(symptom).map(|finding| Time(finding.at_ns));
+        let log = own_log.excerpt(&other_log, until).map(|(at, host, text)| {
+            let seconds = at.nanos() as f64 / 1e9;
+            let (process, text) = (plan.names().host(*host), truncate(text, 200));
+            format!("{seconds:.3}s {process}: {text}")
+        });
+        Ok(repeats.then(|| (ours.describe(symptom, theirs.as_ref()), log.collect())))
+    }
+}
+
+type TimedLogLine = (Time, HostId, String);
+
+/// A sink that keeps the servers' log lines.
+#[derive(Default)]
+struct LogCollector(Vec<TimedLogLine>);
+
+impl Sink for LogCollector {
+    fn record(&mut self, _: &Record) {}
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        // Rebound's own remarks are in parentheses.
+        if !line.starts_with('(') {
+            self.0.push((at, host, line.to_owned()));
+        }
+    }
+}
+
+impl LogCollector {
+    /// Selects the lines that best explain a symptom at `until`: the first ones that the other
+    /// build did not log, or else the last ones.
+    fn excerpt(
+        &self,
+        other: &LogCollector,
+        until: Option<Time>,
+    ) -> impl Iterator<Item = &TimedLogLine> {
+        // IDs, offsets, times and versions differ between any two builds.
+        let wording = |(_, host, text): &TimedLogLine| {
+            let words = text.split(' ');
+            let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+            (*host, words.collect::<String>())
+        };
+        let theirs: BTreeSet<_> = other.0.iter().map(wording).collect();
+        let before = (self.0).partition_point(|(at, ..)| until.is_none_or(|until| *at <= until));
+        let mut lines = &self.0[..before];
+        // The rest of a crash report is a dump of the server's state.
+        let crash = lines
+            .iter()
+            .position(|it| it.2.contains("BUG REPORT START"));
+        if let Some(start) = crash {
+            lines = &lines[..lines.len().min(start + LOG_LINES / 2 + 1)];
+        }
+        let is_own = |line: &TimedLogLine| !theirs.contains(&wording(line));
+        let first_own = (crash.is_none() && !other.0.is_empty())
+            .then(|| lines.iter().position(is_own))
+            .flatten();
+        let last = lines.len().saturating_sub(LOG_LINES);
+        let start = first_own.map_or(last, |index| index.saturating_sub(1).min(last));
+        lines[start..].iter().take(LOG_LINES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_generate::Draw;
+
+    use super::*;
+
+    /// Returns how many of 2,000 tests confirm a difference, if the seeds agree and disagree with
+    /// these percentages.
+    fn confirmations(agree: u64, disagree: u64, is_guarantee: bool) -> usize {
+        let confirms = |test: &u64| {
+            let (mut draw, mut seeds) = (Draw::of(*test, "test"), SeedComparison::default());
+            while !seeds.is_significant(is_guarantee) && !seeds.is_hopeless(is_guarantee) {
+                let drawn = draw.between(0, 99);
+                seeds.tried += 1;
+                seeds.agree += u64::from(drawn < agree);
+                seeds.disagree += u64::from(drawn >= 100 - disagree);
+            }
+            seeds.is_significant(is_guarantee)
+        };
+        (0..2_000).filter(confirms).count()
+    }
+
+    #[test]
+    fn chance_is_rarely_confirmed_and_a_frequent_difference_usually_is() {
+        for share in [10, 25, 50] {
+            assert!(confirmations(share, share, false) <= 8, "{share}");
+            assert!(confirmations(share, share, true) <= 52, "{share}");
+        }
+        assert!(confirmations(70, 0, false) > 1_900);
+        assert!(confirmations(40, 0, true) > 1_800);
+    }
+
+    #[test]
+    fn the_excerpt_starts_where_the_logs_part() {
+        let log = |texts: &str| {
+            let lines = (0..).zip(texts.split('|'));
+            LogCollector(Vec::from_iter(
+                lines.map(|(at, text)| (Time(at), HostId(0), text.to_owned())),
+            ))
+        };
+        let ours = log("a|offset 12|b|full resync|c|d|e|f|g|h|i");
+        let excerpt = |other: &LogCollector, until| {
+            let lines = ours.excerpt(other, until).map(|(_, _, text)| text.as_str());
+            lines.collect::<Vec<_>>().join("|")
+        };
+        let theirs = log("a|offset 99|b|c|d|e|f|g|h|i");
+        assert_eq!(excerpt(&theirs, None), "b|full resync|c|d|e|f");
+        assert_eq!(
+            excerpt(&LogCollector::default(), Some(Time(9))),
+            "c|d|e|f|g|h"
+        );
+    }
+}

@@ -1,0 +1,96 @@
+//! The hazards of `docs/explanation/findings.md` that break a guarantee, and how to recognize them.
+
+use rebound_sim::results::Finding;
+use rebound_sim::scenario::Plan;
+
+/// A defect that released servers are known to have.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct KnownHazard {
+    /// Its heading on the findings page.
+    pub(super) title: &'static str,
+    /// The checks or causes of its findings.
+    raises: &'static [&'static str],
+    /// A text in the explanation of those findings.
+    says: &'static str,
+    /// Texts that a timeline needs in order to show it, each as often as it is listed.
+    needs: &'static [&'static str],
+}
+
+const MANUAL_FAILOVER: &str = "\"CLUSTER FAILOVER\"";
+
+/// The first entry that fits a finding names it.
+const KNOWN_HAZARDS: &[KnownHazard] = &[
+    KnownHazard {
+        title: "One Sentinel can replace a healthy primary",
+        raises: &["stale-reports"],
+        says: "",
+        needs: &[],
+    },
+    KnownHazard {
+        title: "One restarted primary can fail over a healthy primary",
+        raises: &["fail-mark-at-startup"],
+        says: "",
+        needs: &[],
+    },
+    KnownHazard {
+        title: "`CLUSTER SETSLOT` in a transaction crashes the primary",
+        raises: &["server-crash"],
+        says: "multi.c",
+        needs: &["MULTI", "CLUSTER SETSLOT"],
+    },
+    KnownHazard {
+        title: "A failed slot import crashes a paused primary",
+        raises: &["server-crash"],
+        says: "isPausedActions",
+        needs: &["MIGRATESLOTS"],
+    },
+    KnownHazard {
+        title: "Late packets send a third node into an endless loop",
+        raises: &["server-crash"],
+        says: "endless loop",
+        needs: &["CLUSTER REPLICATE", "CLUSTER FAILOVER"],
+    },
+    KnownHazard {
+        title: "A split migration request corrupts the replication stream",
+        raises: &["corrupt-stream", "diverged-replica"],
+        says: "",
+        needs: &["MIGRATESLOTS"],
+    },
+    KnownHazard {
+        title: "Failing over to a primary's first replica loses all keys",
+        raises: &["diverged-replica"],
+        says: "offset 0",
+        needs: &["CLUSTER REPLICATE", MANUAL_FAILOVER],
+    },
+    KnownHazard {
+        title: "A retried `CLUSTER FAILOVER` loses acknowledged writes",
+        raises: &["failover-before-catch-up", "promotion"],
+        says: "",
+        needs: &[MANUAL_FAILOVER, MANUAL_FAILOVER],
+    },
+    KnownHazard {
+        title: "Two manual failovers in one shard lose acknowledged writes",
+        raises: &["two-histories"],
+        says: "",
+        needs: &[MANUAL_FAILOVER, MANUAL_FAILOVER],
+    },
+];
+
+impl KnownHazard {
+    /// Returns the hazard that a finding in a run of `plan` looks like.
+    pub(super) fn of(finding: &Finding, plan: &Plan) -> Option<&'static KnownHazard> {
+        let is_raised = |name: &&str| [finding.check.name(), &finding.cause].contains(name);
+        KNOWN_HAZARDS.iter().find(|hazard| {
+            hazard.raises.iter().any(is_raised)
+                && finding.why.contains(hazard.says)
+                && hazard.is_possible_in(&plan.written["timeline"].to_string())
+        })
+    }
+
+    fn is_possible_in(&self, timeline: &str) -> bool {
+        self.needs.iter().all(|text| {
+            let needed = self.needs.iter().filter(|other| *other == text).count();
+            timeline.matches(text).count() >= needed
+        })
+    }
+}

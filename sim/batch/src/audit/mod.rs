@@ -1,0 +1,222 @@
+//! An audit of a real server build, alone or against a baseline build.
+//!
+//! Each seed picks a setup (`setups`), searches it with the fault search of `sweep --swarm`, and
+//! executes every run on both builds (`search`). Where the two runs differ in a `symptom`, further
+//! seeds confirm the difference or dismiss it, and its scenario is shrunk (`evidence`).
+//!
+//! No seed learns from another one, so an audit can be sharded and resumed (`state`), and a range of
+//! seeds gives the same report with any number of threads.
+
+mod coverage;
+mod evidence;
+mod hazards;
+mod report;
+mod search;
+mod setups;
+mod state;
+mod symptom;
+
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+
+pub use coverage::{SourceFileCoverage, WatchedSourceFile};
+pub use evidence::{AuditEvidence, SeedComparison};
+pub use report::{AuditCoverage, AuditFinding, AuditReport, AuditVerdict};
+pub(crate) use state::AuditCheckpointState;
+
+use crate::checkpoint::Checkpointer;
+use crate::error::Error;
+use crate::observer::ProgressListener;
+use crate::pool::{JobResultCollector, Pool, ResultOrder, StopFlag, break_if};
+use crate::seeds::Seeds;
+use search::{AuditContext, SearchedSeed};
+use setups::AuditSetups;
+use state::AuditTally;
+
+/// The options of [`audit`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AuditOptions {
+    /// The build under audit.
+    pub server: &'static Behaviour,
+    /// The build to compare it with. Without one, only broken guarantees are reported.
+    pub baseline: Option<&'static Behaviour>,
+    /// The scenarios to search. If there are none, setups are generated and taken from `library`.
+    pub scenarios: Vec<Arc<Plan>>,
+    /// Scenarios to search beside the generated setups, with fewer clients.
+    pub library: Vec<Arc<Plan>>,
+    /// The seeds. Without a range, the audit continues from seed 0 until it is stopped.
+    pub seeds: Option<Seeds>,
+    /// The whole range, if `seeds` is one shard of it.
+    pub part_of: Option<Seeds>,
+    /// The source lines that `server` watches.
+    pub watched: Vec<WatchedSourceFile>,
+    /// Stops after the first seed that confirms a regression.
+    pub fail_fast: bool,
+    /// The number of worker threads.
+    pub threads: usize,
+    /// The checkpoint file.
+    pub resume: Option<PathBuf>,
+    /// The wall-clock time after which the audit stops.
+    pub max_time: Option<Duration>,
+}
+
+impl AuditOptions {
+    /// Creates the options of an audit of `server` alone, with generated setups, that runs until it
+    /// is stopped.
+    pub fn new(server: &'static Behaviour) -> AuditOptions {
+        AuditOptions {
+            server,
+            baseline: None,
+            scenarios: Vec::new(),
+            library: Vec::new(),
+            seeds: None,
+            part_of: None,
+            watched: Vec::new(),
+            fail_fast: false,
+            threads: crate::available_threads(),
+            resume: None,
+            max_time: None,
+        }
+    }
+}
+
+/// The progress of [`audit`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AuditProgress {
+    /// The seeds that the checkpoint had finished.
+    pub resumed: u64,
+    /// The seeds finished since.
+    pub seeds: u64,
+    /// The runs of the search so far.
+    pub runs: u64,
+    /// The symptoms of the regressions so far.
+    pub regressions: Vec<String>,
+    /// The wall-clock time since the start.
+    pub elapsed: Duration,
+}
+
+/// The result of [`audit`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct AuditResult {
+    /// The report of everything that ran.
+    pub report: AuditReport,
+    /// The error that ended the audit early, or that kept its checkpoint from being saved.
+    pub error: Option<Error>,
+}
+
+/// Audits a build.
+///
+/// # Errors
+/// If a behaviour is a modelled version, or the checkpoint belongs to another job.
+pub fn audit(
+    options: &AuditOptions,
+    observer: &mut impl ProgressListener<AuditProgress>,
+) -> Result<AuditResult, Error> {
+    let setups = AuditSetups::new(options)?;
+    let state = AuditCheckpointState::new(options, setups.digest());
+    let checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
+    let state = &checkpointer.state;
+    let seeds = state.remaining_seeds();
+    let context = AuditContext {
+        options,
+        setups,
+        known: Mutex::new(state.tally.known_evidence()),
+    };
+    let mut collector = AuditCollector {
+        progress: AuditProgress {
+            resumed: state.finished,
+            ..AuditProgress::default()
+        },
+        checkpointer,
+        unfinished: None,
+        options,
+        observer,
+        began: Instant::now(),
+        interrupted: false,
+    };
+    collector.update_progress();
+    let mut outcome = Ok(());
+    if !collector.has_answer() {
+        let work = |(): &mut (), seed, stop: &StopFlag| context.search(seed, stop).into();
+        let pool = Pool::new(options.threads, ResultOrder::OfJobs);
+        outcome = pool.run(seeds, || (), work, &mut collector);
+    }
+    let (report, saved) = collector.finish(outcome.is_ok());
+    let error = outcome.and(saved).err();
+    Ok(AuditResult { report, error })
+}
+
+/// Adds the results of seeds to the checkpoint, in order.
+struct AuditCollector<'a, O> {
+    checkpointer: Checkpointer<AuditCheckpointState>,
+    /// The results from the first seed on that was stopped midway. They are reported, but a resumed
+    /// audit repeats those seeds.
+    unfinished: Option<AuditTally>,
+    options: &'a AuditOptions,
+    observer: &'a mut O,
+    progress: AuditProgress,
+    began: Instant,
+    interrupted: bool,
+}
+
+impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
+    /// Returns whether further seeds are useless.
+    fn has_answer(&self) -> bool {
+        (self.options.fail_fast && !self.progress.regressions.is_empty())
+            || self.checkpointer.state.tally.cannot_run()
+    }
+
+    fn update_progress(&mut self) {
+        let state = &self.checkpointer.state;
+        self.progress.runs = state.tally.runs;
+        self.progress.regressions = state.regressions().map(str::to_owned).collect();
+    }
+
+    /// Saves the checkpoint, and returns the report.
+    fn finish(mut self, succeeded: bool) -> (AuditReport, Result<(), Error>) {
+        self.checkpointer.save(self.observer);
+        let mut state = self.checkpointer.state.clone();
+        // Without a range of seeds, the time limit is the budget.
+        let is_spent = self.options.seeds.is_none() && !self.interrupted && state.finished > 0;
+        let complete = succeeded && (is_spent || state.remaining_seeds().is_empty());
+        state.tally.append(self.unfinished.unwrap_or_default());
+        let report = state.report(rebound_sim::results::MODEL, complete);
+        (report, self.checkpointer.finish())
+    }
+}
+
+impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
+    for AuditCollector<'_, O>
+{
+    fn done(&mut self, _: usize, searched: SearchedSeed) {
+        // Other threads may be ahead, and the report must not depend on how far.
+        if self.has_answer() {
+            return;
+        }
+        if searched.stopped || self.unfinished.is_some() {
+            let unfinished = self.unfinished.get_or_insert_default();
+            return unfinished.append(searched.tally);
+        }
+        let state = &mut self.checkpointer.state;
+        state.tally.append(searched.tally);
+        state.finished += 1;
+        self.progress.seeds += 1;
+        self.update_progress();
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        self.checkpointer.save_if_due(self.observer);
+        self.progress.elapsed = self.began.elapsed();
+        self.interrupted |= self.observer.progress(&self.progress).is_break();
+        let is_late = (self.options.max_time).is_some_and(|most| self.progress.elapsed >= most);
+        break_if(is_late || self.interrupted || self.has_answer())
+    }
+}

@@ -1,0 +1,218 @@
+//! The report of an audit.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use rebound_sim::results::{CheckId, SweepSeedCoverage};
+use rebound_sim::scenario::shell_path;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::coverage::SourceFileCoverage;
+use super::evidence::{AuditEvidence, SeedComparison};
+use super::state::{AuditCheckpointState, AuditDirection, SymptomTally};
+use crate::files::{self, FileError};
+use crate::seeds::Seeds;
+
+/// The verdict of an audit.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum AuditVerdict {
+    /// The audit spent its budget without finding a regression.
+    NothingFound,
+    /// The build is worse than the baseline or, without one, breaks a guarantee.
+    Worse,
+    /// No regression was found, but the audit was stopped, or most of its runs failed.
+    Inconclusive,
+}
+
+/// The result of an audit: `rebound audit --format json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AuditReport {
+    /// Always `rebound.audit/1`.
+    pub schema: String,
+    /// The model's version.
+    pub model: String,
+    /// The audited build, by version and hash.
+    pub server: String,
+    /// The baseline build, if there is one.
+    pub baseline: Option<String>,
+    /// The seeds. An audit that has only a time limit reports those that it finished.
+    pub seeds: SweepSeedCoverage,
+    /// The verdict.
+    pub verdict: AuditVerdict,
+    /// The confirmed ways in which the build is worse, the most serious first.
+    pub regressions: Vec<AuditFinding>,
+    /// The confirmed ways in which the baseline is worse. Their evidence is of the baseline.
+    pub improvements: Vec<AuditFinding>,
+    /// Guarantees that only the audited build broke, but in too few seeds to rule out chance.
+    pub unconfirmed: Vec<AuditFinding>,
+    /// Without a baseline: broken guarantees that look like known hazards.
+    pub known: Vec<AuditFinding>,
+    /// The runs of the audited build with a finding that faults can cause, by check.
+    pub expected: BTreeMap<String, u64>,
+    /// The extent of the audit.
+    pub coverage: AuditCoverage,
+}
+
+impl AuditReport {
+    /// The value of [`AuditReport::schema`].
+    pub const SCHEMA: &str = "rebound.audit/1";
+
+    /// Writes the scenario of each finding to `folder`, and gives the finding its replay command.
+    /// Without a finding, the folder is not created.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn save_scenarios(&mut self, folder: &Path) -> Result<(), FileError> {
+        let lists = [
+            &mut self.regressions,
+            &mut self.unconfirmed,
+            &mut self.known,
+            &mut self.improvements,
+        ];
+        for finding in lists.into_iter().flatten() {
+            let evidence = &finding.evidence;
+            let path = folder.join(evidence.file_name());
+            files::prepare_folder(folder)?;
+            files::write(&path, evidence.text().as_bytes())?;
+            let file = path.to_string_lossy().into_owned();
+            let (seed, options) = (&evidence.run_seed, &evidence.options);
+            let scenario = shell_path(&file);
+            finding.replay = Some(format!("rebound replay {scenario} --seed {seed} {options}"));
+            finding.file = Some(file);
+        }
+        Ok(())
+    }
+}
+
+/// A symptom that one build has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AuditFinding {
+    /// A check, a check with its cause, or one of `run-error`, `lost-writes`, `failed-step`,
+    /// `full-resyncs`, `write-outage` and `read-outage`.
+    pub symptom: String,
+    /// The check, if the symptom is a finding.
+    pub check: Option<CheckId>,
+    /// `true` if no fault and no command excuses the symptom.
+    pub breaks_guarantee: bool,
+    /// The heading of the hazard on the findings page that it looks like.
+    pub known_as: Option<String>,
+    /// The seeds of the audit in which the builds differed in this symptom.
+    pub seeds: SeedComparison,
+    /// A run that shows it.
+    pub evidence: AuditEvidence,
+    /// The file of that run's scenario, if it was saved.
+    pub file: Option<String>,
+    /// The command that replays that run, if its scenario was saved.
+    pub replay: Option<String>,
+}
+
+/// The extent of an audit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AuditCoverage {
+    /// The runs on each build, without those that confirm a difference or shrink its scenario.
+    pub runs: u64,
+    /// Those runs by kind of deployment: `standalone`, `cluster` or `sentinel`.
+    pub deployments: BTreeMap<String, u64>,
+    /// The runs that have no result on some build.
+    pub errors: u64,
+    /// The reason why the first of those has none.
+    pub first_error: Option<String>,
+    /// The library scenarios that some build cannot run, usually for want of a setting.
+    pub skipped_scenarios: Vec<String>,
+    /// The number of write commands that the server has. Zero if no workload ran.
+    pub write_commands: u64,
+    /// The write commands that no workload sent successfully.
+    pub unsent_commands: Vec<String>,
+    /// The lines that the patch changes, by file.
+    pub changed_lines: Vec<SourceFileCoverage>,
+    /// The source files that were watched whole.
+    pub files: Vec<SourceFileCoverage>,
+}
+
+impl AuditCheckpointState {
+    /// Returns the report. `complete` says whether the audit has spent its budget.
+    pub(crate) fn report(&self, model: &str, complete: bool) -> AuditReport {
+        let (worse, better) = (AuditDirection::Worse, AuditDirection::Better);
+        let regressions = self.findings(worse, |it| self.is_regression(it));
+        let tally = &self.tally;
+        let verdict = if !regressions.is_empty() {
+            AuditVerdict::Worse
+        } else if complete && 2 * tally.errors < tally.runs {
+            AuditVerdict::NothingFound
+        } else {
+            AuditVerdict::Inconclusive
+        };
+        let seeds = if self.seeds.0 == (0..u64::MAX) {
+            &Seeds(0..self.finished)
+        } else {
+            &self.seeds
+        };
+        AuditReport {
+            schema: AuditReport::SCHEMA.to_owned(),
+            model: model.to_owned(),
+            server: self.server.clone(),
+            baseline: self.baseline.clone(),
+            seeds: seeds.span(self.finished),
+            verdict,
+            regressions,
+            improvements: self.findings(better, |it| it.is_confirmed(better)),
+            unconfirmed: self.findings(worse, |it| {
+                let is_one_sided = it.comparison(worse, 0).disagree == 0;
+                it.is_guarantee && is_one_sided && !it.is_confirmed(worse)
+            }),
+            known: self.findings(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
+            expected: tally.expected.clone(),
+            coverage: self.coverage(),
+        }
+    }
+
+    fn findings(
+        &self,
+        direction: AuditDirection,
+        is_wanted: impl Fn(&SymptomTally) -> bool,
+    ) -> Vec<AuditFinding> {
+        let symptoms = self.tally.symptoms.values().filter(|it| is_wanted(it));
+        let finding = |symptom: &SymptomTally| {
+            Some(AuditFinding {
+                symptom: symptom.name.clone(),
+                check: symptom.check,
+                breaks_guarantee: symptom.is_guarantee,
+                known_as: symptom.hazard.clone(),
+                seeds: symptom.comparison(direction, self.finished),
+                evidence: symptom.evidence.get(&direction)?.clone(),
+                file: None,
+                replay: None,
+            })
+        };
+        symptoms.filter_map(finding).collect()
+    }
+
+    fn coverage(&self) -> AuditCoverage {
+        let tally = &self.tally;
+        let files = |changed| {
+            let files = self.watched.iter().filter(|file| file.changed == changed);
+            Vec::from_iter(files.map(|file| file.summarize(&tally.reached_lines)))
+        };
+        let unsent = tally.write_commands.iter().filter(|(_, sent)| !**sent);
+        AuditCoverage {
+            runs: tally.runs,
+            deployments: tally.deployments.clone(),
+            errors: tally.errors,
+            first_error: tally.first_error.clone(),
+            skipped_scenarios: tally.skipped.iter().cloned().collect(),
+            write_commands: tally.write_commands.len() as u64,
+            unsent_commands: unsent.map(|(command, _)| command.clone()).collect(),
+            changed_lines: files(true),
+            files: files(false),
+        }
+    }
+}

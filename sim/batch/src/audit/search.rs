@@ -1,0 +1,206 @@
+//! The work of one seed of an audit: a short fault search whose runs execute on both builds.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError};
+
+use rebound_generate::Draw;
+use rebound_sim::trace::NoTrace;
+use serde_json::Value;
+
+use super::AuditOptions;
+use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
+use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
+use super::state::{AuditDirection, AuditTally, EvidenceKey};
+use super::symptom::{RunOutcome, Symptom};
+use crate::error::Error;
+use crate::pool::StopFlag;
+use crate::swarm::fuzzer::Fuzzer;
+use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
+
+/// The most runs of one seed's search.
+const MAX_RUNS: usize = 24;
+
+/// With a patch, a search ends after this many runs if none has reached a changed line. It gets
+/// this many more whenever an injection reaches a changed line for the first time.
+const GUIDED_RUNS: usize = 3;
+
+/// The most differences of one seed that are tried on further seeds. Builds of different releases
+/// differ by chance in many runs.
+const MAX_CONFIRMATIONS: usize = 2;
+
+/// The state that all seeds share.
+pub(super) struct AuditContext<'a> {
+    pub(super) options: &'a AuditOptions,
+    pub(super) setups: AuditSetups,
+    /// The lowest seed that has each kind of evidence. The report has only the evidence of the
+    /// lowest seed, so a higher one can skip that work without changing the result.
+    pub(super) known: Mutex<BTreeMap<EvidenceKey, u64>>,
+}
+
+/// The result of one seed.
+pub(super) struct SearchedSeed {
+    pub(super) tally: AuditTally,
+    /// `true` if the audit was stopped before the seed had finished.
+    pub(super) stopped: bool,
+}
+
+/// The search of one seed.
+struct SetupSearch<'a> {
+    options: &'a AuditOptions,
+    setup: AuditSetup,
+    fuzzer: Fuzzer,
+    tally: AuditTally,
+    /// The first run with each difference.
+    suspects: BTreeMap<(AuditDirection, Symptom), Suspect>,
+}
+
+impl AuditContext<'_> {
+    /// Searches the setup of `seed`, and examines the differences between the builds.
+    ///
+    /// # Errors
+    /// If Rebound panics.
+    pub(super) fn search(&self, seed: u64, stop: &StopFlag) -> Result<SearchedSeed, Error> {
+        let mut search = SetupSearch::new(self.options, self.setups.of_seed(seed)?, seed);
+        search.run(stop)?;
+        let mut tally = search.tally;
+        // A build that breaks a guarantee often gains something by it, which is not worth the runs.
+        let mut differences = search.suspects.keys();
+        let is_broken =
+            differences.any(|(way, it)| *way == AuditDirection::Worse && it.is_guarantee());
+        for (index, ((direction, symptom), suspect)) in search.suspects.iter().enumerate() {
+            // A seed that has a difference in both directions shows only that it is noisy.
+            let opposite = (direction.opposite(), symptom.clone());
+            if search.suspects.contains_key(&opposite) || stop.is_set() {
+                continue;
+            }
+            tally.count_difference(*direction, symptom);
+            let key = |confirmed| (*direction, symptom.key(), confirmed);
+            if self.is_known(&key(true), seed) {
+                continue;
+            }
+            let scope = ExaminationScope {
+                audit_seed: seed,
+                confirms: index < MAX_CONFIRMATIONS
+                    && (*direction == AuditDirection::Worse || !is_broken),
+                keeps_unconfirmed: !self.is_known(&key(false), seed),
+            };
+            let builds = BuildPair::new(self.options, *direction);
+            if let Some(evidence) = builds.examine(suspect, symptom, scope, stop)? {
+                let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+                let lowest = known.entry(key(evidence.confirmed)).or_insert(seed);
+                *lowest = seed.min(*lowest);
+                tally.add_evidence(*direction, symptom, evidence);
+            }
+        }
+        let stopped = stop.is_set();
+        Ok(SearchedSeed { tally, stopped })
+    }
+
+    fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
+        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.get(key).is_some_and(|lowest| *lowest < seed)
+    }
+}
+
+impl<'a> SetupSearch<'a> {
+    fn new(options: &'a AuditOptions, setup: AuditSetup, seed: u64) -> SetupSearch<'a> {
+        // Many injections reach rare states, and few leave a difference easy to see.
+        let budget = Draw::of(seed, "audit").between(1, FaultSearchOptions::BUDGET.into());
+        let first = seed % (u64::MAX / MAX_RUNS as u64) * MAX_RUNS as u64;
+        let fuzzer = Fuzzer::new(
+            &setup.plan,
+            options.server,
+            FaultSearchStrategy::Coverage,
+            budget as u32,
+            first..first + MAX_RUNS as u64,
+        );
+        SetupSearch {
+            options,
+            setup,
+            fuzzer,
+            tally: AuditTally::default(),
+            suspects: BTreeMap::new(),
+        }
+    }
+
+    fn run(&mut self, stop: &StopFlag) -> Result<(), Error> {
+        let watched = self.options.watched.iter();
+        let changed = watched.filter(|file| file.changed);
+        let changed: BTreeSet<u32> = changed.flat_map(|file| file.ids()).collect();
+        let mut limit = self.setup.runs;
+        let mut reached = 0;
+        let mut done = 0;
+        while done < limit && !stop.is_set() {
+            if !self.run_next()? {
+                break;
+            }
+            done += 1;
+            let before = reached;
+            reached = self.tally.reached_lines.intersection(&changed).count();
+            if reached > before && done > 1 {
+                limit += GUIDED_RUNS;
+            } else if reached == 0 && !changed.is_empty() {
+                limit = limit.min(GUIDED_RUNS);
+            }
+        }
+        Ok(())
+    }
+
+    /// Executes the next run on both builds. Returns whether the search can continue.
+    fn run_next(&mut self) -> Result<bool, Error> {
+        let Some(trial) = self.fuzzer.next_trial() else {
+            return Ok(false);
+        };
+        let (trial, plan, report) = match self.fuzzer.run(&trial) {
+            Ok(executed) => {
+                self.fuzzer.learn(&executed);
+                self.tally.add_coverage(executed.visited.servers);
+                (executed.trial, executed.plan, Ok(executed.report))
+            }
+            Err(Error::Input(why)) => {
+                let plan = load(&self.fuzzer.scenario(&trial), &self.setup.plan.path)?;
+                (trial, plan, Err(why))
+            }
+            Err(error) => return Err(error),
+        };
+        let ours = RunOutcome::new(&plan, report);
+        let theirs = (self.options.baseline)
+            .map(|baseline| execute(&plan, baseline, trial.seed, &mut NoTrace))
+            .transpose()?;
+        let scenario = self.fuzzer.scenario(&trial);
+        self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);
+        // A setup that cannot run by itself cannot run with injections either.
+        Ok(ours.error().is_none() || !trial.added.is_empty())
+    }
+
+    fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
+        let error = ours.error().or(theirs.and_then(RunOutcome::error));
+        if self.setup.origin == SetupOrigin::Library && error.is_some() {
+            self.tally.skipped.insert(self.setup.plan.name.clone());
+            return;
+        }
+        self.tally.add_run(self.setup.deployment(), ours, error);
+        let differences: Vec<(AuditDirection, Symptom)> = match theirs {
+            Some(theirs) => [
+                (AuditDirection::Worse, ours.worst_symptom(theirs)),
+                (AuditDirection::Better, theirs.worst_symptom(ours)),
+            ]
+            .into_iter()
+            .filter_map(|(direction, symptom)| Some((direction, symptom?)))
+            .collect(),
+            // A known hazard explains the other guarantees that its run breaks.
+            None => {
+                let broken = || ours.found().filter(|symptom| symptom.is_guarantee());
+                let known = broken().find(|symptom| symptom.hazard().is_some());
+                let symptom = known.or(broken().next()).cloned();
+                Vec::from_iter(symptom.map(|symptom| (AuditDirection::Worse, symptom)))
+            }
+        };
+        for difference in differences {
+            self.suspects.entry(difference).or_insert_with(|| Suspect {
+                scenario: run.clone(),
+                seed,
+            });
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! The choice of the scenario that each seed of an audit searches.
+
+use std::sync::Arc;
+
+use rebound_generate::setup::{self, ValkeyRelease};
+use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::valkey::{Behaviour, ServerBuild};
+use serde_json::Value;
+use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
+
+use super::AuditOptions;
+use crate::error::Error;
+
+/// The runs of a seed that searches a generated setup or one of the user's scenarios.
+const SEARCH_RUNS: usize = 5;
+
+/// One seed in this many searches a generated setup. The others take library scenarios, with fewer
+/// runs each.
+const GENERATED_EVERY: u64 = 3;
+
+/// The source of a setup.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum SetupOrigin {
+    Generated,
+    /// The library, whose scenarios may need a setting that one of the builds lacks.
+    Library,
+    User,
+}
+
+/// The scenario of one seed.
+pub(super) struct AuditSetup {
+    pub(super) plan: Arc<Plan>,
+    pub(super) origin: SetupOrigin,
+    /// The number of runs. The first has no injections.
+    pub(super) runs: usize,
+}
+
+impl AuditSetup {
+    /// Returns the kind of deployment.
+    pub(super) fn deployment(&self) -> &'static str {
+        match (&self.plan.cluster, &self.plan.sentinel) {
+            (Some(_), _) => "cluster",
+            (None, Some(_)) => "sentinel",
+            (None, None) => "standalone",
+        }
+    }
+}
+
+/// All setups of an audit.
+pub(super) struct AuditSetups {
+    user: Vec<Arc<Plan>>,
+    library: Vec<Arc<Plan>>,
+    /// The older of the builds' releases.
+    release: ValkeyRelease,
+}
+
+impl AuditSetups {
+    /// # Errors
+    /// If a behaviour has no binary.
+    pub(super) fn new(options: &AuditOptions) -> Result<AuditSetups, Error> {
+        let mut release = release_of(options.server)?;
+        if let Some(baseline) = options.baseline {
+            release = release.min(release_of(baseline)?);
+        }
+        let lighten = |plan: &Arc<Plan>| load(&setup::lightened(plan)?, &plan.path).ok();
+        let mut library: Vec<Arc<Plan>> = options.library.iter().filter_map(lighten).collect();
+        // Similar scenarios have similar names, and a short audit should meet all kinds.
+        library.sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
+        Ok(AuditSetups {
+            user: options.scenarios.clone(),
+            library,
+            release,
+        })
+    }
+
+    /// Returns a hash that differs between audits whose seeds mean different setups.
+    pub(super) fn digest(&self) -> String {
+        let mut hasher = Xxh3Default::new();
+        let plans = if self.user.is_empty() {
+            hasher.update(setup::generated(0, self.release).to_string().as_bytes());
+            &self.library
+        } else {
+            &self.user
+        };
+        for plan in plans {
+            hasher.update(&plan.hash.to_le_bytes());
+        }
+        format!("{:016x}", hasher.digest())
+    }
+
+    /// Returns the setup of `seed`.
+    ///
+    /// # Errors
+    /// If the generator has made an invalid scenario.
+    pub(super) fn of_seed(&self, seed: u64) -> Result<AuditSetup, Error> {
+        let (plan, origin, runs) = if let Some((plan, pass)) = take_turns(&self.user, seed) {
+            // The workload of all commands can hide what the scenario was written to show.
+            let loaded = (pass % 2 == 1).then(|| load(&setup::with_workload(plan), &plan.path));
+            let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
+            (plan, SetupOrigin::User, SEARCH_RUNS)
+        } else if !seed.is_multiple_of(GENERATED_EVERY)
+            && let Some((plan, pass)) = take_turns(&self.library, seed - seed / GENERATED_EVERY - 1)
+        {
+            // The first pass is quick, because most scenarios show their hazard unaided.
+            let runs = if pass == 0 { 1 } else { 2 };
+            (Arc::clone(plan), SetupOrigin::Library, runs)
+        } else {
+            let every = if self.library.is_empty() {
+                1
+            } else {
+                GENERATED_EVERY
+            };
+            let scenario = setup::generated(seed / every, self.release);
+            let plan = load(&scenario, "generated.json")?;
+            (plan, SetupOrigin::Generated, SEARCH_RUNS)
+        };
+        Ok(AuditSetup { plan, origin, runs })
+    }
+}
+
+/// Returns the plan whose turn is `number`, and how many turns it has had before.
+fn take_turns(plans: &[Arc<Plan>], number: u64) -> Option<(&Arc<Plan>, u64)> {
+    let count = plans.len() as u64;
+    let pass = number.checked_div(count)?;
+    Some((&plans[(number % count) as usize], pass))
+}
+
+pub(super) fn load(scenario: &Value, path: &str) -> Result<Arc<Plan>, Error> {
+    Ok(Arc::new(parse(&scenario.to_string(), path)?))
+}
+
+fn release_of(behaviour: &Behaviour) -> Result<ValkeyRelease, Error> {
+    let builds = behaviour.binaries().map(|binaries| binaries.builds());
+    let oldest = builds.iter().flatten().map(valkey_release).min();
+    oldest.ok_or_else(|| {
+        Error::Input(format!(
+            "an audit needs a real server, but {} is a modelled version",
+            behaviour.name
+        ))
+    })
+}
+
+fn valkey_release(build: &ServerBuild) -> ValkeyRelease {
+    /// The last release that Redis and Valkey have in common.
+    const FORK: ValkeyRelease = (7, 2);
+    let mut numbers = build.version.split('.').map(|part| part.parse().ok());
+    let mut next = || numbers.next().flatten().unwrap_or(0);
+    let own = (next(), next());
+    if build.product == "valkey" {
+        own
+    } else {
+        own.min(FORK)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn plans(names: &[&str]) -> Vec<Arc<Plan>> {
+        let plan = |name| load(&json!({"name": name, "nodes": [{"name": "a"}]}), "a.json");
+        names.iter().map(|name| plan(name).unwrap()).collect()
+    }
+
+    fn names(setups: &AuditSetups) -> Vec<String> {
+        let name = |seed| setups.of_seed(seed).unwrap().plan.name.clone();
+        (0..7).map(name).collect()
+    }
+
+    #[test]
+    fn generated_setups_and_the_library_take_turns_unless_scenarios_are_given() {
+        let mut setups = AuditSetups {
+            user: Vec::new(),
+            library: plans(&["x", "y", "z"]),
+            release: (9, 1),
+        };
+        let (mixed, digest) = (names(&setups), setups.digest());
+        let expected = "standalone-failover x y cluster-manual-failover z x sentinel-crash";
+        assert_eq!(mixed.join(" "), expected);
+        setups.user = plans(&["p", "q"]);
+        assert_eq!(names(&setups).join(" "), "p q p q p q p");
+        assert_ne!(setups.digest(), digest);
+        let steps = |seed| setups.of_seed(seed).unwrap().plan.timeline.len();
+        assert_eq!([0, 1, 2, 3].map(steps), [0, 0, 1, 1]);
+        assert!(setups.of_seed(u64::MAX).is_ok());
+    }
+}

@@ -1,0 +1,306 @@
+//! The accumulated results of an audit's seeds, and the checkpoint that stores them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use rebound_sim::results::CheckId;
+use rebound_sim::trace::ServerCoverage;
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::AuditOptions;
+use super::coverage::WatchedSourceFile;
+use super::evidence::{AuditEvidence, SeedComparison};
+use super::symptom::{RunOutcome, Symptom};
+use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
+use crate::error::Error;
+use crate::seeds::Seeds;
+
+/// The way in which the audited build differs from the baseline.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum AuditDirection {
+    Worse,
+    Better,
+}
+
+impl AuditDirection {
+    pub(super) fn opposite(self) -> AuditDirection {
+        match self {
+            AuditDirection::Worse => AuditDirection::Better,
+            AuditDirection::Better => AuditDirection::Worse,
+        }
+    }
+}
+
+/// A kind of evidence: its direction, the key of its symptom, and whether it is confirmed.
+pub(super) type EvidenceKey = (AuditDirection, String, bool);
+
+/// The differences in one symptom.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SymptomTally {
+    pub(super) name: String,
+    pub(super) check: Option<CheckId>,
+    pub(super) is_guarantee: bool,
+    pub(super) hazard: Option<String>,
+    /// The number of seeds with a difference.
+    seeds: BTreeMap<AuditDirection, u64>,
+    /// The evidence of the lowest seed that confirmed a difference, or else that had one.
+    pub(super) evidence: BTreeMap<AuditDirection, AuditEvidence>,
+}
+
+impl SymptomTally {
+    /// Compares the builds over all `finished` seeds of the audit.
+    pub(super) fn comparison(&self, direction: AuditDirection, finished: u64) -> SeedComparison {
+        let seeds = |direction| self.seeds.get(&direction).copied().unwrap_or(0);
+        SeedComparison {
+            tried: finished,
+            agree: seeds(direction),
+            disagree: seeds(direction.opposite()),
+        }
+    }
+
+    /// Returns whether the builds differ. A race shows in few seeds of any one scenario, but then
+    /// the seeds of the audit can agree on it.
+    pub(super) fn is_confirmed(&self, direction: AuditDirection) -> bool {
+        self.evidence.get(&direction).is_some_and(|evidence| {
+            evidence.confirmed || (self.comparison(direction, 0)).is_significant(self.is_guarantee)
+        })
+    }
+
+    fn add_evidence(&mut self, direction: AuditDirection, later: AuditEvidence) {
+        let earlier = self.evidence.get(&direction);
+        if earlier.is_none_or(|earlier| later.confirmed && !earlier.confirmed) {
+            self.evidence.insert(direction, later);
+        }
+    }
+}
+
+/// The results of consecutive seeds. Its size does not grow with their number.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct AuditTally {
+    /// The runs of the searches, without those that confirm or shrink.
+    pub(super) runs: u64,
+    /// The runs by kind of deployment.
+    pub(super) deployments: BTreeMap<String, u64>,
+    /// The runs with a finding that faults can cause, by its check.
+    pub(super) expected: BTreeMap<String, u64>,
+    /// The runs that have no result on some build, and the first reason.
+    pub(super) errors: u64,
+    pub(super) first_error: Option<String>,
+    /// The library scenarios that a build cannot run.
+    pub(super) skipped: BTreeSet<String>,
+    /// The differences, by [`Symptom::key`].
+    pub(super) symptoms: BTreeMap<String, SymptomTally>,
+    /// The IDs of the watched lines that were reached.
+    pub(super) reached_lines: BTreeSet<u32>,
+    /// The server's write commands, each with whether a workload has sent it.
+    pub(super) write_commands: BTreeMap<String, bool>,
+}
+
+fn add_counts<K: Ord>(sums: &mut BTreeMap<K, u64>, more: impl IntoIterator<Item = (K, u64)>) {
+    for (key, count) in more {
+        *sums.entry(key).or_default() += count;
+    }
+}
+
+impl AuditTally {
+    /// Counts a run of a search. `error` is why it has no result on one of the builds.
+    pub(super) fn add_run(&mut self, deployment: &str, outcome: &RunOutcome, error: Option<&str>) {
+        self.runs += 1;
+        add_counts(&mut self.deployments, [(deployment.to_owned(), 1)]);
+        let expected = outcome.found().filter(|symptom| !symptom.is_guarantee());
+        let checks: BTreeSet<CheckId> = expected.filter_map(Symptom::check).collect();
+        let counts = checks.iter().map(|check| (check.name().to_owned(), 1));
+        add_counts(&mut self.expected, counts);
+        if let Some(error) = error {
+            self.errors += 1;
+            self.first_error.get_or_insert_with(|| error.to_owned());
+        }
+    }
+
+    pub(super) fn add_coverage(&mut self, run: ServerCoverage) {
+        self.reached_lines.extend(run.lines);
+        self.add_write_commands(run.write_commands);
+    }
+
+    fn add_write_commands(&mut self, commands: BTreeMap<String, bool>) {
+        for (command, sent) in commands {
+            *self.write_commands.entry(command).or_default() |= sent;
+        }
+    }
+
+    fn symptom(&mut self, symptom: &Symptom) -> &mut SymptomTally {
+        let entry = self.symptoms.entry(symptom.key());
+        entry.or_insert_with(|| SymptomTally {
+            name: symptom.name(),
+            check: symptom.check(),
+            is_guarantee: symptom.is_guarantee(),
+            hazard: symptom.hazard().map(|hazard| hazard.title.to_owned()),
+            seeds: BTreeMap::new(),
+            evidence: BTreeMap::new(),
+        })
+    }
+
+    pub(super) fn count_difference(&mut self, direction: AuditDirection, symptom: &Symptom) {
+        add_counts(&mut self.symptom(symptom).seeds, [(direction, 1)]);
+    }
+
+    pub(super) fn add_evidence(
+        &mut self,
+        direction: AuditDirection,
+        symptom: &Symptom,
+        evidence: AuditEvidence,
+    ) {
+        self.symptom(symptom).add_evidence(direction, evidence);
+    }
+
+    /// Adds the results of later seeds.
+    pub(super) fn append(&mut self, later: AuditTally) {
+        self.runs += later.runs;
+        add_counts(&mut self.deployments, later.deployments);
+        add_counts(&mut self.expected, later.expected);
+        self.errors += later.errors;
+        self.first_error = self.first_error.take().or(later.first_error);
+        self.skipped.extend(later.skipped);
+        self.reached_lines.extend(later.reached_lines);
+        self.add_write_commands(later.write_commands);
+        for (key, more) in later.symptoms {
+            let Some(sum) = self.symptoms.get_mut(&key) else {
+                self.symptoms.insert(key, more);
+                continue;
+            };
+            add_counts(&mut sum.seeds, more.seeds);
+            for (direction, evidence) in more.evidence {
+                sum.add_evidence(direction, evidence);
+            }
+        }
+    }
+
+    /// Returns whether so many runs have failed, and none succeeded, that more would fail too.
+    pub(super) fn cannot_run(&self) -> bool {
+        self.errors == self.runs && self.errors >= 6
+    }
+
+    /// Returns the evidence that later seeds need not find again.
+    pub(super) fn known_evidence(&self) -> BTreeMap<EvidenceKey, u64> {
+        let keys = self.symptoms.iter().flat_map(|(key, symptom)| {
+            let evidence = symptom.evidence.iter();
+            evidence.map(|(direction, evidence)| (*direction, key.clone(), evidence.confirmed))
+        });
+        keys.map(|key| (key, 0)).collect()
+    }
+}
+
+/// An audit's job and its results so far.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AuditCheckpointState {
+    pub(super) server: String,
+    pub(super) baseline: Option<String>,
+    /// A hash of the scenarios that the seeds stand for.
+    setups: String,
+    pub(super) watched: Vec<WatchedSourceFile>,
+    pub(super) seeds: Seeds,
+    part_of: Option<Seeds>,
+    /// The number of finished seeds. They are the first of `seeds`.
+    pub(super) finished: u64,
+    pub(super) tally: AuditTally,
+}
+
+impl AuditCheckpointState {
+    /// Returns the state before the first seed.
+    pub(super) fn new(options: &AuditOptions, setups: String) -> AuditCheckpointState {
+        AuditCheckpointState {
+            server: options.server.name.to_owned(),
+            baseline: options.baseline.map(|baseline| baseline.name.to_owned()),
+            setups,
+            watched: options.watched.clone(),
+            seeds: options.seeds.clone().unwrap_or(Seeds(0..u64::MAX)),
+            part_of: options.part_of.clone(),
+            finished: 0,
+            tally: AuditTally::default(),
+        }
+    }
+
+    pub(crate) fn remaining_seeds(&self) -> Range<u64> {
+        self.seeds.0.start + self.finished..self.seeds.0.end
+    }
+
+    /// Returns whether a symptom makes the audited build worse. Without a baseline, a known hazard
+    /// does not.
+    pub(super) fn is_regression(&self, symptom: &SymptomTally) -> bool {
+        symptom.is_confirmed(AuditDirection::Worse)
+            && (self.baseline.is_some() || symptom.hazard.is_none())
+    }
+
+    /// Returns the names of the symptoms that make the audited build worse.
+    pub(super) fn regressions(&self) -> impl Iterator<Item = &str> {
+        let symptoms = self.tally.symptoms.values();
+        let worse = symptoms.filter(|symptom| self.is_regression(symptom));
+        worse.map(|symptom| symptom.name.as_str())
+    }
+
+    fn watched_digest(&self) -> String {
+        let text = serde_json::to_string(&self.watched).expect("paths and numbers are JSON");
+        format!("{:016x}", xxh3_64(text.as_bytes()))
+    }
+}
+
+impl CheckpointedJobState for AuditCheckpointState {
+    const KIND: &str = "rebound.audit-state";
+    const JOB: &str = "build audit";
+    const VERSION: &str = "1";
+
+    fn seeds(&self) -> &Seeds {
+        &self.seeds
+    }
+
+    fn part_of(&self) -> Option<&Seeds> {
+        self.part_of.as_ref()
+    }
+
+    fn finished_count(&self) -> u64 {
+        self.finished
+    }
+
+    fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
+        let [baseline, expected_baseline] =
+            [self, expected].map(|state| state.baseline.as_deref().unwrap_or("none"));
+        let [lines, expected_lines] = [self, expected].map(Self::watched_digest);
+        file.agree([
+            ("server", &*self.server, &*expected.server),
+            ("baseline", baseline, expected_baseline),
+            ("scenarios", &self.setups, &expected.setups),
+            ("watched lines (--diff, --lines)", &lines, &expected_lines),
+        ])
+    }
+
+    fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
+        if self.finished > self.seeds.count() || self.tally.errors > self.tally.runs {
+            return Err(file.refusal("its totals do not match its finished seeds"));
+        }
+        Ok(())
+    }
+
+    fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
+        if saved.seeds.0.start != self.seeds.0.start || saved.finished > self.seeds.count() {
+            file.check_seeds(&saved.seeds, &self.seeds)?;
+        }
+        (self.finished, self.tally) = (saved.finished, saved.tally);
+        Ok(())
+    }
+
+    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
+        shards.sort_by_key(|shard| shard.seeds.0.start);
+        let mut sum = shards.remove(0);
+        for shard in shards {
+            sum.finished += shard.finished;
+            sum.tally.append(shard.tally);
+        }
+        (sum.seeds, sum.part_of) = (seeds, None);
+        Ok(sum)
+    }
+}

@@ -1,0 +1,389 @@
+//! The ways in which a run can be bad, and the comparison of two builds' runs of one seed.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Duration;
+use rebound_sim::results::{CheckId, Finding, RunReport, StepOutcome, StepReport};
+use rebound_sim::scenario::{Plan, TimelineAction};
+use rebound_sim::valkey::{ClusterFailover, Command};
+use rebound_view::count;
+
+use super::hazards::KnownHazard;
+
+/// An outage is longer than another only by at least this much, and by a quarter of the other.
+const OUTAGE_MARGIN: Duration = Duration::millis(250);
+
+/// A run loses more writes than another only by at least this many, and by as many as the other.
+const LOST_WRITES_MARGIN: u64 = 4;
+
+/// Something that is worse in one run than in another. The most serious symptoms sort first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Symptom {
+    /// A finding that no fault and no command excuses.
+    BrokenGuarantee {
+        /// Sorts the checks that explain a run's other findings first.
+        is_consequence: bool,
+        hazard: Option<&'static KnownHazard>,
+        check: CheckId,
+        cause: String,
+    },
+    /// The run has no result, for example because a replica never synchronized.
+    RunError,
+    /// A finding that faults can cause, about the safety or the liveness of the servers.
+    ServerFinding(CheckId),
+    LostWrites,
+    /// A failover or another step does not take effect.
+    FailedStep,
+    FullResyncs,
+    WriteOutage,
+    ReadOutage,
+    /// A finding that faults can cause, about what clients meet. An error has its code.
+    ClientFinding(CheckId, Option<String>),
+}
+
+impl Symptom {
+    /// Returns the symptoms of a finding in a run of `plan`.
+    fn of(finding: &Finding, plan: &Plan) -> Vec<Symptom> {
+        let check = finding.check;
+        let guarantee = |is_consequence| Symptom::BrokenGuarantee {
+            is_consequence,
+            hazard: KnownHazard::of(finding, plan),
+            check,
+            cause: finding.cause.clone(),
+        };
+        match check {
+            CheckId::ServerCrash
+            | CheckId::UnsafeElection
+            | CheckId::BrokenInvariant
+            | CheckId::BrokenDurability
+            | CheckId::StillBlocked
+            | CheckId::UnvotedElection
+            | CheckId::FalseQuorum
+            | CheckId::MissingRedirect => vec![guarantee(false)],
+            CheckId::DivergedReplica | CheckId::OverstatedWait => vec![guarantee(true)],
+            CheckId::LostWrite if has_only_planned_failovers(plan) => {
+                vec![guarantee(true), Symptom::ServerFinding(check)]
+            }
+            CheckId::LostWrite
+            | CheckId::TwoPrimaries
+            | CheckId::NoPrimary
+            | CheckId::UndoneMigration
+            | CheckId::TwoInOneEpoch
+            | CheckId::OrphanedReplica
+            | CheckId::InconsistentSlots => vec![Symptom::ServerFinding(check)],
+            CheckId::ErrorSurfaced => {
+                vec![Symptom::ClientFinding(check, Some(finding.cause.clone()))]
+            }
+            CheckId::Bounce
+            | CheckId::DuplicateWrite
+            | CheckId::StuckClient
+            | CheckId::LostMessage
+            | CheckId::ConnectionStorm
+            | CheckId::StaleRedirect
+            | CheckId::ThunderingHerd
+            | CheckId::EarlyUnblock
+            | CheckId::StaleRead
+            | CheckId::Linearizability
+            | CheckId::BudgetExceeded => vec![Symptom::ClientFinding(check, None)],
+        }
+    }
+
+    pub(super) fn is_guarantee(&self) -> bool {
+        matches!(self, Symptom::BrokenGuarantee { .. })
+    }
+
+    pub(super) fn check(&self) -> Option<CheckId> {
+        match self {
+            Symptom::BrokenGuarantee { check, .. }
+            | Symptom::ServerFinding(check)
+            | Symptom::ClientFinding(check, _) => Some(*check),
+            Symptom::RunError
+            | Symptom::LostWrites
+            | Symptom::FailedStep
+            | Symptom::FullResyncs
+            | Symptom::WriteOutage
+            | Symptom::ReadOutage => None,
+        }
+    }
+
+    pub(super) fn hazard(&self) -> Option<&'static KnownHazard> {
+        if let Symptom::BrokenGuarantee { hazard, .. } = self {
+            *hazard
+        } else {
+            None
+        }
+    }
+
+    /// Returns the name in reports.
+    pub(super) fn name(&self) -> String {
+        match self {
+            Symptom::BrokenGuarantee { check, cause, .. }
+            | Symptom::ClientFinding(check, Some(cause)) => {
+                format!("{} by {cause}", check.name())
+            }
+            Symptom::ServerFinding(check) | Symptom::ClientFinding(check, None) => {
+                check.name().to_owned()
+            }
+            Symptom::RunError => "run-error".to_owned(),
+            Symptom::LostWrites => "lost-writes".to_owned(),
+            Symptom::FailedStep => "failed-step".to_owned(),
+            Symptom::FullResyncs => "full-resyncs".to_owned(),
+            Symptom::WriteOutage => "write-outage".to_owned(),
+            Symptom::ReadOutage => "read-outage".to_owned(),
+        }
+    }
+
+    /// Returns a text that identifies the symptom in checkpoints. The most serious kinds of symptom
+    /// have the smallest keys.
+    pub(super) fn key(&self) -> String {
+        let rank = match self {
+            Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
+            Symptom::RunError => 2,
+            Symptom::ServerFinding(_) => 3,
+            Symptom::LostWrites => 4,
+            Symptom::FailedStep => 5,
+            Symptom::FullResyncs => 6,
+            Symptom::WriteOutage => 7,
+            Symptom::ReadOutage => 8,
+            Symptom::ClientFinding(..) => 9,
+        };
+        let hazard = self.hazard().map_or("", |hazard| hazard.title);
+        format!("{rank} {} {hazard}", self.name())
+    }
+}
+
+/// Returns whether nothing but graceful failovers happens in `plan`. Those promise to lose no write.
+fn has_only_planned_failovers(plan: &Plan) -> bool {
+    let is_graceful = |command: &Command| {
+        matches!(
+            command,
+            Command::Failover { force: false, .. }
+                | Command::ClusterFailover(ClusterFailover::Agreed)
+        )
+    };
+    let is_harmless = |action: &TimelineAction| {
+        matches!(action, TimelineAction::Exercise(..))
+            || matches!(action, TimelineAction::Operator(_, run) if run.iter().all(is_graceful))
+    };
+    // A Sentinel undoes a failover that it has not asked for.
+    plan.sentinel.is_none()
+        && plan.faults.specs.is_empty()
+        && plan.nodes.iter().all(|node| node.config.replica_read_only)
+        && plan.timeline.iter().all(|step| is_harmless(&step.action))
+}
+
+/// The result of a run on one build.
+pub(super) struct RunOutcome {
+    /// The report, or the reason why there is none.
+    report: Result<RunReport, String>,
+    /// The index of the first finding with each symptom.
+    findings: BTreeMap<Symptom, usize>,
+}
+
+impl RunOutcome {
+    pub(super) fn new(plan: &Plan, report: Result<RunReport, String>) -> RunOutcome {
+        let mut findings = BTreeMap::new();
+        let all = report.iter().flat_map(|report| &report.findings);
+        for (index, finding) in all.enumerate() {
+            for symptom in Symptom::of(finding, plan) {
+                findings.entry(symptom).or_insert(index);
+            }
+        }
+        RunOutcome { report, findings }
+    }
+
+    pub(super) fn error(&self) -> Option<&str> {
+        self.report.as_ref().err().map(String::as_str)
+    }
+
+    /// Returns the symptoms of the run's findings.
+    pub(super) fn found(&self) -> impl Iterator<Item = &Symptom> {
+        self.findings.keys()
+    }
+
+    pub(super) fn finding(&self, symptom: &Symptom) -> Option<&Finding> {
+        let index = *self.findings.get(symptom)?;
+        self.report.as_ref().ok()?.findings.get(index)
+    }
+
+    /// Returns the most serious way in which this run is worse than `other`.
+    pub(super) fn worst_symptom(&self, other: &RunOutcome) -> Option<Symptom> {
+        const MEASURED: [Symptom; 6] = [
+            Symptom::RunError,
+            Symptom::LostWrites,
+            Symptom::FailedStep,
+            Symptom::FullResyncs,
+            Symptom::WriteOutage,
+            Symptom::ReadOutage,
+        ];
+        let candidates = self.found().cloned().chain(MEASURED);
+        candidates.filter(|it| self.is_worse(it, other)).min()
+    }
+
+    /// Returns whether the run can be worse than any other in `symptom`. If not, the other build
+    /// need not run.
+    pub(super) fn may_be_worse(&self, symptom: &Symptom) -> bool {
+        symptom.check().is_none() || self.findings.contains_key(symptom)
+    }
+
+    /// Returns whether this run is worse than `other` in `symptom`.
+    pub(super) fn is_worse(&self, symptom: &Symptom, other: &RunOutcome) -> bool {
+        let (ours, theirs) = match (&self.report, &other.report) {
+            (Ok(ours), Ok(theirs)) => (ours, theirs),
+            (Err(_), Ok(_)) => return *symptom == Symptom::RunError,
+            (_, Err(_)) => return false,
+        };
+        // A run that a budget has stopped lacks its later findings and its final checks.
+        if theirs.stopped.is_some() || (ours.stopped.is_some() && symptom.check().is_none()) {
+            return false;
+        }
+        let (own, other_amount) = (amount(symptom, ours), amount(symptom, theirs));
+        match symptom {
+            Symptom::BrokenGuarantee { .. }
+            | Symptom::ServerFinding(_)
+            | Symptom::ClientFinding(..) => {
+                self.findings.contains_key(symptom) && !other.findings.contains_key(symptom)
+            }
+            Symptom::RunError => false,
+            Symptom::LostWrites => own >= 2 * other_amount + LOST_WRITES_MARGIN,
+            Symptom::FailedStep => {
+                failed_step(ours, theirs).is_some() && failed_step(theirs, ours).is_none()
+            }
+            Symptom::FullResyncs => own > other_amount,
+            Symptom::WriteOutage | Symptom::ReadOutage => {
+                own >= other_amount + OUTAGE_MARGIN.as_nanos().max(other_amount / 4)
+            }
+        }
+    }
+
+    /// Describes `symptom` in this run, which is worse than `other`.
+    pub(super) fn describe(&self, symptom: &Symptom, other: Option<&RunOutcome>) -> String {
+        if let Some(finding) = self.finding(symptom) {
+            let subject = [&finding.client, &finding.command].into_iter().flatten();
+            let subject: String = subject.map(|part| format!("{part}: ")).collect();
+            return subject + &finding.why;
+        }
+        let (Ok(ours), Some(Ok(theirs))) = (&self.report, other.map(|other| &other.report)) else {
+            return self.error().unwrap_or_default().to_owned();
+        };
+        let (own, other) = (amount(symptom, ours), amount(symptom, theirs));
+        let outage = |commands| {
+            let [own, other] = [own, other].map(|nanos| Duration::millis(nanos / 1_000_000));
+            format!("{commands} were unavailable for {own} instead of {other}.")
+        };
+        match symptom {
+            Symptom::LostWrites => {
+                let own = count(own, "acknowledged write");
+                format!("The servers lost {own} instead of {other}.")
+            }
+            Symptom::FullResyncs => {
+                let own = count(own, "full resync");
+                format!("The replicas needed {own} instead of {other}.")
+            }
+            Symptom::WriteOutage => outage("Writes"),
+            Symptom::ReadOutage => outage("Reads"),
+            Symptom::FailedStep => failed_step(ours, theirs).map_or(String::new(), |step| {
+                let reason = step.reason.as_deref().unwrap_or_default();
+                format!("{} did not take effect. {reason}", step.action)
+            }),
+            Symptom::BrokenGuarantee { .. }
+            | Symptom::ServerFinding(_)
+            | Symptom::ClientFinding(..)
+            | Symptom::RunError => String::new(),
+        }
+    }
+}
+
+/// Returns the figure that `symptom` compares, or zero if it has none.
+fn amount(symptom: &Symptom, report: &RunReport) -> u64 {
+    let groups = report.groups.iter();
+    match symptom {
+        Symptom::LostWrites => report.writes.lost,
+        Symptom::FullResyncs => report.resyncs.values().map(|counts| counts.full()).sum(),
+        Symptom::WriteOutage => groups.fold(0, |most, it| most.max(it.writes.longest_outage_ns)),
+        Symptom::ReadOutage => groups.fold(0, |most, it| most.max(it.reads.longest_outage_ns)),
+        Symptom::BrokenGuarantee { .. }
+        | Symptom::ServerFinding(_)
+        | Symptom::ClientFinding(..)
+        | Symptom::RunError
+        | Symptom::FailedStep => 0,
+    }
+}
+
+/// Returns the first step that failed in `ours` and took effect in `theirs`.
+fn failed_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r StepReport> {
+    let mut pairs = ours.steps.iter().zip(&theirs.steps);
+    let (step, _) = pairs.find(|(own, other)| {
+        // A trigger may wait for a log line that one build words differently.
+        !matches!(
+            own.outcome,
+            StepOutcome::Applied | StepOutcome::NeverTriggered
+        ) && other.outcome == StepOutcome::Applied
+    })?;
+    Some(step)
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::scenario::behaviour_named;
+    use rebound_sim::trace::NoTrace;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::audit::setups::load;
+    use crate::verify::RunSpec;
+
+    /// Runs a failover on the model, whose defects stand in for a patch.
+    fn outcome(behaviour: &str, steps: &Value) -> RunOutcome {
+        let scenario = json!({
+            "name": "failover",
+            "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+            "network": {"paths": [{"from": "b", "to": "a", "latency": "100ms"}]},
+            "clients": [{"name": "app"}],
+            "timeline": steps,
+        });
+        let plan = load(&scenario, "failover.json").unwrap();
+        let run = RunSpec::new(plan.clone(), behaviour_named(behaviour).unwrap(), 0);
+        RunOutcome::new(&plan, Ok(run.run(&mut NoTrace).unwrap()))
+    }
+
+    fn step(command: &str) -> Value {
+        json!([{"at": "1s", "do": {"command": {"node": "a", "run": [command]}}}])
+    }
+
+    #[test]
+    fn a_run_is_not_worse_than_itself() {
+        let forced = step("FAILOVER TO b 6379 FORCE TIMEOUT 1");
+        let [one, other] = [(); 2].map(|()| outcome("9.1", &forced));
+        assert!(one.found().count() > 0);
+        assert_eq!(one.worst_symptom(&other), None);
+    }
+
+    #[test]
+    fn lost_writes_break_a_guarantee_only_in_a_planned_failover() {
+        let forced = outcome("9.1", &step("FAILOVER TO b 6379 FORCE TIMEOUT 1"));
+        let planned = outcome("9.1", &step("FAILOVER"));
+        let lost = Symptom::ServerFinding(CheckId::LostWrite);
+        assert_eq!(forced.worst_symptom(&planned), Some(lost));
+        let scenario = json!({"name": "a", "nodes": [{"name": "a"}], "timeline": step("FAILOVER")});
+        let report = forced.report.clone();
+        let unexcused = RunOutcome::new(&load(&scenario, "a.json").unwrap(), report);
+        assert!(unexcused.worst_symptom(&planned).unwrap().is_guarantee());
+    }
+
+    #[test]
+    fn a_longer_outage_and_an_error_are_symptoms() {
+        let [short, long] =
+            ["100", "1500"].map(|ms| outcome("9.1", &step(&format!("CLIENT PAUSE {ms} WRITE"))));
+        assert_eq!(long.worst_symptom(&short), Some(Symptom::WriteOutage));
+        assert_eq!(short.worst_symptom(&long), None);
+        let text = long.describe(&Symptom::WriteOutage, Some(&short));
+        assert!(text.starts_with("Writes were unavailable for 1."), "{text}");
+        let failed = RunOutcome {
+            report: Err("it did not start".to_owned()),
+            findings: BTreeMap::new(),
+        };
+        assert_eq!(failed.worst_symptom(&long), Some(Symptom::RunError));
+        assert_eq!(long.worst_symptom(&failed), None);
+    }
+}

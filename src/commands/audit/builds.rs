@@ -1,0 +1,87 @@
+//! The options of `rebound audit` that name the builds, and the source lines to watch.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use rebound_batch::audit::{AuditOptions, WatchedSourceFile};
+use rebound_batch::files;
+use rebound_host::ServerBinarySelection;
+use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
+
+use crate::arguments::stdin;
+use crate::exit::Failure;
+use crate::interrupts;
+use crate::output::print_message;
+
+/// The builds of an audit.
+#[derive(Args)]
+pub struct BuildArguments {
+    /// The valkey-server or redis-server to audit; a bare name is looked up in PATH
+    #[arg(long, value_name = "PATH")]
+    pub server: PathBuf,
+    /// The build to compare it with; without one, only broken guarantees are reported
+    #[arg(long, value_name = "PATH")]
+    baseline: Option<PathBuf>,
+    /// The patch as a unified diff, or - for standard input: report which of its lines were
+    /// reached, and prefer runs that reach them
+    #[arg(long, value_name = "FILE")]
+    diff: Option<PathBuf>,
+    /// Report the share of lines that were reached in these source files, such as replication.c
+    #[arg(long, value_name = "FILE,…", value_delimiter = ',')]
+    lines: Vec<String>,
+}
+
+impl BuildArguments {
+    /// Probes the builds, and returns the options of an audit of them.
+    pub fn options(&self) -> Result<AuditOptions, Failure> {
+        interrupts::install_handler()?;
+        let watched = self.watched_lines()?;
+        let mut server = selection(&self.server);
+        server.watched_lines.clone_from(&watched);
+        let mut options = AuditOptions::new(server.behaviour().map_err(Failure::usage)?);
+        for file in watched.iter().flat_map(|watched| watched.files()) {
+            let file = WatchedSourceFile::new(file.path.clone(), file.changed, file.lines.clone());
+            options.watched.push(file);
+        }
+        if let Some(program) = &self.baseline {
+            let baseline = selection(program).behaviour();
+            let baseline = baseline.map_err(|why| Failure::usage(format!("--baseline: {why}")))?;
+            if baseline.name == options.server.name {
+                print_message(&format!(
+                    "warning: --server and --baseline are the same build, {}; was the patch compiled?",
+                    baseline.name
+                ));
+            }
+            options.baseline = Some(baseline);
+        }
+        Ok(options)
+    }
+
+    fn watched_lines(&self) -> Result<Option<Arc<WatchedLines>>, Failure> {
+        if self.diff.is_none() && self.lines.is_empty() {
+            return Ok(None);
+        }
+        let mut selection = LineSelection::default();
+        selection.changed = self.diff.as_deref().map(read_diff).transpose()?;
+        selection.files.clone_from(&self.lines);
+        let watched = WatchedLines::load(&self.server, &selection).map_err(Failure::usage)?;
+        Ok(Some(Arc::new(watched)))
+    }
+}
+
+fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
+    let refuse = |why: String| Failure::usage(format!("--diff {}: {why}", path.display()));
+    let text = if path == Path::new(stdin::ARGUMENT) {
+        String::from_utf8_lossy(stdin::bytes().map_err(refuse)?).into_owned()
+    } else {
+        files::read_text(path)?
+    };
+    ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
+}
+
+fn selection(program: &Path) -> ServerBinarySelection {
+    let mut selection = ServerBinarySelection::new(program);
+    selection.warn = |warning| print_message(&format!("warning: {warning}"));
+    selection
+}

@@ -1,0 +1,61 @@
+//! Converts the result of an audit to CI test cases: one per regression, and one for the verdict.
+
+use rebound_batch::audit::{AuditFinding, AuditReport};
+
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
+use crate::render::report::{ReportDocument, page};
+use crate::render::text::audit as wording;
+
+pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
+    let (verdict, word) = wording::verdict(report);
+    ci_report.heading = format!("{}: {word}", wording::subject(report));
+    let others = [
+        ("unconfirmed", &report.unconfirmed),
+        ("known", &report.known),
+        ("improvement", &report.improvements),
+    ];
+    for (label, findings) in others {
+        let titles = findings
+            .iter()
+            .map(|finding| (label, wording::title(finding)));
+        ci_report.figures.extend(titles);
+    }
+    let figures = &mut ci_report.figures;
+    figures.extend(wording::caveat(report).map(|caveat| ("warning", caveat)));
+    figures.extend(wording::coverage_rows(report, false));
+    let document = ReportDocument::Audit(Box::new(report.clone()));
+    ci_report.page = Some(Box::new(move || page(&document, &[])));
+
+    // The names of cases leave the build out, so that CI can follow them from commit to commit.
+    let place = ci_report.default_location.clone();
+    let overall = CiCase {
+        seeds: Some(format!("seeds {}", report.seeds)),
+        status: verdict.into(),
+        expected: "no regression".to_owned(),
+        ..CiCase::broken(CiAssertionKind::Verdict, place, word.to_owned())
+    };
+    let regressions = report.regressions.iter();
+    let cases = regressions.map(|finding| regression_case(finding, &overall));
+    ci_report.cases.extend(cases);
+    ci_report.cases.push(overall);
+}
+
+fn regression_case(finding: &AuditFinding, overall: &CiCase) -> CiCase {
+    let mut details = vec![
+        ("seen", wording::frequency(finding)),
+        ("scenario", wording::steps(finding)),
+    ];
+    details.extend(finding.known_as.clone().map(|hazard| ("known as", hazard)));
+    details.extend((finding.evidence.log.iter()).map(|line| ("log", line.clone())));
+    details.extend(finding.replay.clone().map(|replay| ("replay", replay)));
+    CiCase {
+        subject: (finding.check).map_or(CiAssertionKind::Baseline, CiAssertionKind::Check),
+        scenario: finding.symptom.clone(),
+        place: (finding.file.as_ref()).map_or(overall.place.clone(), SourceLocation::of),
+        status: CiCaseStatus::Failed,
+        expected: String::new(),
+        found: format!("{}: {}", finding.symptom, finding.evidence.why),
+        details,
+        ..overall.clone()
+    }
+}

@@ -1,0 +1,157 @@
+//! `rebound audit`: searches a real build for regressions, without a scenario.
+
+mod builds;
+mod cases;
+mod text;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use rebound_batch::audit::{AuditOptions, AuditReport, AuditVerdict};
+use rebound_batch::{Seeds, Shard, files};
+
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{
+    JobsArgument, OverrideArguments, SeedRange, check_runnable, load_plan, parse_seed_range,
+    parse_shard, parse_wall_time,
+};
+use crate::exit::{Exit, Failure};
+use crate::library::BuiltInScenario;
+use crate::output::{Output, print_message};
+use crate::progress;
+use crate::render::ci::CiReport;
+use builds::BuildArguments;
+
+/// The length of an audit without `--seeds` and `--max-time`.
+const DEFAULT_TIME: Duration = Duration::from_secs(600);
+
+/// The folder for the scenarios of findings, unless `--keep` names another.
+pub const DEFAULT_FOLDER: &str = "rebound-audit";
+
+/// Arguments of `rebound audit`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Search only these scenario files or built-in scenarios
+    #[arg(value_name = "SCENARIO")]
+    scenarios: Vec<PathBuf>,
+    #[command(flatten)]
+    builds: BuildArguments,
+    /// Stop after this much wall time [default: 10m, or no limit with --seeds]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
+    max_time: Option<Duration>,
+    /// Search these seeds, which gives the same result every time; each is a few runs of one
+    /// setup. N means 0..N, and random:N picks N fresh seeds
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
+    seeds: Option<SeedRange>,
+    /// Stop at the first regression
+    #[arg(long, conflicts_with = "shard")]
+    fail_fast: bool,
+    /// Save the scenarios of findings in this folder [default: rebound-audit]
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
+    /// Keep a checkpoint in this file, and continue from it if it exists
+    #[arg(long, value_name = "FILE")]
+    resume: Option<PathBuf>,
+    /// Run only the Kth of N parts of the seeds; auto/N takes K from a job array of Slurm,
+    /// Kubernetes or AWS Batch
+    #[arg(long, value_name = "K/N", requires_all = ["resume", "seeds"], value_parser = parse_shard)]
+    shard: Option<Shard>,
+    /// Exit with 0 even if the build is worse
+    #[arg(long)]
+    exit_zero_on_findings: bool,
+    #[command(flatten)]
+    jobs: JobsArgument,
+    #[command(flatten)]
+    formats: CiArguments,
+}
+
+/// Runs the audit. The CI formats are written even if that fails.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let checkpoint = arguments.resume.as_deref().map(|path| ("--resume", path));
+    arguments.formats.probe_with(checkpoint)?;
+    let mut ci_report = CiReport::new("rebound audit", &arguments.builds.server);
+    let outcome = audit_and_print(arguments, &mut ci_report, out);
+    arguments.formats.finish(ci_report, outcome, out)
+}
+
+fn audit_and_print(
+    arguments: &Arguments,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let options = options(arguments)?;
+    let result = progress::audit(&options, out)?;
+    let mut report = result.report;
+    let coverage = &report.coverage;
+    if let Some(why) = &coverage.first_error
+        && coverage.errors == coverage.runs
+        && report.verdict != AuditVerdict::Worse
+    {
+        return Err(Failure::usage(format!("no run had a result: {why}")));
+    }
+    // A shard's scenarios are in its checkpoint, and `merge` saves them.
+    let default = (arguments.shard.is_none()).then_some(Path::new(DEFAULT_FOLDER));
+    let folder = arguments.keep.as_deref().or(default);
+    let exit = print(&mut report, folder, ci_report, out)?;
+    match result.error {
+        Some(error) => Err(error.into()),
+        None if exit == Exit::Flagged && arguments.exit_zero_on_findings => {
+            // A scheduler repeats a shard that was stopped only if its exit code says so.
+            let asked = options.seeds.as_ref().map_or(0, Seeds::count);
+            let is_unfinished = arguments.shard.is_some() && report.seeds.done < asked;
+            Ok(if is_unfinished {
+                Exit::Inconclusive
+            } else {
+                Exit::Clean
+            })
+        }
+        None => Ok(exit),
+    }
+}
+
+fn options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
+    let resume = arguments.resume.as_deref();
+    let seeds = arguments.seeds.as_ref();
+    let seeds = seeds.map(|seeds| seeds.resolve(arguments.shard, resume));
+    let (seeds, part_of) = seeds.transpose()?.unzip();
+    let scenarios = arguments.scenarios.iter();
+    let scenarios = scenarios.map(|path| load_plan(path, &OverrideArguments::default()));
+    let scenarios = scenarios.collect::<Result<Vec<_>, _>>()?;
+    if let Some(folder) = &arguments.keep {
+        files::prepare_folder(folder)?;
+    }
+    let mut options = arguments.builds.options()?;
+    for plan in &scenarios {
+        check_runnable(plan, options.server)?;
+    }
+    if scenarios.is_empty() {
+        let library = BuiltInScenario::all().filter_map(|scenario| scenario.load().ok());
+        options.library = library.map(Arc::new).collect();
+    }
+    options.scenarios = scenarios;
+    options.max_time = (arguments.max_time).or(seeds.is_none().then_some(DEFAULT_TIME));
+    (options.seeds, options.part_of) = (seeds, part_of.flatten());
+    options.fail_fast = arguments.fail_fast;
+    options.threads = arguments.jobs.threads();
+    options.resume.clone_from(&arguments.resume);
+    Ok(options)
+}
+
+/// Saves the scenarios of a report in `folder`, prints it, and adds its cases to `ci_report`.
+pub fn print(
+    report: &mut AuditReport,
+    folder: Option<&Path>,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    if let Some(Err(error)) = folder.map(|folder| report.save_scenarios(folder)) {
+        print_message(&format!(
+            "warning: {error}; the report has the scenarios, and --keep DIR saves them elsewhere"
+        ));
+    }
+    cases::add(ci_report, report);
+    out.report(report, |out| text::text(out, report))?;
+    Ok(crate::render::text::audit::verdict(report).0.into())
+}

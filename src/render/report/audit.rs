@@ -1,0 +1,62 @@
+//! The HTML page of `rebound audit`: the verdict, each finding with its evidence, and the coverage.
+
+use rebound_batch::audit::{AuditFinding, AuditReport};
+
+use super::assets;
+use crate::render::html::{self, Markup, command, markup};
+use crate::render::text::audit as wording;
+
+pub fn page(report: &AuditReport) -> String {
+    let (verdict, word) = wording::verdict(report);
+    let subtitle = markup!(
+        "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
+        wording::subject(report),
+        verdict.name(),
+        word,
+        report.model
+    );
+    let mut body = vec![
+        html::heading("Audit", &subtitle),
+        html::caveats(wording::caveat(report).as_slice()),
+    ];
+    for (heading, findings) in wording::sections(report) {
+        body.push(html::section(
+            heading,
+            &findings.iter().map(finding).collect(),
+        ));
+    }
+    let rows = wording::coverage_rows(report, true).into_iter();
+    let rows = rows.map(|(label, value)| (label, markup!("{}", value)));
+    body.push(html::section(
+        "Covered",
+        &html::facts(&Vec::from_iter(rows)),
+    ));
+    assets::page(&format!("Audit of {}", report.server), body, None)
+}
+
+fn finding(finding: &AuditFinding) -> Markup {
+    let evidence = &finding.evidence;
+    let mut facts = vec![
+        ("seen", markup!("{}", wording::frequency(finding))),
+        ("scenario", markup!("{}", wording::steps(finding))),
+    ];
+    if !evidence.log.is_empty() {
+        let lines = evidence
+            .log
+            .iter()
+            .map(|line| markup!("<code>{}</code>", line));
+        facts.push(("log", Markup::joined(&Vec::from_iter(lines), "<br>")));
+    }
+    facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
+    let text = evidence.text();
+    let lines = text.lines().map(|line| markup!("{}", line));
+    markup!(
+        "<h3>{}</h3>\n<p>{}</p>\n{}<details>\n<summary>The scenario, for seed {}</summary>\n\
+         <pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n",
+        wording::title(finding),
+        evidence.why,
+        html::facts(&facts),
+        evidence.run_seed,
+        Markup::joined(&Vec::from_iter(lines), "\n")
+    )
+}

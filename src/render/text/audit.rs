@@ -1,0 +1,171 @@
+//! The wording of an audit's result, which the terminal, the HTML page and the CI formats share.
+
+use itertools::Itertools;
+use rebound_batch::audit::{
+    AuditCoverage, AuditFinding, AuditReport, AuditVerdict, SourceFileCoverage,
+};
+use rebound_sim::results::Verdict;
+
+use super::format::{abridged, count, counts, grouped, share};
+
+/// The most commands, scenarios or line ranges that a row lists, unless all are wanted.
+const LISTED: usize = 12;
+
+/// Returns the result as a verdict, which selects the colour and the exit code, and as text.
+pub fn verdict(report: &AuditReport) -> (Verdict, &'static str) {
+    if report.verdict == AuditVerdict::NothingFound {
+        (Verdict::Clean, "nothing found")
+    } else if report.verdict != AuditVerdict::Worse {
+        (Verdict::Inconclusive, "inconclusive")
+    } else if report.baseline.is_some() {
+        (Verdict::Flagged, "worse")
+    } else {
+        (Verdict::Flagged, "breaks a guarantee")
+    }
+}
+
+/// Names the builds and the seeds.
+pub fn subject(report: &AuditReport) -> String {
+    let against = (report.baseline.iter()).map(|baseline| format!(" against {baseline}"));
+    let against: String = against.collect();
+    format!("{}{against}, seeds {}", report.server, report.seeds)
+}
+
+/// Returns the findings by their kind, each with its heading. Empty kinds are left out.
+pub fn sections(report: &AuditReport) -> impl Iterator<Item = (&'static str, &[AuditFinding])> {
+    let worse = if report.baseline.is_some() {
+        "Regressions"
+    } else {
+        "Broken guarantees"
+    };
+    let sections = [
+        (worse, &report.regressions[..]),
+        ("Seen too rarely to blame the build", &report.unconfirmed),
+        ("Known hazards", &report.known),
+        (
+            "Improvements: only the baseline has these",
+            &report.improvements,
+        ),
+    ];
+    sections.into_iter().filter(|(_, list)| !list.is_empty())
+}
+
+/// Names a finding's symptom, and the known hazard that it looks like.
+pub fn title(finding: &AuditFinding) -> String {
+    match &finding.known_as {
+        Some(hazard) => format!("{}, known as \"{hazard}\"", finding.symptom),
+        None => finding.symptom.clone(),
+    }
+}
+
+/// Says how often a finding occurred.
+pub fn frequency(finding: &AuditFinding) -> String {
+    let (further, all) = (finding.evidence.seeds, finding.seeds);
+    let reverse = |seeds| match seeds {
+        0 => String::new(),
+        seeds => format!(" ({} showed the reverse)", grouped(seeds)),
+    };
+    let mut text = format!(
+        "in {} of the audit{}, first in seed {}",
+        count(all.agree, "seed"),
+        reverse(all.disagree),
+        finding.evidence.first_seed
+    );
+    if further.tried > 0 {
+        text += &format!(
+            "; again in {} of {} of that scenario{}",
+            grouped(further.agree),
+            count(further.tried, "further seed"),
+            reverse(further.disagree)
+        );
+    }
+    text
+}
+
+/// Describes the steps of a finding's scenario.
+pub fn steps(finding: &AuditFinding) -> String {
+    match &finding.evidence.steps()[..] {
+        [] => "no step and no fault".to_owned(),
+        steps => steps.join("; "),
+    }
+}
+
+/// Returns the labelled rows that say what the audit covered. With `all`, no list is abridged.
+pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, String)> {
+    let coverage = &report.coverage;
+    let list = |items: &[String]| {
+        let shown = if all { items.len() } else { LISTED };
+        abridged(&items[..shown.min(items.len())], items.len() as u64)
+    };
+    let mut rows = vec![("runs", runs(report))];
+    if !report.expected.is_empty() {
+        let checks = counts(&report.expected);
+        let text = format!("runs with findings that the injected faults can cause: {checks}");
+        rows.push(("expected", text));
+    }
+    if let Some(why) = &coverage.first_error {
+        let runs = count(coverage.errors, "run");
+        rows.push(("no result", format!("{runs}, the first because {why}")));
+    }
+    if !coverage.skipped_scenarios.is_empty() {
+        let names = list(&coverage.skipped_scenarios);
+        rows.push(("skipped", format!("a build cannot run {names}")));
+    }
+    rows.push(("commands", commands(coverage, list)));
+    let changed = coverage.changed_lines.iter();
+    rows.extend(changed.map(|file| ("patch", changed_lines(file, list))));
+    let files = coverage.files.iter().map(|file| {
+        let (reached, lines) = (share(file.reached, file.lines), grouped(file.lines));
+        ("lines", format!("{}: {reached} of {lines}", file.path))
+    });
+    rows.extend(files);
+    rows
+}
+
+fn runs(report: &AuditReport) -> String {
+    let coverage = &report.coverage;
+    let builds = report.baseline.as_ref().map_or("", |_| " on each build");
+    let mut text = format!("{}{builds}", grouped(coverage.runs));
+    if !coverage.deployments.is_empty() {
+        text += &format!(" ({})", counts(&coverage.deployments));
+    }
+    format!("{text}, {} finished", count(report.seeds.done, "seed"))
+}
+
+fn commands(coverage: &AuditCoverage, list: impl Fn(&[String]) -> String) -> String {
+    let (total, unsent) = (coverage.write_commands, &coverage.unsent_commands);
+    if total == 0 {
+        return "only those of the scenarios' clients".to_owned();
+    }
+    let sent = grouped(total.saturating_sub(unsent.len() as u64));
+    let text = format!("{sent} of {} sent", count(total, "write command"));
+    if unsent.is_empty() {
+        text
+    } else {
+        format!("{text}; not {}", list(unsent))
+    }
+}
+
+fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> String) -> String {
+    if file.lines == 0 {
+        return format!("{}: no changed line has code in this binary", file.path);
+    }
+    let (reached, lines) = (grouped(file.reached), count(file.lines, "changed line"));
+    let text = format!("{}: {reached} of {lines} reached", file.path);
+    let ranges = file.not_reached.iter();
+    match &Vec::from_iter(ranges.map(|ends| ends.iter().dedup().join("-")))[..] {
+        [] => text,
+        ranges => format!("{text}; not {}", list(ranges)),
+    }
+}
+
+/// Returns a warning if the audit says little about the patch.
+pub fn caveat(report: &AuditReport) -> Option<String> {
+    let files = report.coverage.changed_lines.iter();
+    let (reached, lines) = files.fold((0, 0), |(reached, lines), file| {
+        (reached + file.reached, lines + file.lines)
+    });
+    (reached == 0 && lines > 0 && report.regressions.is_empty()).then(|| {
+        "No run reached a line of the patch, so this audit says little about it.".to_owned()
+    })
+}
