@@ -311,11 +311,18 @@ fn quiet_prints_the_verdicts_alone() {
 fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
     let lab = Lab::new();
     let (plain, fixed) = ("9.1", "9.1+idempotent-promotion");
-    for behaviours in [format!("{fixed},{plain}"), format!("{plain},{fixed}")] {
+    for (behaviours, is_worse) in [
+        (format!("{fixed},{plain}"), true),
+        (format!("{plain},{fixed}"), false),
+    ] {
         let arguments = ["compare", "psync-reply-lost", "--seeds", "0..3"];
         let ran = lab.run(&[&arguments[..], &["--behaviours", &behaviours]].concat());
         let text = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("two-primaries in 3 runs"), "{text}");
+        assert_eq!(
+            text.contains(": two-primaries in 3 runs"),
+            is_worse,
+            "{text}"
+        );
         assert!(!text.contains("none measured"), "{text}");
     }
 }
