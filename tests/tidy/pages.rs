@@ -139,3 +139,15 @@ fn a_check_without_a_page_and_a_page_without_a_check_are_seen() {
     let expected = ["stale-read", "lost-write", "lost-write"];
     assert_eq!(files, expected.map(|page| format!("docs/checks/{page}.md")));
 }
+
+#[test]
+fn each_hazard_that_an_audit_names_is_on_the_findings_page() {
+    let source = crate::repository::read("sim/batch/src/audit/hazards.rs");
+    let page = crate::repository::read("docs/explanation/findings.md");
+    let titles = source.split(" title: \"").skip(1);
+    let titles: Vec<&str> = titles.filter_map(|rest| rest.split('"').next()).collect();
+    assert!(!titles.is_empty());
+    for title in titles {
+        assert!(page.contains(&format!("\n### {title}\n")), "{title}");
+    }
+}

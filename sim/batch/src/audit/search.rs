@@ -89,7 +89,13 @@ impl AuditContext<'_> {
                 let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
                 let lowest = known.entry(key(evidence.confirmed)).or_insert(seed);
                 *lowest = seed.min(*lowest);
+                let is_regression = evidence.confirmed
+                    && *direction == AuditDirection::Worse
+                    && symptom.hazard().is_none();
                 tally.add_evidence(*direction, symptom, evidence);
+                if is_regression && self.options.fail_fast {
+                    break;
+                }
             }
         }
         let stopped = stop.is_set();

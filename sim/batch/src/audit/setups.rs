@@ -63,7 +63,16 @@ impl AuditSetups {
             release = release.min(release_of(baseline)?);
         }
         let lighten = |plan: &Arc<Plan>| load(&setup::lightened(plan)?, &plan.path).ok();
-        let mut library: Vec<Arc<Plan>> = options.library.iter().filter_map(lighten).collect();
+        let behaviours = [options.server].into_iter().chain(options.baseline);
+        let binaries = behaviours.filter_map(Behaviour::binaries);
+        let builds: Vec<ServerBuild> = binaries.flat_map(|it| it.builds()).collect();
+        // A scenario names the releases that lack a feature it needs, or that it hangs.
+        let suits_builds = |plan: &&Arc<Plan>| {
+            let mut skips = plan.real.expectations.iter().filter(|entry| entry.skip);
+            !skips.any(|entry| builds.iter().any(|build| entry.applies_to(build)))
+        };
+        let library = options.library.iter().filter(suits_builds);
+        let mut library: Vec<Arc<Plan>> = library.filter_map(lighten).collect();
         // Similar scenarios have similar names, and a short audit should meet all kinds.
         library.sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
         Ok(AuditSetups {

@@ -234,7 +234,9 @@ impl RunOutcome {
             (_, Err(_)) => return false,
         };
         // A run that a budget has stopped lacks its later findings and its final checks.
-        if theirs.stopped.is_some() || (ours.stopped.is_some() && symptom.check().is_none()) {
+        let needs_whole_run =
+            !symptom.is_guarantee() && symptom.check() != Some(CheckId::BudgetExceeded);
+        if theirs.stopped.is_some() || (ours.stopped.is_some() && needs_whole_run) {
             return false;
         }
         let (own, other_amount) = (amount(symptom, ours), amount(symptom, theirs));
