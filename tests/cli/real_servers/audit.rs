@@ -15,7 +15,7 @@ const BROKEN_LINK: &str = r#"{
   "name": "broken-link",
   "config": {"repl-diskless-sync-delay": "0s", "value-size": 4096},
   "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-  "clients": [{"name": "app", "workload": {"mix": {"set": 1}, "pace": {"closed": {"think": "80ms"}}}}],
+  "clients": [{"name": "app", "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "80ms"}}}}],
   "timeline": [
     {"at": "100ms", "do": {"refuse": {"node": "a", "lasts": "1s"}}},
     {"at": "200ms", "do": {"reset": {"from": "b", "to": "a"}}},
