@@ -34,7 +34,8 @@ const GUIDES: [FaultSearchStrategy; 3] = [
     FaultSearchStrategy::Moments,
     FaultSearchStrategy::Coverage,
 ];
-const STARTS: usize = 20;
+/// The searches for each target and strategy. A change of the model requires them all again.
+const STARTS: usize = 7;
 /// The number of seeds of a search that `--check` repeats.
 const CHECKED: u64 = 20;
 
