@@ -72,7 +72,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     let mut shell = std::process::Command::new("sh");
     shell.args(["-c", &replay.replacen("rebound", program, 1)]);
     let story = shell.current_dir(workspace.path()).output().unwrap().stdout;
-    assert!(String::from_utf8_lossy(&story).contains("Full resync from primary"));
+    assert!(String::from_utf8_lossy(&story).contains("for lack of backlog"));
 
     let read = |name| std::fs::read_to_string(workspace.path().join(name)).unwrap();
     let junit = junit_parser::from_reader(read("a.xml").as_bytes()).unwrap();
