@@ -1,12 +1,11 @@
 //! The terminal output of `rebound audit`.
 
 use rebound_batch::audit::{AuditFinding, AuditReport};
-use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::text::audit as wording;
-use crate::render::text::format::{row, wrap, wrapped_row};
+use crate::render::text::format::{in_verdict_colour, row, wrap, wrapped_row};
 
 /// The regressions that are printed in full without `--verbose`. One defect often has several
 /// symptoms, and the most serious ones come first.
@@ -14,12 +13,8 @@ const IN_FULL: usize = 3;
 
 pub fn text(out: &Output, report: &AuditReport) -> String {
     let (verdict, word) = wording::verdict(report);
-    let style = match verdict {
-        Verdict::Clean => Style::Good,
-        Verdict::Flagged => Style::Bad,
-        Verdict::Inconclusive => Style::Warning,
-    };
-    let mut text = format!("{}: {}\n", wording::subject(report), out.paint(style, word));
+    let word = in_verdict_colour(out, verdict, word);
+    let mut text = format!("{}: {word}\n", wording::subject(report));
     text.extend(wording::caveat(report).map(|caveat| wrap(&caveat, "")));
     if out.quiet() {
         let replays = report

@@ -164,7 +164,7 @@ impl CiRule {
             CiRule::Worse => {
                 "On several seeds of one scenario, it had a longer outage, more full resyncs, more \
                  lost writes, or a step or run that failed. Run the replay command with each build \
-                 to see where they part."
+                 to see where they diverge."
             }
         };
         format!("{} {advice}", self.summary())

@@ -40,7 +40,7 @@ pub fn sections(report: &AuditReport) -> impl Iterator<Item = (&'static str, &[A
     };
     let sections = [
         (worse, &report.regressions[..]),
-        ("Seen too rarely to blame the build", &report.unconfirmed),
+        ("Unconfirmed: too few seeds show these", &report.unconfirmed),
         ("Known hazards", &report.known),
         (
             "Improvements: only the baseline has these",

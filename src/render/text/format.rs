@@ -77,12 +77,17 @@ pub fn short_span(nanos: u64) -> String {
 
 /// Returns the verdict's name in its colour.
 pub fn verdict(out: &Output, verdict: Verdict) -> String {
+    in_verdict_colour(out, verdict, verdict.name())
+}
+
+/// Returns `text` in the colour of `verdict`.
+pub fn in_verdict_colour(out: &Output, verdict: Verdict, text: &str) -> String {
     let style = match verdict {
         Verdict::Clean => Style::Good,
         Verdict::Flagged => Style::Bad,
         Verdict::Inconclusive => Style::Warning,
     };
-    out.paint(style, verdict.name())
+    out.paint(style, text)
 }
 
 /// The column at which the values of a summary start.

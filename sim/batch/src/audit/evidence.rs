@@ -50,7 +50,7 @@ impl SeedComparison {
     /// One seed that disagrees outweighs this many that agree.
     const PENALTY: u64 = 3;
 
-    /// Returns whether the difference is no accident.
+    /// Returns whether the difference is statistically significant.
     ///
     /// This is a sequential sign test. If either build is equally likely to be the worse one, the
     /// score ever reaches 6 with a probability of 2.6%, and 10 with one of 0.23%. A broken guarantee
@@ -117,7 +117,7 @@ pub(super) struct Suspect {
     pub(super) seed: u64,
 }
 
-/// The work that a suspect is worth.
+/// The options for the examination of one suspect.
 #[derive(Copy, Clone)]
 pub(super) struct ExaminationScope {
     /// The seed of the audit that found the suspect.
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn the_excerpt_starts_where_the_logs_part() {
+    fn the_excerpt_starts_where_the_logs_diverge() {
         let log = |texts: &str| {
             let lines = (0..).zip(texts.split('|'));
             LogCollector(Vec::from_iter(

@@ -168,7 +168,7 @@ struct AuditCollector<'a, O> {
 }
 
 impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
-    /// Returns whether further seeds are useless.
+    /// Returns whether the audit should end early: by `fail_fast`, or because every run fails.
     fn has_answer(&self) -> bool {
         (self.options.fail_fast && !self.progress.regressions.is_empty())
             || self.checkpointer.state.tally.cannot_run()

@@ -99,7 +99,7 @@ pub struct AuditFinding {
     pub symptom: String,
     /// The check, if the symptom is a finding.
     pub check: Option<CheckId>,
-    /// `true` if no fault and no command excuses the symptom.
+    /// `true` if a correct server never has the symptom, whatever the faults and commands.
     pub breaks_guarantee: bool,
     /// The heading of the hazard on the findings page that it looks like.
     pub known_as: Option<String>,
@@ -126,7 +126,7 @@ pub struct AuditCoverage {
     pub errors: u64,
     /// The reason why the first of those has none.
     pub first_error: Option<String>,
-    /// The library scenarios that some build cannot run, usually for want of a setting.
+    /// The library scenarios that some build cannot run, usually because it lacks a setting.
     pub skipped_scenarios: Vec<String>,
     /// The number of write commands that the server has. Zero if no workload ran.
     pub write_commands: u64,

@@ -63,7 +63,7 @@ impl AuditContext<'_> {
         let mut search = SetupSearch::new(self.options, self.setups.of_seed(seed)?, seed);
         search.run(stop)?;
         let mut tally = search.tally;
-        // A build that breaks a guarantee often gains something by it, which is not worth the runs.
+        // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
         let is_broken =
             differences.any(|(way, it)| *way == AuditDirection::Worse && it.is_guarantee());

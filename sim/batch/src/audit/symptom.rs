@@ -19,7 +19,7 @@ const LOST_WRITES_MARGIN: u64 = 4;
 /// Something that is worse in one run than in another. The most serious symptoms sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Symptom {
-    /// A finding that no fault and no command excuses.
+    /// A finding that a correct server never has, whatever the faults and commands.
     BrokenGuarantee {
         /// Sorts the checks that explain a run's other findings first.
         is_consequence: bool,
@@ -37,7 +37,7 @@ pub(super) enum Symptom {
     FullResyncs,
     WriteOutage,
     ReadOutage,
-    /// A finding that faults can cause, about what clients meet. An error has its code.
+    /// A finding that faults can cause, about the clients. `error-surfaced` has the error's code.
     ClientFinding(CheckId, Option<String>),
 }
 
@@ -174,7 +174,7 @@ fn has_only_planned_failovers(plan: &Plan) -> bool {
 
 /// The result of a run on one build.
 pub(super) struct RunOutcome {
-    /// The report, or the reason why there is none.
+    /// The report, or the error that ended the run.
     report: Result<RunReport, String>,
     /// The index of the first finding with each symptom.
     findings: BTreeMap<Symptom, usize>,

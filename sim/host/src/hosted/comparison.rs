@@ -185,7 +185,7 @@ impl RealServerDeployment {
         true
     }
 
-    /// Takes in a reply to one of the commands that read a node's data.
+    /// Handles a reply to one of the commands that read a node's data.
     pub(super) fn receive_snapshot(
         &mut self,
         node: NodeId,

@@ -72,7 +72,7 @@ impl NodeStateTracker {
         self.status.is_some() && self.belief().role == Role::Primary
     }
 
-    /// Takes in a fact from the log, and returns its event if it is one by itself.
+    /// Handles a fact from the log, and returns its event if it is one by itself.
     pub(super) fn read(&mut self, plan: &Plan, fact: ParsedServerLogEvent) -> Option<ServerEvent> {
         match fact {
             ParsedServerLogEvent::Cluster(event) => {
@@ -111,7 +111,7 @@ impl NodeStateTracker {
         None
     }
 
-    /// Takes in a new status of node `me`, and returns the events that lead to it from the last.
+    /// Handles a new status of node `me`, and returns the events that lead to it from the last.
     pub(super) fn update(
         &mut self,
         plan: &Plan,

@@ -133,7 +133,7 @@ pub(super) struct WaitCommandContext {
 }
 
 impl WaitCommandContext {
-    /// Takes in a reply. Returns the count of each `WAIT` in it, with the write that it covers.
+    /// Handles a reply. Returns the count of each `WAIT` in it, with the write that it covers.
     fn reply(
         &mut self,
         now: Time,
@@ -191,7 +191,7 @@ pub(super) struct PendingWaitReplyCheck {
 }
 
 impl PendingWaitReplyCheck {
-    /// Takes in a node's reply to `GET` or `INFO`. An error proves nothing about a replica.
+    /// Handles a node's reply to `GET` or `INFO`. An error proves nothing about a replica.
     pub(super) fn answer(&mut self, node: NodeId, reply: &Resp) {
         let has_value = if let Some((_, wanted)) = self.reply.by_offset {
             let text = reply.text().unwrap_or_default();

@@ -52,7 +52,7 @@ pub(super) enum StatusQueryKind {
     Offset,
     /// A part of the status. The last part completes it.
     Status { last: bool },
-    /// The question whether a node has the write that the `WAIT` with this index covers.
+    /// The query that tests whether a node has the write that the `WAIT` with this index covers.
     WaitProbe(usize),
     /// `GET` of a key to which the node had acknowledged this write before it restarted.
     PromisedWrite(u32, WriteId),

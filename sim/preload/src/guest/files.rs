@@ -1,6 +1,6 @@
 //! System calls on real files, which are confined to the server's private directory.
 //!
-//! The simulator hears of each change, so that it knows what a power loss would destroy.
+//! Each change is reported to the simulator, so that it knows what a power loss would destroy.
 
 use core::ffi::CStr;
 use core::sync::atomic::Ordering::Relaxed;

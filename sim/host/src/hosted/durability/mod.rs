@@ -128,7 +128,8 @@ impl RealServerDeployment {
         }
     }
 
-    /// Takes in the role of the node at `index`, which is not loading. After a restart, asks it for the promised writes.
+    /// Handles the role of the node at `index`, which is not loading. After a restart, asks it for
+    /// the promised writes.
     pub(super) fn probe_promised_writes(&mut self, index: usize, role: Role) {
         let server = &mut self.servers[index];
         let Some(process) = server.process.as_mut() else {

@@ -96,7 +96,7 @@ impl DurabilityMonitor {
         }
     }
 
-    /// Takes in the next output of the process. Returns the claims of `WAITAOF` in it, which only
+    /// Handles the next output of the process. Returns the claims of `WAITAOF` in it, which only
     /// the disks of all nodes can confirm.
     pub(super) fn observe(&mut self, now: Time, output: &KernelOutput) -> Vec<DurabilityClaim> {
         if let KernelOutput::Disk(event) = output {

@@ -94,7 +94,7 @@ impl ReplyPairing {
         self.is_lost = true;
     }
 
-    /// Takes in bytes that have reached the server.
+    /// Handles bytes that have reached the server.
     pub(super) fn receive(&mut self, bytes: &[u8], arrival: RequestArrival) {
         if self.is_lost {
             return;
@@ -108,7 +108,7 @@ impl ReplyPairing {
         }
     }
 
-    /// Takes in bytes that the server has sent, and returns the claims that they complete.
+    /// Handles bytes that the server has sent, and returns the claims that they complete.
     pub(super) fn send(&mut self, bytes: &[u8]) -> Vec<DurabilityClaim> {
         let mut claims = Vec::new();
         if !self.is_lost {

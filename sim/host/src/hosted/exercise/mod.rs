@@ -156,7 +156,7 @@ impl ExerciseState {
     }
 }
 
-/// The surroundings of one period's batches.
+/// The node that receives one period's batches, with the state needed to build them.
 struct BatchTarget<'a> {
     process: &'a mut RunningServerHandles,
     is_cluster: bool,

@@ -6,7 +6,7 @@ use rebound_sim::results::Cause;
 /// The tolerance of every rule about time. It covers cached clocks and the period of the crons.
 pub(super) const TOLERANCE: Duration = Duration::millis(300);
 
-/// The circumstances of the event that a rule judges.
+/// The server's state at the event that a rule judges.
 #[derive(Debug, Default)]
 pub(super) struct RuleContext {
     /// The time since the start of the warm-up.
@@ -27,6 +27,12 @@ pub(super) struct RuleContext {
 }
 
 impl RuleContext {
+    /// Returns the causes of the violations that have not been reported yet.
+    #[cfg(test)]
+    pub(super) fn causes(&self) -> Vec<Cause> {
+        self.violations.iter().map(|(cause, _)| *cause).collect()
+    }
+
     pub(super) fn report(&mut self, cause: Cause, text: String) {
         self.violations.push((cause, text));
     }

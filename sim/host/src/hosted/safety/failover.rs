@@ -43,7 +43,7 @@ pub(super) struct FailoverCommandRules {
 }
 
 impl FailoverCommandRules {
-    /// Takes in bytes that have arrived from the server `peer`.
+    /// Handles bytes that have arrived from the server `peer`.
     pub(super) fn arrived(&mut self, peer: usize, bytes: &[u8]) {
         if let Some(offset) = acknowledged_offset(bytes) {
             let highest = self.acknowledged.entry(peer).or_default();
@@ -82,7 +82,7 @@ impl FailoverCommandRules {
         }
     }
 
-    /// Takes in bytes that the node has written to the server `peer`, which is called `name`.
+    /// Handles bytes that the node has written to the server `peer`, which is called `name`.
     pub(super) fn wrote(
         &mut self,
         peer: usize,

@@ -25,13 +25,13 @@ pub(super) struct RoleChangeLogCoverage {
     primary: Option<SocketAddrV4>,
 }
 
-/// Uses up one line. Returns `false` if there is none.
+/// Decrements a count of log lines. Returns `false` if the count was already zero.
 fn consume(lines: &mut u32) -> bool {
     lines.checked_sub(1).map(|left| *lines = left).is_some()
 }
 
 impl RoleChangeLogCoverage {
-    /// Takes in a log line, and the event that it stands for on a node.
+    /// Handles a log line, and the event that it stands for on a node.
     pub(super) fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>) {
         const PROMOTIONS: [&str; 4] = [
             " MODE enabled",
@@ -57,7 +57,7 @@ impl RoleChangeLogCoverage {
         ));
     }
 
-    /// Takes in a status of the node `me`. Returns the change in it that no line explains.
+    /// Handles a status of the node `me`. Returns the change in it that no line explains.
     pub(super) fn status(&mut self, me: NodeId, status: &NodeStatus) -> Option<&'static str> {
         let (role, fails_over) = (
             status.belief.role,
@@ -78,7 +78,7 @@ impl RoleChangeLogCoverage {
         }
     }
 
-    /// Takes in the primary in a Sentinel's file. Returns the change that no line explains.
+    /// Handles the primary in a Sentinel's file. Returns the change that no line explains.
     pub(super) fn saved_primary(&mut self, primary: SocketAddrV4) -> Option<&'static str> {
         let has_changed = self
             .primary

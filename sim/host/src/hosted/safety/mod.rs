@@ -113,7 +113,7 @@ impl SafetyRuleMonitor {
         }
     }
 
-    /// Takes in a command that the operator sends to the server at `index`.
+    /// Handles a command that the operator sends to the server at `index`.
     pub(super) fn note_command(&mut self, index: usize, words: &[impl AsRef<str>]) {
         let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
         let upper = |at: usize| {
@@ -299,7 +299,7 @@ impl RealServerDeployment {
         self.links.get(&socket)?.peer.map(owner)
     }
 
-    /// Takes in bytes that have arrived at a server's socket.
+    /// Handles bytes that have arrived at a server's socket.
     pub(super) fn watch_arrival(&mut self, socket: FileId, bytes: &[u8]) {
         let Some(peer) = self.peer_of(socket) else {
             return;
@@ -348,7 +348,7 @@ impl RealServerDeployment {
         }
     }
 
-    /// Takes in one thing that a server has done.
+    /// Handles one output of a server's kernel.
     pub(super) fn watch_output(&mut self, index: usize, output: &KernelOutput) {
         let (server, watched) = (&self.servers[index], &mut self.safety.servers[index]);
         if let KernelOutput::Read { socket, count } = output {
@@ -404,7 +404,7 @@ impl RealServerDeployment {
         }
     }
 
-    /// Takes in a status of a node.
+    /// Handles a status of a node.
     pub(super) fn watch_status(&mut self, node: NodeId, status: &NodeStatus) {
         let watched = &mut self.safety.servers[usize::from(node.0)];
         let context = &mut watched.context;

@@ -1,4 +1,4 @@
-//! The changes to a machine's files that have not reached the disk, and their fate in a power loss.
+//! The changes to a machine's files that have not reached the disk, and the effect of a power loss.
 //!
 //! The real files always show what a running server would read. Each change is listed here with
 //! the means to undo it, until something makes it durable. The rules are those of ext4 with its
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 
-/// The age at which Linux writes a change back unasked (`vm.dirty_expire_centisecs`).
+/// The age at which Linux writes a change back without `fsync` (`vm.dirty_expire_centisecs`).
 const WRITEBACK: Duration = Duration::secs(30);
 
 /// A file, whatever its name. A number is never reused within a run.
@@ -34,7 +34,7 @@ pub(super) struct RemovedFile {
     pub(super) contents: Vec<u8>,
 }
 
-/// A change, with what it takes to undo it.
+/// A change, with the data needed to undo it.
 #[derive(Debug)]
 pub(super) enum DiskChangeKind {
     Append {

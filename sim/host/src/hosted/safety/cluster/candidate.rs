@@ -57,7 +57,7 @@ impl CandidateState {
         });
     }
 
-    /// Takes in a log line. Real clients and a primary that shuts down also request failovers.
+    /// Handles a log line. Real clients and a primary that shuts down also request failovers.
     pub(super) fn logged(&mut self, text: &str, event: Option<ClusterEvent>) {
         if text.starts_with("Taking over the ") {
             self.request(RequestedFailoverKind::Takeover);

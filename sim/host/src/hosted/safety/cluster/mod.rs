@@ -121,7 +121,7 @@ impl ClusterNodeRules {
         Some(rules)
     }
 
-    /// Takes in bytes that the node has read from a bus connection.
+    /// Handles bytes that the node has read from a bus connection.
     pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.input.push(bytes);
@@ -164,7 +164,7 @@ impl ClusterNodeRules {
         }
     }
 
-    /// Takes in bytes that the node has written to a bus connection.
+    /// Handles bytes that the node has written to a bus connection.
     pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.output.push(bytes);
@@ -195,7 +195,7 @@ impl ClusterNodeRules {
         self.connections.remove(&socket);
     }
 
-    /// Takes in the file after the node has replaced it.
+    /// Handles the file after the node has replaced it.
     pub(super) fn saved(&mut self, file: &str) {
         if let Some(saved) = SavedClusterView::parse(file) {
             self.saved = Arc::new(saved);
@@ -203,7 +203,7 @@ impl ClusterNodeRules {
         }
     }
 
-    /// Takes in a log line, and the event that it stands for.
+    /// Handles a log line, and the event that it stands for.
     pub(super) fn logged(
         &mut self,
         text: &str,
@@ -221,7 +221,7 @@ impl ClusterNodeRules {
         }
     }
 
-    /// Takes in a `CLUSTER FAILOVER` that the operator sends to the node.
+    /// Handles a `CLUSTER FAILOVER` that the operator sends to the node.
     pub(super) fn request_failover(&mut self, words: &[&str]) {
         self.candidate.request_failover(words);
     }

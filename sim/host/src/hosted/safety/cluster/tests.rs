@@ -163,11 +163,7 @@ impl TestClusterNode {
     }
 
     fn causes(self) -> Vec<Cause> {
-        self.context
-            .violations
-            .iter()
-            .map(|(cause, _)| *cause)
-            .collect()
+        self.context.causes()
     }
 }
 

@@ -154,7 +154,7 @@ impl SentinelRules {
         }
     }
 
-    /// Takes in the words of a log line.
+    /// Handles the words of a log line.
     pub(super) fn judge_election_event(&mut self, words: &[&str], context: &mut RuleContext) {
         let election = &mut self.election;
         match *words {

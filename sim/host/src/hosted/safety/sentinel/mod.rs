@@ -97,7 +97,7 @@ impl SentinelRules {
         (link.dialed, messages.unwrap_or_default())
     }
 
-    /// Takes in bytes that the Sentinel has read from another server.
+    /// Handles bytes that the Sentinel has read from another server.
     pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let (dialed, messages) = self.decode(socket, bytes, false);
         for message in messages {
@@ -120,7 +120,7 @@ impl SentinelRules {
         }
     }
 
-    /// Takes in bytes that the Sentinel has written to another server.
+    /// Handles bytes that the Sentinel has written to another server.
     pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let (dialed, messages) = self.decode(socket, bytes, true);
         for message in messages {
@@ -137,7 +137,7 @@ impl SentinelRules {
         }
     }
 
-    /// Takes in the file after the Sentinel has replaced it.
+    /// Handles the file after the Sentinel has replaced it.
     pub(super) fn saved(&mut self, file: &str) {
         match SavedSentinelState::parse(file) {
             Some(saved) => self.saved = saved,
@@ -145,7 +145,7 @@ impl SentinelRules {
         }
     }
 
-    /// Takes in a `SENTINEL FAILOVER` that the operator sends.
+    /// Handles a `SENTINEL FAILOVER` that the operator sends.
     pub(super) fn request_failover(&mut self, coordinated: bool) {
         self.election.request_failover(coordinated);
     }
@@ -155,7 +155,7 @@ impl SentinelRules {
         self.election.resume(since, context);
     }
 
-    /// Takes in a log line.
+    /// Handles a log line.
     pub(super) fn logged(&mut self, text: &str, context: &mut RuleContext) {
         let words: Vec<&str> = text.split(' ').collect();
         self.judge_election_event(&words, context);

@@ -55,7 +55,7 @@ impl ReportedInstanceInfo {
     }
 }
 
-/// What a Sentinel has been told about the nodes since its last switch.
+/// The nodes' states as a Sentinel has read them since its last `+switch-master`.
 #[derive(Debug, Default)]
 pub(super) struct MonitoredInstanceState {
     infos: BTreeMap<SocketAddrV4, ReportedInstanceInfo>,

@@ -137,11 +137,7 @@ impl TestSentinel {
     }
 
     fn causes(self) -> Vec<Cause> {
-        self.context
-            .violations
-            .iter()
-            .map(|(cause, _)| *cause)
-            .collect()
+        self.context.causes()
     }
 }
 
