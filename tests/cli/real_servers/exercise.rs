@@ -187,3 +187,37 @@ fn wait_must_not_count_a_replica_that_is_behind() {
     let server = server_without("replicationCountAcksByOffset", &workspace);
     assert_finds(&run(&scenario, &server), "overstated-wait", "up to offset");
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_append_only_file_must_hold_the_data() {
+    for (target, is_flagged) in [("REPL_ALL", false), ("REPL_REPLICA", true)] {
+        let script = format!("redis.set_repl(redis.{target}) return redis.call('SET', 'k', 'v')");
+        let write = send("100ms", "a", json!([["EVAL", script, "0"]]));
+        let mut scenario = pair(&[exercise(&[]), write]);
+        scenario["config"]["appendonly"] = json!(true);
+        let report = run(&scenario, &server("9.1.0"));
+        if is_flagged {
+            assert_finds(&report, "broken-durability", r#"key "k" was "v" in memory"#);
+        } else {
+            assert_eq!(report["verdict"], "clean", "{}", report["findings"]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_isolated_primary_must_refuse_writes() {
+    let workspace = Workspace::new();
+    let cut = json!({"from": "a", "to": "b", "both_ways": true, "lasts": "5s"});
+    let mut scenario = pair(&[json!({"at": "500ms", "do": {"cut": cut}})]);
+    scenario["config"]["min-replicas-to-write"] = json!(1);
+    scenario["config"]["min-replicas-max-lag"] = json!("1s");
+    let workload = json!({"pace": {"closed": {"workers": 1, "think": "50ms"}}});
+    scenario["clients"] = json!([{"name": "app", "workload": workload}]);
+    scenario["phases"] = json!({"faults_until": "6s", "load_until": "7s"});
+    assert!(!findings(&run(&scenario, &server("9.1.0"))).contains(&"unsafe-election"));
+    let server = server_without("checkGoodReplicasStatus", &workspace);
+    let report = run(&scenario, &server);
+    assert_finds(&report, "unsafe-election", "min-replicas-to-write is 1");
+}

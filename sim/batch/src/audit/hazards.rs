@@ -12,7 +12,7 @@ pub(super) struct KnownHazard {
     raises: &'static [&'static str],
     /// A text in the explanation of those findings.
     says: &'static str,
-    /// Texts that a timeline needs in order to show it, each as often as it is listed.
+    /// Texts that a scenario's steps or settings need in order to show it, each as often as it is listed.
     needs: &'static [&'static str],
 }
 
@@ -20,6 +20,24 @@ const MANUAL_FAILOVER: &str = "\"CLUSTER FAILOVER\"";
 
 /// The first entry that fits a finding names it.
 const KNOWN_HAZARDS: &[KnownHazard] = &[
+    KnownHazard {
+        title: "A dual-channel resync leaves writes out of the AOF",
+        raises: &["different-after-reload"],
+        says: "",
+        needs: &["dual-channel-replication-enabled"],
+    },
+    KnownHazard {
+        title: "A primary sends its vote before it saves it",
+        raises: &["vote-overtakes-save"],
+        says: "",
+        needs: &[],
+    },
+    KnownHazard {
+        title: "A replayed `CLUSTER SETSLOT` fails on the former primary",
+        raises: &["replicated-command-failed"],
+        says: "Target node is not a master",
+        needs: &["CLUSTER SETSLOT"],
+    },
     KnownHazard {
         title: "One Sentinel can replace a healthy primary",
         raises: &["stale-reports"],
@@ -83,14 +101,15 @@ impl KnownHazard {
         KNOWN_HAZARDS.iter().find(|hazard| {
             hazard.raises.iter().any(is_raised)
                 && finding.why.contains(hazard.says)
-                && hazard.is_possible_in(&plan.written["timeline"].to_string())
+                && hazard.is_possible_in(plan)
         })
     }
 
-    fn is_possible_in(&self, timeline: &str) -> bool {
+    fn is_possible_in(&self, plan: &Plan) -> bool {
+        let written = format!("{}{}", plan.written["timeline"], plan.written["config"]);
         self.needs.iter().all(|text| {
             let needed = self.needs.iter().filter(|other| *other == text).count();
-            timeline.matches(text).count() >= needed
+            written.matches(text).count() >= needed
         })
     }
 }

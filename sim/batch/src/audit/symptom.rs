@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_sim::results::{CheckId, Finding, RunReport, StepOutcome, StepReport};
 use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::valkey::{ClusterFailover, Command};
@@ -29,6 +29,8 @@ pub(super) enum Symptom {
     },
     /// The run has no result, for example because a replica never synchronized.
     RunError,
+    /// A `ServerFinding` about a state that lasts until the end of the run.
+    NoRecovery(CheckId),
     /// A finding that faults can cause, about the safety or the liveness of the servers.
     ServerFinding(CheckId),
     LostWrites,
@@ -42,9 +44,10 @@ pub(super) enum Symptom {
 }
 
 impl Symptom {
-    /// Returns the symptoms of a finding in a run of `plan`.
-    fn of(finding: &Finding, plan: &Plan) -> Vec<Symptom> {
+    /// Returns the symptoms of a finding in a run of `plan` that has ended at `end`.
+    fn of(finding: &Finding, plan: &Plan, end: Time) -> Vec<Symptom> {
         let check = finding.check;
+        let period = finding.data.as_ref().and_then(|data| data.period);
         let guarantee = |is_consequence| Symptom::BrokenGuarantee {
             is_consequence,
             hazard: KnownHazard::of(finding, plan),
@@ -63,6 +66,12 @@ impl Symptom {
             CheckId::DivergedReplica | CheckId::OverstatedWait => vec![guarantee(true)],
             CheckId::LostWrite if has_only_planned_failovers(plan) => {
                 vec![guarantee(true), Symptom::ServerFinding(check)]
+            }
+            // Both builds have these states during a fault, so the recovery is a symptom of its own.
+            CheckId::TwoPrimaries | CheckId::NoPrimary
+                if period.is_some_and(|(_, until)| until >= end) =>
+            {
+                vec![Symptom::NoRecovery(check), Symptom::ServerFinding(check)]
             }
             CheckId::LostWrite
             | CheckId::TwoPrimaries
@@ -95,6 +104,7 @@ impl Symptom {
     pub(super) fn check(&self) -> Option<CheckId> {
         match self {
             Symptom::BrokenGuarantee { check, .. }
+            | Symptom::NoRecovery(check)
             | Symptom::ServerFinding(check)
             | Symptom::ClientFinding(check, _) => Some(*check),
             Symptom::RunError
@@ -124,6 +134,7 @@ impl Symptom {
             Symptom::ServerFinding(check) | Symptom::ClientFinding(check, None) => {
                 check.name().to_owned()
             }
+            Symptom::NoRecovery(check) => format!("lasting {}", check.name()),
             Symptom::RunError => "run-error".to_owned(),
             Symptom::LostWrites => "lost-writes".to_owned(),
             Symptom::FailedStep => "failed-step".to_owned(),
@@ -138,7 +149,7 @@ impl Symptom {
     pub(super) fn key(&self) -> String {
         let rank = match self {
             Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
-            Symptom::RunError => 2,
+            Symptom::RunError | Symptom::NoRecovery(_) => 2,
             Symptom::ServerFinding(_) => 3,
             Symptom::LostWrites => 4,
             Symptom::FailedStep => 5,
@@ -184,8 +195,9 @@ impl RunOutcome {
     pub(super) fn new(plan: &Plan, report: Result<RunReport, String>) -> RunOutcome {
         let mut findings = BTreeMap::new();
         let all = report.iter().flat_map(|report| &report.findings);
+        let end = Time(report.as_ref().map_or(0, |report| report.virtual_ns));
         for (index, finding) in all.enumerate() {
-            for symptom in Symptom::of(finding, plan) {
+            for symptom in Symptom::of(finding, plan, end) {
                 findings.entry(symptom).or_insert(index);
             }
         }
@@ -242,6 +254,7 @@ impl RunOutcome {
         let (own, other_amount) = (amount(symptom, ours), amount(symptom, theirs));
         match symptom {
             Symptom::BrokenGuarantee { .. }
+            | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..) => {
                 self.findings.contains_key(symptom) && !other.findings.contains_key(symptom)
@@ -289,6 +302,7 @@ impl RunOutcome {
                 format!("{} did not take effect. {reason}", step.action)
             }),
             Symptom::BrokenGuarantee { .. }
+            | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..)
             | Symptom::RunError => String::new(),
@@ -305,6 +319,7 @@ fn amount(symptom: &Symptom, report: &RunReport) -> u64 {
         Symptom::WriteOutage => groups.fold(0, |most, it| most.max(it.writes.longest_outage_ns)),
         Symptom::ReadOutage => groups.fold(0, |most, it| most.max(it.reads.longest_outage_ns)),
         Symptom::BrokenGuarantee { .. }
+        | Symptom::NoRecovery(_)
         | Symptom::ServerFinding(_)
         | Symptom::ClientFinding(..)
         | Symptom::RunError
@@ -371,6 +386,19 @@ mod tests {
         let report = forced.report.clone();
         let unexcused = RunOutcome::new(&load(&scenario, "a.json").unwrap(), report);
         assert!(unexcused.worst_symptom(&planned).unwrap().is_guarantee());
+    }
+
+    #[test]
+    fn two_primaries_that_stay_are_worse_than_two_that_resolve() {
+        let command = |at, run| json!({"at": at, "do": {"command": {"node": "b", "run": [run]}}});
+        let promotion = command("500ms", "REPLICAOF NO ONE");
+        let lasting = outcome("9.1", &json!([promotion]));
+        let resolved = outcome(
+            "9.1",
+            &json!([promotion, command("2s", "REPLICAOF a 6379")]),
+        );
+        let symptom = Symptom::NoRecovery(CheckId::TwoPrimaries);
+        assert_eq!(lasting.worst_symptom(&resolved), Some(symptom));
     }
 
     #[test]

@@ -119,6 +119,9 @@ impl FaultSearchFailure {
 /// every second of the next `COMMON`, then every third, and so on.
 const COMMON: u64 = 100;
 
+/// The same for real servers, on which a whole search has only some hundreds of runs.
+const COMMON_ON_REAL_SERVERS: u64 = 1;
+
 /// Until a finding has this many trigger sets, every run that none of them explains is minimised.
 const FEW_SETS: usize = 12;
 
@@ -158,11 +161,16 @@ impl FindingFaultSets {
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
     /// sampled.
-    fn without_known_sets(&self, seed: u64, trial: &FaultSearchTrial) -> Option<FaultSearchTrial> {
+    fn without_known_sets(
+        &self,
+        seed: u64,
+        trial: &FaultSearchTrial,
+        common: u64,
+    ) -> Option<FaultSearchTrial> {
         // The base scenario may have the finding in every run, so such a finding is only sampled.
         let is_unexplained =
             !self.has_empty_set() && self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
-        if !is_unexplained && !seed.is_multiple_of(1 + self.runs / COMMON) {
+        if !is_unexplained && !seed.is_multiple_of(1 + self.runs / common) {
             return None;
         }
         let mut rest = trial.clone();
@@ -217,11 +225,16 @@ impl FaultSearchFindings {
             added: Vec::new(),
             ..executed.trial
         };
+        let common = if executed.report.real_servers.is_some() {
+            COMMON_ON_REAL_SERVERS
+        } else {
+            COMMON
+        };
         let examined = found.into_iter().map(|same| {
             let rest = match self.0.get(&same) {
                 None => Some(executed.trial.clone()),
                 Some(known) => known
-                    .without_known_sets(seed, &executed.trial)
+                    .without_known_sets(seed, &executed.trial, common)
                     .filter(|_| !(known.has_empty_set() && reproduces(&plain, &same))),
             };
             let rest = rest.filter(|rest| reproduces(rest, &same));
@@ -326,7 +339,7 @@ mod tests {
             let mut findings = FaultSearchFindings::default();
             for (seed, least) in (0..).zip(order) {
                 if let Some(known) = findings.0.get(&same) {
-                    assert!(known.without_known_sets(seed, least).is_some());
+                    assert!(known.without_known_sets(seed, least, COMMON).is_some());
                 }
                 let examined = vec![(same.clone(), Some(least.clone()))];
                 findings.add(seed, FindingsWithMinimalTrial(examined));

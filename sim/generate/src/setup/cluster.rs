@@ -19,6 +19,9 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("replica-migration", replica_migration),
     ("shutdown", shutdown),
     ("membership", membership),
+    ("administration", administration),
+    ("new-address", new_address),
+    ("abandoned-migration", abandoned_migration),
 ];
 
 /// The slot of the hash tag `{b}`, which shard `a` owns.
@@ -176,4 +179,66 @@ fn membership(script: &mut SetupScript<'_>) {
         script.run(node, "CLUSTER FORGET b2");
     }
     script.send("b2", json!(["CLUSTER RESET SOFT"]));
+}
+
+/// An operator inspects the cluster, prepares a new node and changes the replicas before a crash.
+fn administration(script: &mut SetupScript<'_>) {
+    script.add_node(json!({"name": "d", "alone": true}));
+    let alone = [
+        "CLUSTER SET-CONFIG-EPOCH 1",
+        "CLUSTER ADDSLOTS 1 2",
+        "CLUSTER DELSLOTS 1",
+        "CLUSTER ADDSLOTSRANGE 10 20",
+        "CLUSTER DELSLOTSRANGE 10 15",
+        "CLUSTER FLUSHSLOTS",
+        "CLUSTER RESET HARD",
+    ];
+    script.send_each("d", &alone);
+    let member = [
+        "CLUSTER HELP",
+        "CLUSTER LINKS",
+        "CLUSTER SHARDS",
+        "CLUSTER MYSHARDID",
+        "CLUSTER REPLICAS <id:a>",
+        "CLUSTER COUNT-FAILURE-REPORTS <id:b>",
+        "CLUSTER GETSLOTMIGRATIONS",
+        "CLUSTER BUMPEPOCH",
+        "CLUSTER SAVECONFIG",
+        "CONFIG SET availability-zone east",
+        "SPUBLISH {b}channel x",
+        "PUBLISH channel x",
+    ];
+    script.send_each("a", &member);
+    let replica = [
+        "CONFIG SET cluster-replica-no-failover yes",
+        "CONFIG SET cluster-link-sendbuf-limit 1mb",
+    ];
+    script.send_each("a3", &replica);
+    script.send_each("b2", &["CLUSTER REPLICATE NO ONE"]);
+    script.wait(500, 1_000);
+    script.kill("a", 3_200, 4_000);
+}
+
+/// A primary returns at another address, before or after it has been replaced.
+fn new_address(script: &mut SetupScript<'_>) {
+    script.act(json!({"crash": {"node": "a"}}));
+    script.wait(200, 4_000);
+    script.act(json!({"restart": {"node": "a", "address": "a-new"}}));
+}
+
+/// A slot stays open while the replicas of both shards resynchronize and one of them takes over.
+fn abandoned_migration(script: &mut SetupScript<'_>) {
+    script.run("b", &format!("CLUSTER SETSLOT {SLOT} IMPORTING a"));
+    script.wait(200, 400);
+    script.run("a", &format!("CLUSTER SETSLOT {SLOT} MIGRATING b"));
+    script.wait(200, 400);
+    script.run("a3", "CLUSTER REPLICATE b");
+    script.kill("a2", 100, 300);
+    script.wait(1_500, 2_000);
+    let replica = script.draw.one_of(&["a2", "b2"]);
+    script.run(replica, "CLUSTER FAILOVER");
+    script.wait(1_000, 1_500);
+    for node in ["a", "b", replica] {
+        script.run(node, &format!("CLUSTER SETSLOT {SLOT} STABLE"));
+    }
 }

@@ -72,7 +72,21 @@ pub fn generated(number: u64, release: ValkeyRelease) -> Value {
         release,
         &mut draw("script"),
     ));
+    if steps.is_some() {
+        rewrite_aof(&mut scenario, deployment.faults_until);
+    }
     scenario
+}
+
+/// Makes the node `b` rewrite its append-only file, if it has one, once the workload has ended at
+/// `millis`. The reload at the end of the run then tests that rewrite.
+fn rewrite_aof(scenario: &mut Value, millis: u64) {
+    let config = &scenario["config"];
+    let has_aof = config["appendonly"] == true || config["persistence"] == "everything";
+    let send = json!({"send": {"node": "b", "run": ["BGREWRITEAOF"]}});
+    if let Some(timeline) = scenario["timeline"].as_array_mut().filter(|_| has_aof) {
+        timeline.push(json!({"at": format!("{millis}ms"), "may_fail": true, "do": send}));
+    }
 }
 
 fn clients(policy: &str) -> Value {
@@ -153,7 +167,7 @@ mod tests {
             for release in [(6, 2), (9, 1)] {
                 let text = generated(number, release).to_string();
                 let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
-                assert!(!names.insert(plan.name) || number < 36, "{number}");
+                assert!(!names.insert(plan.name) || number < 42, "{number}");
             }
         }
         let scripts = [standalone::SCRIPTS, cluster::SCRIPTS, sentinel::SCRIPTS];

@@ -56,6 +56,14 @@ impl<'a> SetupScript<'a> {
         self.act(json!({"send": {"node": node, "run": commands}}));
     }
 
+    /// Sends raw commands that not every release has, each as a step with an outcome of its own.
+    pub(super) fn send_each(&mut self, node: &str, commands: &[&str]) {
+        for command in commands {
+            self.send(node, json!([command]));
+            self.wait(1, 20);
+        }
+    }
+
     /// Kills a process or its machine, for a time between `least` and `most`.
     pub(super) fn kill(&mut self, node: &str, least: u64, most: u64) {
         let span = self.draw.span(least, most);
@@ -90,6 +98,11 @@ impl<'a> SetupScript<'a> {
     /// Changes the configuration of all nodes.
     pub(super) fn set(&mut self, name: &str, value: Value) {
         self.scenario["config"][name] = value;
+    }
+
+    /// Changes a setting that only real servers have.
+    pub(super) fn set_unmodelled(&mut self, name: &str, value: &str) {
+        self.scenario["server_config"][name] = json!(value);
     }
 
     pub(super) fn add_node(&mut self, node: Value) {

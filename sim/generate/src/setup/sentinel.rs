@@ -15,6 +15,8 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("two-outages", two_outages),
     ("stale-replica", stale_replica),
     ("reconfiguration", reconfiguration),
+    ("administration", administration),
+    ("reset", reset),
 ];
 
 pub(super) fn deployment(draw: &mut Draw, release: ValkeyRelease) -> SetupDeployment {
@@ -122,4 +124,57 @@ fn reconfiguration(script: &mut SetupScript<'_>) {
     script.send("sentinel/0", json!(queries));
     script.wait(500, 2_500);
     script.kill("a", 3_000, 5_000);
+}
+
+/// An operator inspects and tunes the Sentinels, and one restarts with its new settings.
+fn administration(script: &mut SetupScript<'_>) {
+    const QUERIES: [&str; 10] = [
+        "INFO",
+        "ROLE",
+        "SENTINEL HELP",
+        "SENTINEL MYID",
+        "SENTINEL MASTER mymaster",
+        "SENTINEL REPLICAS mymaster",
+        "SENTINEL SENTINELS mymaster",
+        "SENTINEL INFO-CACHE mymaster",
+        "SENTINEL PENDING-SCRIPTS",
+        "SENTINEL CONFIG GET *",
+    ];
+    let settings = [
+        "SENTINEL SET mymaster failover-timeout 3100 parallel-syncs 2",
+        "SENTINEL SET mymaster master-reboot-down-after-period 0",
+        "SENTINEL SET mymaster rename-command SHUTDOWN HALT",
+        "SENTINEL CONFIG SET resolve-hostnames yes",
+        "SENTINEL CONFIG SET loglevel notice",
+        "SENTINEL CONFIG SET sentinel-user default",
+        "SENTINEL CONFIG GET loglevel",
+    ];
+    script.send_each("sentinel/0", &settings);
+    script.act(json!({"crash": {"node": "sentinel/0", "restart_after": "10ms"}}));
+    // These are the default values, which the other Sentinels keep too.
+    let timers = [
+        "SENTINEL DEBUG",
+        "SENTINEL DEBUG info-period 10000 ping-period 1000 ask-period 1000 publish-period 2000",
+        "SENTINEL DEBUG default-down-after 30000 tilt-trigger 2000 tilt-period 30000",
+        "SENTINEL DEBUG slave-reconf-timeout 10000 min-link-reconnect-period 15000",
+        "SENTINEL DEBUG default-failover-timeout 180000 election-timeout 10000",
+        "SENTINEL DEBUG script-max-runtime 60000 script-retry-delay 30000",
+        "SENTINEL SIMULATE-FAILURE help",
+    ];
+    script.send_each("sentinel/2", &timers);
+    script.kill("a", 4_000, 6_000);
+    for _ in 0..3 {
+        script.wait(700, 1_000);
+        let sentinel = format!("sentinel/{}", script.draw.between(0, 2));
+        script.send_each(&sentinel, &QUERIES);
+    }
+}
+
+/// The Sentinels forget the replicas and each other, and must find them again before a crash.
+fn reset(script: &mut SetupScript<'_>) {
+    for sentinel in ["sentinel/0", "sentinel/1"] {
+        script.run(sentinel, "SENTINEL RESET mymaster");
+        script.wait(1_000, 2_200);
+    }
+    script.kill("a", 3_000, 3_500);
 }

@@ -16,6 +16,8 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("rolling-restart", rolling_restart),
     ("crash", crash),
     ("switch-over", switch_over),
+    ("isolated-primary", isolated_primary),
+    ("torn-writes", torn_writes),
 ];
 
 pub(super) fn deployment(draw: &mut Draw) -> SetupDeployment {
@@ -129,5 +131,26 @@ fn switch_over(script: &mut SetupScript<'_>) {
             script.run(other, &format!("REPLICAOF {new} 6379"));
         }
         script.wait(1_500, 2_500);
+    }
+}
+
+/// The primary must refuse writes once it has not heard from its replicas for too long.
+fn isolated_primary(script: &mut SetupScript<'_>) {
+    script.set("min-replicas-to-write", json!(1));
+    script.set("min-replicas-max-lag", json!("1s"));
+    script.set("repl-timeout", json!("60s"));
+    script.cut(&["a"], &["b", "c"], 4_000, 4_700);
+}
+
+/// The primary loses power again and again, so each start loads a file that the last one repaired.
+fn torn_writes(script: &mut SetupScript<'_>) {
+    script.set("appendonly", json!(true));
+    if let Some(config) = script.scenario["config"].as_object_mut() {
+        config.remove("persistence");
+    }
+    script.set_unmodelled("auto-aof-rewrite-percentage", "0");
+    for _ in 0..8 {
+        script.act(json!({"host_down": {"node": "a", "lasts": "20ms"}}));
+        script.wait(400, 580);
     }
 }

@@ -12,6 +12,7 @@ use rebound_sim::valkey::{
 
 use super::addresses::{self, bus_port};
 use super::binary::VerifiedServerBinary;
+use super::durability::reloads_aof;
 use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
 use crate::config_files::{
     cluster_settings, monitor_settings, node_settings, nodes_conf, sentinel_id,
@@ -126,6 +127,9 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     }
     if config.dual_channel_replication_enabled {
         lines.push("dual-channel-replication-enabled yes".to_owned());
+    }
+    if reloads_aof(plan) && binary.is_at_least(7, 0) {
+        lines.push("enable-debug-command local".to_owned());
     }
     if padding_bytes(plan).is_some() {
         lines.push("rdbcompression no".to_owned());

@@ -285,7 +285,7 @@ impl RealServerDeployment {
             }
         };
         let Some(bytes) = bytes else { return };
-        self.watch_arrival(socket, &bytes);
+        self.watch_arrival(socket, &bytes, context.now);
         let stream = self.servers[owner(socket)].streams.reads;
         let split = self.in_run && context.chooser.happens(stream, "split", SPLIT_READ);
         // A second draw would shift the stream, so the bytes choose the place.
@@ -591,6 +591,7 @@ impl RealServerProcesses for RealServerDeployment {
         let mut finals = self.inspect(context)?;
         self.exercise.hand_over_writes(&mut finals);
         self.inspect_for_checks(&mut finals, context)?;
+        self.check_aof_reloads(context)?;
         self.end()?;
         Ok(finals)
     }

@@ -9,6 +9,7 @@ use std::net::SocketAddrV4;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, Effect};
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{
@@ -19,6 +20,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
 use super::deployment::RealServerDeployment;
+use super::exercise::TransactionFraming;
 use super::monitor::ReplIdAndShardMap;
 use super::server::owner;
 use super::stream_arrivals::StreamArrivals;
@@ -51,6 +53,8 @@ pub(super) struct PeerConnectionEnd {
     fails_over: bool,
     /// On a replica's end: the stream that has arrived during the run while its link was up.
     stream: StreamArrivals,
+    /// On a primary's end: the transactions in the stream that it has sent.
+    framing: TransactionFraming,
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
@@ -246,6 +250,18 @@ impl RealServerDeployment {
                     .pass(message)
                     .or((ping && failing_over).then_some(TriggerMessage::HandshakePing));
                 effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
+            }
+            if link.replicates
+                && link.origin.is_none()
+                && !self.plan.real.exercises.is_empty()
+                && link.framing.finds_split(segment)
+            {
+                let why = format!(
+                    "{} replicated the writes of one transaction or script without MULTI and \
+                     EXEC, so a replica can keep only a part of them.",
+                    server.name
+                );
+                effects.push(Effect::Violation(Cause::SplitTransaction, why));
             }
             let after = Duration((index * SEGMENT_BYTES) as u64);
             let outbox = link.held.as_mut().unwrap_or(effects);

@@ -141,6 +141,10 @@ impl RedirectChains {
     fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: TrackedRedirect) {
         self.redirects += 1;
         let chains = &mut self.open[client.0 as usize];
+        // A bouncing command is usually its client's only one.
+        if let Some(last) = chains.back_mut().filter(|last| last.command == command) {
+            return last.hops.push(hop);
+        }
         match position(chains, command) {
             Ok(position) => chains[position].hops.push(hop),
             Err(position) => {

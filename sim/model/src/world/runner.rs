@@ -456,6 +456,7 @@ fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFindi
     data.node = found.node;
     data.client = found.command.map(|(client, _, _)| client).or(found.client);
     data.command = found.command.map(|(_, number, kind)| (number, kind));
+    data.period = Some(found.period).filter(|(since, until)| since < until);
     data.events = found.events;
     let mut why = found.why;
     for event in &data.events {

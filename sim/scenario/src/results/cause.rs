@@ -243,6 +243,8 @@ pub enum Cause {
     WriteWhilePaused,
     /// A read-only replica accepted a write.
     WriteAtReplica,
+    /// A primary accepted a write with fewer replicas than `min-replicas-to-write`.
+    WriteWithoutReplicas,
 
     /// A command from a replication link or an append-only file returned an error.
     ReplicatedCommandFailed,
@@ -254,6 +256,8 @@ pub enum Cause {
     CorruptAof,
     /// A cluster bus message was malformed.
     CorruptBusMessage,
+    /// The writes of one transaction or script were replicated without `MULTI` and `EXEC`.
+    SplitTransaction,
 
     /// The node at which the client is blocked has become a replica.
     NodeDemoted,
@@ -274,6 +278,8 @@ pub enum Cause {
     UnsyncedRename,
     /// A restarted node lacked a write that it had acknowledged under `appendfsync always`.
     MissingAfterRestart,
+    /// Loading a node's append-only file gave other data than the node had in memory.
+    DifferentAfterReload,
 }
 
 impl Cause {
@@ -361,19 +367,22 @@ impl Cause {
             | Cause::WritableAfterRejoin
             | Cause::WriteInMinority
             | Cause::WriteWhilePaused
-            | Cause::WriteAtReplica => CheckId::UnsafeElection,
+            | Cause::WriteAtReplica
+            | Cause::WriteWithoutReplicas => CheckId::UnsafeElection,
             Cause::ReplicatedCommandFailed
             | Cause::CorruptStream
             | Cause::CorruptSnapshot
             | Cause::CorruptAof
-            | Cause::CorruptBusMessage => CheckId::BrokenInvariant,
+            | Cause::CorruptBusMessage
+            | Cause::SplitTransaction => CheckId::BrokenInvariant,
             Cause::ReplyBeforeWrite
             | Cause::ReplyBeforeSync
             | Cause::LateSync
             | Cause::OverstatedWaitaof
             | Cause::RenameBeforeSync
             | Cause::UnsyncedRename
-            | Cause::MissingAfterRestart => CheckId::BrokenDurability,
+            | Cause::MissingAfterRestart
+            | Cause::DifferentAfterReload => CheckId::BrokenDurability,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,

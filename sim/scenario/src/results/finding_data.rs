@@ -20,6 +20,8 @@ pub struct FindingCauseAndSubjects {
     pub client: Option<ClientId>,
     /// The number and kind of that client's command.
     pub command: Option<(u32, CommandKind)>,
+    /// The start and the end of the state that the finding reports, if it reports one.
+    pub period: Option<(Time, Time)>,
     /// The failover events around the finding, in order of time.
     pub events: Vec<FailoverEvent>,
 }
@@ -32,6 +34,7 @@ impl FindingCauseAndSubjects {
             node: None,
             client: None,
             command: None,
+            period: None,
             events: Vec::new(),
         }
     }

@@ -2,9 +2,10 @@
 //! it promises it.
 //!
 //! The check reads the order of a server's system calls, so it needs no fault and no particular
-//! workload. Only the rule for restarts looks at values.
+//! workload. Only the rules for restarts and reloads look at values.
 
 mod monitor;
+mod reload;
 mod renames;
 mod replies;
 mod settings;
@@ -19,6 +20,7 @@ use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{ReplOp, Role, WriteId};
 
 pub(super) use monitor::DurabilityMonitor;
+pub(super) use reload::reloads_aof;
 use replies::DurabilityClaim;
 use settings::FsyncPolicy;
 

@@ -4,6 +4,7 @@
 //! place in the replication stream.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
 
@@ -14,10 +15,13 @@ use crate::hosted::command_table::ServerCommandTable;
 use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
 
-/// The rows that each connection takes. A pause holds up a writer at its first write, so there are
-/// several, and reads have their own.
-const CONNECTIONS: [RowKind; 8] = [
-    RowKind::Block,
+/// The connections that stay blocked for as long as the node serves their keys. There is one for
+/// each blocking row.
+pub(super) const PARKED: Range<usize> = 0..8;
+
+/// The rows that each of the other connections takes. A pause holds up a writer at its first write,
+/// so there are several, and reads have their own.
+const ACTIVE: [RowKind; 7] = [
     RowKind::Block,
     RowKind::Block,
     RowKind::Write,
@@ -27,8 +31,7 @@ const CONNECTIONS: [RowKind; 8] = [
     RowKind::Wait,
 ];
 
-/// The connection that stays blocked for as long as the node serves its key.
-pub(super) const PARKED: usize = 0;
+const CONNECTIONS: usize = PARKED.end + ACTIVE.len();
 
 /// The purpose of a command in a batch.
 #[derive(Clone, Debug)]
@@ -78,8 +81,8 @@ pub(super) struct BatchProgress {
 
 /// The connections to one process. Each opens when it is first used.
 pub(in crate::hosted) struct ExerciseClients {
-    connections: [AdminConnection<BatchPart>; CONNECTIONS.len()],
-    pub(super) batches: [BatchProgress; CONNECTIONS.len()],
+    connections: [AdminConnection<BatchPart>; CONNECTIONS],
+    pub(super) batches: [BatchProgress; CONNECTIONS],
     /// Whether the node has databases other than 0, once it has said so.
     pub(super) has_databases: Option<bool>,
     /// The last reply to each command whose reply a later command needs.
@@ -91,8 +94,9 @@ pub(in crate::hosted) struct ExerciseClients {
 impl ExerciseClients {
     pub(in crate::hosted) fn new(port: u16, password: Option<&str>) -> ExerciseClients {
         ExerciseClients {
-            connections: CONNECTIONS
-                .map(|_| AdminConnection::new(port, password.map(str::to_owned))),
+            connections: std::array::from_fn(|_| {
+                AdminConnection::new(port, password.map(str::to_owned))
+            }),
             batches: Default::default(),
             has_databases: None,
             payloads: BTreeMap::new(),
@@ -141,17 +145,17 @@ impl ExerciseClients {
 
     /// Returns the connections that are blocked on a key.
     pub(super) fn blocked_on_keys(&self) -> impl Iterator<Item = usize> {
-        (0..CONNECTIONS.len()).filter(|index| {
-            CONNECTIONS[*index] == RowKind::Block && self.blocked_at(*index).is_some()
+        (0..CONNECTIONS).filter(|index| {
+            Self::kind(*index) == RowKind::Block && self.blocked_at(*index).is_some()
         })
     }
 
     /// Returns how many connections are blocked, and how many of those have a timeout.
     pub(in crate::hosted) fn count_blocked(&self) -> (usize, usize) {
-        let blocked = || (0..CONNECTIONS.len()).filter(|index| self.blocked_at(*index).is_some());
+        let blocked = || (0..CONNECTIONS).filter(|index| self.blocked_at(*index).is_some());
         (
             blocked().count(),
-            blocked().filter(|index| *index != PARKED).count(),
+            blocked().filter(|index| !PARKED.contains(index)).count(),
         )
     }
 
@@ -160,13 +164,12 @@ impl ExerciseClients {
     }
 
     pub(super) fn kind(connection: usize) -> RowKind {
-        CONNECTIONS[connection]
+        (connection.checked_sub(PARKED.end)).map_or(RowKind::Block, |index| ACTIVE[index])
     }
 
-    /// Returns an idle connection for rows of this kind, other than the parked one.
+    /// Returns an idle connection for rows of this kind, other than a parked one.
     pub(super) fn idle(&self, kind: RowKind) -> Option<usize> {
-        (PARKED + 1..CONNECTIONS.len())
-            .find(|index| CONNECTIONS[*index] == kind && self.is_idle(*index))
+        (PARKED.end..CONNECTIONS).find(|index| Self::kind(*index) == kind && self.is_idle(*index))
     }
 
     /// Queues a command that prepares a connection for its next batch.
@@ -183,7 +186,7 @@ impl ExerciseClients {
         table: &ServerCommandTable,
         files: &mut OpenFileTable,
     ) {
-        let (kind, link) = (CONNECTIONS[connection], &mut self.connections[connection]);
+        let (kind, link) = (Self::kind(connection), &mut self.connections[connection]);
         for (index, words) in commands.iter().enumerate() {
             let is_last = index + 1 == commands.len();
             let Some((name, command)) = table.find(words) else {

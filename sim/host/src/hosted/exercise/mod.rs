@@ -4,6 +4,7 @@
 //! fills in their arguments. This module decides when each node gets a batch, and [`replies`] passes
 //! the results to the checks.
 
+mod atomicity;
 mod batch;
 mod clients;
 mod replies;
@@ -24,6 +25,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::deployment::RealServerDeployment;
 use super::server::{RunningServerHandles, StatusQueryKind};
 use super::status::ClusterNodesLine;
+pub(super) use atomicity::TransactionFraming;
 use batch::{BatchWriter, CommandWords, SeededSequence, hash_tag};
 use clients::{BatchPart, BatchProgress, PARKED};
 pub(super) use clients::{ExerciseClients, ExerciseReply};
@@ -220,12 +222,25 @@ impl NodeExercise {
         );
     }
 
-    /// Sends a random row of this kind on `connection`.
-    fn send_one(&mut self, kind: RowKind, connection: usize, target: &mut BatchTarget<'_>) {
+    /// Sends a replica a random row that only reads.
+    fn send_to_replica(&mut self, target: &mut BatchTarget<'_>) {
         let rows = Arc::clone(&self.rows);
-        let candidates: Vec<_> = rows.all.iter().filter(|row| row.kind == kind).collect();
-        if let Some(row) = self.random.pick(&candidates) {
-            let commands = self.expand(row, target, connection == PARKED);
+        let reads: Vec<_> = rows.of_kind(RowKind::Read).collect();
+        if let Some(connection) = target.process.exercise.idle(RowKind::Read)
+            && let Some(row) = self.random.pick(&reads)
+        {
+            let commands = self.expand(row, target, false);
+            self.send(connection, &commands, target);
+        }
+    }
+
+    /// Blocks one idle parked connection. Each has its own blocking command.
+    fn park(&mut self, target: &mut BatchTarget<'_>) {
+        let rows = Arc::clone(&self.rows);
+        let mut parked = PARKED.zip(rows.of_kind(RowKind::Block));
+        let clients = &target.process.exercise;
+        if let Some((connection, row)) = parked.find(|(own, _)| clients.is_idle(*own)) {
+            let commands = self.expand(row, target, true);
             self.send(connection, &commands, target);
         }
     }
@@ -233,15 +248,13 @@ impl NodeExercise {
     /// Sends a primary the rows of one period.
     fn send_to_primary(&mut self, target: &mut BatchTarget<'_>) {
         let rows = Arc::clone(&self.rows);
-        if target.process.exercise.is_idle(PARKED) {
-            self.send_one(RowKind::Block, PARKED, target);
-        }
+        self.park(target);
         let mut writes = Vec::new();
         let has_blocked = target
             .process
             .exercise
             .blocked_on_keys()
-            .any(|own| own != PARKED);
+            .any(|own| !PARKED.contains(&own));
         if let Some(row) = rows
             .serve_blocked
             .as_ref()
@@ -398,9 +411,7 @@ impl RealServerDeployment {
                 step.send_to_primary(&mut target);
                 continue;
             }
-            if let Some(connection) = target.process.exercise.idle(RowKind::Read) {
-                step.send_one(RowKind::Read, connection, &mut target);
-            }
+            step.send_to_replica(&mut target);
             if step.random.once_in(30) && may_reconnect {
                 step.reconnect(&self.plan, process, now);
             }

@@ -259,6 +259,10 @@ impl ExerciseRows {
             table,
         }
     }
+
+    pub(super) fn of_kind(&self, kind: RowKind) -> impl Iterator<Item = &TemplateRow> {
+        self.all.iter().filter(move |row| row.kind == kind)
+    }
 }
 
 #[cfg(test)]

@@ -207,7 +207,10 @@ const DATABASE: &[&str] = &[
     "EVAL `redis.call('SELECT', ARGV[1]) return redis.call('INCR', KEYS[1])` 1 $counter $database",
 ];
 
+/// The argument `atomic` marks the writes that [`atomicity`](super::atomicity) looks for.
 const TRANSACTION: &[&str] = &[
+    "MULTI ; APPEND $string atomic ; APPEND $string atomic ; EXEC",
+    "MULTI ; APPEND $string atomic ; $each ; APPEND $string atomic ; EXEC",
     "MULTI ; INCR $counter ; $each ; EXEC",
     "MULTI ; $each ; $each ; $each ; EXEC",
     "MULTI ; $each ; GET $temp ; $each ; EXEC",
@@ -218,6 +221,7 @@ const TRANSACTION: &[&str] = &[
 ];
 
 const SCRIPT: &[&str] = &[
+    "EVAL `for i = 1, 2 do redis.call('APPEND', KEYS[1], 'atomic') end return 1` 1 $string",
     "EVAL `return redis.pcall(unpack(ARGV))` 1 $string $each",
     "EVAL `redis.call('INCR', KEYS[1]) return redis.pcall(unpack(ARGV))` 1 $counter $each",
     "EVAL `redis.call('SET', KEYS[1], redis.call('TIME')[2]) \

@@ -2,13 +2,15 @@
 //!
 //! The rules see what one process has read, written, saved and logged, in the order in which it did
 //! so. They send it nothing, so they cannot change a run. This module feeds them: [`cluster`] and
-//! [`sentinel`] have the rules of the two election protocols, and [`failover`] those of `FAILOVER`.
+//! [`sentinel`] have the rules of the two election protocols, [`failover`] those of `FAILOVER`, and
+//! [`min_replicas`] that of `min-replicas-to-write`.
 
 mod cluster;
 mod context;
 mod failover;
 mod invariants;
 mod log_coverage;
+mod min_replicas;
 mod sentinel;
 #[cfg(test)]
 mod tests;
@@ -22,12 +24,13 @@ use rebound_sim::real::{Context, Effect};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus};
+use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus, Role};
 
 use self::cluster::ClusterNodeRules;
 use self::context::{RuleContext, has_word};
 use self::failover::FailoverCommandRules;
 use self::log_coverage::RoleChangeLogCoverage;
+use self::min_replicas::MinReplicasRule;
 use self::sentinel::SentinelRules;
 use super::addresses;
 use super::config::CONFIG_FILE;
@@ -52,6 +55,8 @@ fn is_assumed_setting(name: &str) -> bool {
         "validity-factor",
         "ping-",
         "read-only",
+        "min-replicas",
+        "min-slaves",
     ];
     name == "hz" || parts.iter().any(|part| name.contains(part))
 }
@@ -62,11 +67,14 @@ struct WatchedServerState {
     context: RuleContext,
     /// `nodes.conf` or the Sentinel's configuration file.
     file: PathBuf,
-    /// The file's last contents, if the server overwrites it in place, as Redis does before 7.2.
-    polled_text: Option<String>,
+    /// The contents that the rules have last been given.
+    file_text: String,
+    /// True if the server overwrites the file in place, as Redis does before 7.2.
+    is_polled: bool,
     cluster: Option<ClusterNodeRules>,
     sentinel: Option<SentinelRules>,
     failover: FailoverCommandRules,
+    min_replicas: MinReplicasRule,
     log_coverage: RoleChangeLogCoverage,
     /// The bytes that have arrived on each decoded connection, and that the process has not read.
     unread: BTreeMap<FileId, Vec<u8>>,
@@ -188,27 +196,19 @@ impl WatchedServerState {
             .for_each(|rules| rules.closed(socket));
     }
 
-    /// Reads the file after a rename. It has its contents of the end of the iteration, so the rules
-    /// can only overestimate what was saved.
-    fn renamed(&mut self) {
+    /// Reads the file, which may have changed. It has its contents of the end of the iteration, so
+    /// the rules can only overestimate what was saved.
+    fn reread_file(&mut self) {
+        // The server also renames snapshots, so only new contents prove that it has saved this file.
         if (self.cluster.is_some() || self.sentinel.is_some())
             && let Ok(text) = fs::read_to_string(&self.file)
+            && text != self.file_text
         {
             self.cluster.iter_mut().for_each(|rules| rules.saved(&text));
             self.sentinel
                 .iter_mut()
                 .for_each(|rules| rules.saved(&text));
-        }
-    }
-
-    /// Reads a file that changes without a rename.
-    fn poll_file(&mut self) {
-        if let (Some(known), Some(rules)) = (&mut self.polled_text, &mut self.cluster)
-            && let Ok(text) = fs::read_to_string(&self.file)
-            && text != *known
-        {
-            rules.saved(&text);
-            *known = text;
+            self.file_text = text;
         }
     }
 
@@ -233,6 +233,7 @@ impl WatchedServerState {
         context.cannot_save |= SAVE_FAILURES.iter().any(|marker| text.contains(marker));
         context.shutting_down |= text.contains("shutdown") || text.contains("shutting down");
         self.log_coverage.logged(text, event);
+        self.min_replicas.logged(text, context.now);
         if let Some(ParsedServerLogEvent::FailoverRequested(_)) = event {
             self.failover.restart();
         }
@@ -267,7 +268,8 @@ impl RealServerDeployment {
             InstanceId::Node(_) if self.plan.cluster.is_none() => {}
             InstanceId::Node(_) => {
                 new.file = directory.join("nodes.conf");
-                new.polled_text = (!server.binary.is_at_least(7, 2)).then(String::new);
+                new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
+                new.is_polled = !server.binary.is_at_least(7, 2);
                 let promises = old
                     .cluster
                     .filter(|_| has_saved)
@@ -275,7 +277,7 @@ impl RealServerDeployment {
                 new.cluster = ClusterNodeRules::new(
                     &server.config,
                     server.binary.build.product != "valkey" || !server.binary.is_at_least(8, 0),
-                    &fs::read_to_string(&new.file).unwrap_or_default(),
+                    &new.file_text,
                     promises.unwrap_or_default(),
                     &mut new.context,
                 );
@@ -286,9 +288,9 @@ impl RealServerDeployment {
                     .sentinel
                     .filter(|_| has_saved)
                     .map(|rules| rules.promises);
-                let text = fs::read_to_string(&new.file).unwrap_or_default();
-                new.sentinel =
-                    SentinelRules::new(&text, promises.unwrap_or_default(), &mut new.context);
+                new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
+                let promises = promises.unwrap_or_default();
+                new.sentinel = SentinelRules::new(&new.file_text, promises, &mut new.context);
             }
         }
         self.safety.servers[index] = new;
@@ -300,7 +302,7 @@ impl RealServerDeployment {
     }
 
     /// Handles bytes that have arrived at a server's socket.
-    pub(super) fn watch_arrival(&mut self, socket: FileId, bytes: &[u8]) {
+    pub(super) fn watch_arrival(&mut self, socket: FileId, bytes: &[u8], now: Time) {
         let Some(peer) = self.peer_of(socket) else {
             return;
         };
@@ -313,6 +315,9 @@ impl RealServerDeployment {
                 .extend_from_slice(bytes);
         } else {
             watched.failover.arrived(peer, bytes);
+            if peer < self.plan.nodes.len() {
+                watched.min_replicas.hear_from(peer, now + self.origin);
+            }
         }
     }
 
@@ -320,7 +325,9 @@ impl RealServerDeployment {
     pub(super) fn watch_run(&mut self, index: usize, now: Time) {
         let now = now + self.origin;
         let watched = &mut self.safety.servers[index];
-        watched.poll_file();
+        if watched.is_polled {
+            watched.reread_file();
+        }
         let context = &mut watched.context;
         context.now = now;
         context.resharded = self.safety.resharded;
@@ -363,7 +370,7 @@ impl RealServerDeployment {
         } else if let KernelOutput::Closed(socket) = output {
             watched.closed(*socket);
         } else if let KernelOutput::Renamed = output {
-            watched.renamed();
+            watched.reread_file();
         } else if let KernelOutput::Log(raw) = output
             && let LogLine {
                 text,
@@ -429,6 +436,9 @@ impl RealServerDeployment {
             .is_some_and(|process| !process.status_is_stale && process.observer.is_idle());
         let links = beliefs.map(|belief| belief.link);
         watched.acknowledged(links, server.config.replica_read_only && is_current);
+        if is_current && beliefs.iter().all(|belief| belief.role == Role::Primary) {
+            (watched.min_replicas).judge_write(&server.config, &mut watched.context);
+        }
     }
 
     /// Ends a run of the server at `index`, which may have stopped within an iteration.
