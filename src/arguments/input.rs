@@ -222,11 +222,17 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
 
 fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
     Ok(match kind {
-        ReportPageKind::Run => ReportDocument::Run(Box::new(RunPageData {
-            report: deserialize(bytes, kind)?,
-            details: Err("only the run's report is known.".to_owned()),
-            cause: None,
-        })),
+        ReportPageKind::Run => {
+            // The first pass knows the position of a wrong value, and the second all fields.
+            let report = deserialize(bytes, kind)?;
+            let whole: rebound_batch::explain::ExplainedRunReport = deserialize(bytes, kind)?;
+            ReportDocument::Run(Box::new(RunPageData {
+                report,
+                explanation: whole.explanation,
+                details: Err("only the run's report is known.".to_owned()),
+                cause: None,
+            }))
+        }
         ReportPageKind::Sweep => ReportDocument::Sweep(Box::new(match strip_timing(bytes) {
             None => deserialize(bytes, kind)?,
             Some(bytes) => deserialize(&bytes, kind)?,

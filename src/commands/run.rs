@@ -4,22 +4,25 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use itertools::Itertools;
+use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{CheckId, Finding, FindingsOfCause, RunReport, StepReport, Verdict};
-use rebound_sim::scenario::{ExpectedVerdict, shell_path};
-use rebound_sim::trace::{NoTrace, Sink};
+use rebound_sim::scenario::shell_path;
+use rebound_sim::trace::Sink;
 
 use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, grouped, instant,
-    not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
+    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, grouped, not_judged_row,
+    required_steps, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::latency;
-use crate::render::text::summary::warnings;
-use crate::render::text::summary::{OneScreenReport, SummaryOpening, paragraph};
+use crate::render::text::summary::{
+    Abbreviations, OneScreenReport, SummaryOpening, model_limits, outages, paragraph, short_time,
+    warnings,
+};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -43,28 +46,32 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
-    let report = out.with_spinner(&case.title(), || execute(arguments, &case))?;
+    let explained = out.with_spinner(&case.title(), || execute(arguments, &case))?;
+    let report = &explained.report;
     if out.json_wanted() {
-        out.json(&report)?;
+        out.json(&explained)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
         let context = RunOutputExtras {
             replay: &replay,
-            next: next_command(&case, &report),
-            warnings: &warnings::of_run(&case, requested, &report),
+            next: next_command(&case, report),
+            warnings: &warnings::of_run(&case, requested, report),
+            first_warning: model_limits::warning(&case.plan, &[case.behaviour]),
+            explanation: explained.explanation.clone(),
+            names: Abbreviations::of(&case.plan),
             verified: arguments.verify,
             ..RunOutputExtras::default()
         };
-        let text = text(out, &report, &context);
+        let text = text(out, report, &context);
         out.text(&text)?;
     }
     Ok(report.verdict.into())
 }
 
-/// Executes the run and writes the requested files. It is repeated if it is flagged or `--verify`
-/// is given.
-fn execute(arguments: &Arguments, case: &RunSpec) -> Result<RunReport, Failure> {
+/// Executes and explains the run, and writes the requested files. The run is repeated if it has an
+/// outage, is flagged, or `--verify` is given.
+fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, Failure> {
     let paths = [&arguments.record, &arguments.history];
     for path in paths.into_iter().flatten() {
         files::probe(path)?;
@@ -76,33 +83,18 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<RunReport, Failure> 
         let why = format!("--record and --history both name {path}: expected two files");
         return Err(Failure::usage(why));
     }
-    // Start the repeat in parallel only if it is likely to be needed: on shared cores it slows the
-    // first run.
-    let ahead = (arguments.verify || may_be_flagged(case)).then(|| case.reproduce_ahead());
-    let report = match &arguments.history {
-        Some(path) => {
-            let mut history = OperationHistorySink::new(&case.plan);
-            let report = run_and_record(arguments, case, &mut history)?;
-            files::write(path, history.edn().as_bytes())?;
-            report
-        }
-        None => run_and_record(arguments, case, &mut NoTrace)?,
-    };
-    if arguments.verify || report.verdict == Verdict::Flagged {
-        match ahead {
-            Some(compare) => compare(&report)?,
-            None => case.reproduce(&report)?,
-        }
+    let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
+    let mut worst = WorstOutages::new(&case.plan, history.as_mut().map(|it| it as &mut dyn Sink));
+    let report = run_and_record(arguments, case, &mut worst)?;
+    // The explanation of an outage repeats the run, and compares the two.
+    if worst.is_empty() && (arguments.verify || report.verdict == Verdict::Flagged) {
+        case.reproduce(&report)?;
     }
-    Ok(report)
-}
-
-/// Returns whether the scenario expects findings under the run's behaviour.
-fn may_be_flagged(case: &RunSpec) -> bool {
-    case.plan.expect.iter().any(|expectation| {
-        expectation.behaviours.contains(&case.behaviour)
-            && !matches!(expectation.verdict, ExpectedVerdict::Clean)
-    })
+    let explanation = RunExplanation::new(case, &report, &worst)?;
+    if let Some((path, history)) = arguments.history.as_ref().zip(history) {
+        files::write(path, history.edn().as_bytes())?;
+    }
+    Ok(ExplainedRunReport::new(report, explanation))
 }
 
 /// Executes the run, and saves its schedule for `--record`.
@@ -157,6 +149,10 @@ pub struct RunOutputExtras<'a> {
     /// Text that follows the figures.
     pub more: &'a str,
     pub warnings: &'a [String],
+    /// One of `warnings`, which belongs in the first lines because it limits the verdict.
+    pub first_warning: Option<String>,
+    pub explanation: RunExplanation,
+    pub names: Abbreviations,
     /// True if the run was repeated with the same result.
     pub verified: bool,
 }
@@ -192,11 +188,14 @@ fn add_body(
     report: &RunReport,
     context: &RunOutputExtras<'_>,
 ) {
-    let opening = SummaryOpening::of_run(report);
+    if let Some(warning) = &context.first_warning {
+        layout.required(warnings::text(out, warning));
+    }
+    let opening = SummaryOpening::of_explained_run(report, &context.explanation);
     layout.required(
         opening
             .paragraphs()
-            .map(|it| paragraph(it, ""))
+            .map(|it| paragraph(&context.names.apply(it), ""))
             .collect::<String>(),
     );
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
@@ -206,17 +205,20 @@ fn add_body(
         );
     }
     if out.verbose() {
-        layout.required(findings(out, report));
+        add_outages(layout, out, context);
+        layout.required(findings(out, report, context));
     } else {
-        add_causes(layout, out, report);
+        add_causes(layout, out, report, context);
     }
     if let Some(next) = &context.next {
         layout.required(format!("\n{next}"));
     }
-    if !context.warnings.is_empty() {
+    let others = context.warnings.iter();
+    let mut others = (others.filter(|it| Some(*it) != context.first_warning.as_ref())).peekable();
+    if others.peek().is_some() {
         layout.required("\n");
     }
-    for warning in context.warnings {
+    for warning in others {
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
@@ -247,15 +249,62 @@ fn add_body(
     layout.required(row("trace", &format!("{}{reproduced}", report.trace_hash)));
 }
 
-/// Adds the worst finding of the most important cause, and a line for the other checks.
-fn add_causes(layout: &mut OneScreenReport, out: &Output, report: &RunReport) {
+/// Adds the phases of the longest outage, and those of the other client groups if they fit.
+fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
+    let all = outages::notable(&context.explanation).iter();
+    let mut texts = all.map(|outage| outages::text(outage, out.verbose(), &context.names));
+    layout.required(texts.next().unwrap_or_default());
+    texts.for_each(|text| layout.optional(6, text));
+}
+
+/// Returns whether a check reports something that the phases of an outage explain better, or
+/// something less harmful.
+fn follows_outage(check: CheckId) -> bool {
+    use CheckId::{
+        ConnectionStorm, EarlyUnblock, ErrorSurfaced, NoPrimary, OrphanedReplica, StaleRedirect,
+        StuckClient, ThunderingHerd, TwoPrimaries,
+    };
+    matches!(
+        check,
+        NoPrimary
+            | StuckClient
+            | ErrorSurfaced
+            | EarlyUnblock
+            | ConnectionStorm
+            | ThunderingHerd
+            | StaleRedirect
+            | OrphanedReplica
+            | TwoPrimaries
+    )
+}
+
+/// Adds the outages and the most harmful finding, and a line for the other checks.
+fn add_causes(
+    layout: &mut OneScreenReport,
+    out: &Output,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) {
     let mut causes = report.by_cause();
     // The opening has already said that the run is incomplete.
     causes.retain(|group| group.findings[0].check != CheckId::BudgetExceeded);
     let Some((main, others)) = causes.split_first() else {
-        return;
+        return add_outages(layout, out, context);
     };
-    layout.required(truncate(&explain(out, main.worst_first()[0])));
+    let explain = |finding| explain_in_run(out, finding, report, context);
+    let finding = main.worst_first()[0];
+    if follows_outage(finding.check) {
+        add_outages(layout, out, context);
+    } else if let Some(cause) = context
+        .explanation
+        .outages
+        .first()
+        .and_then(outages::main_cause)
+    {
+        // The phases come after the finding, and so not in the first lines.
+        layout.required(paragraph(&context.names.apply(&cause), ""));
+    }
+    layout.required(truncate(&explain(finding)));
     let name = |group: &FindingsOfCause<'_>| {
         let finding = group.findings[0];
         format!("{} ({})", finding.check.name(), finding.cause)
@@ -264,9 +313,12 @@ fn add_causes(layout: &mut OneScreenReport, out: &Output, report: &RunReport) {
         let names = others.iter().map(name).join(", ");
         layout.optional(0, paragraph(&format!("Also found: {names}."), ""));
     }
+    if !follows_outage(finding.check) {
+        add_outages(layout, out, context);
+    }
     let worst = causes.iter().map(|group| group.worst_first()[0]);
     for finding in worst.unique_by(|it| it.check.name()).skip(1) {
-        layout.optional(5, explain(out, finding));
+        layout.optional(5, explain(finding));
     }
 }
 
@@ -315,12 +367,12 @@ fn unused_choices_row(choices: &[String]) -> String {
 const PRINTED_PER_CAUSE: usize = 2;
 
 /// Lists the findings by cause, starting with the most important check.
-fn findings(out: &Output, report: &RunReport) -> String {
+fn findings(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
     let mut text = String::new();
     for group in report.by_cause() {
         let printed = group.findings.len().min(PRINTED_PER_CAUSE);
         for finding in &group.findings[..printed] {
-            text.push_str(&explain(out, finding));
+            text.push_str(&explain_in_run(out, finding, report, context));
             text.push_str(&chain(out, &finding.chain));
         }
         let Some(count) = group.count else {
@@ -338,13 +390,26 @@ fn findings(out: &Output, report: &RunReport) -> String {
     text
 }
 
+/// Like [`explain`], with the steps that the finding depends on.
+fn explain_in_run(
+    out: &Output,
+    finding: &Finding,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) -> String {
+    let steps = required_steps(finding, report, &context.explanation);
+    let steps = steps.map(|it| paragraph(&context.names.apply(&it), "  "));
+    explain(out, finding, &context.names) + &steps.unwrap_or_default()
+}
+
 /// Returns a finding's heading and its explanation, after a blank line.
-pub fn explain(out: &Output, finding: &Finding) -> String {
+pub fn explain(out: &Output, finding: &Finding, names: &Abbreviations) -> String {
     let subjects: String = affected(finding).map(|part| format!(", {part}")).collect();
+    let subjects = names.apply(&subjects);
     format!(
         "\n{} at {}{subjects}\n{}",
         out.paint(Style::Bold, finding.check.name()),
-        instant(finding.at_ns),
-        paragraph(&finding.why, "  ")
+        short_time(finding.at_ns),
+        paragraph(&names.apply(&finding.why), "  ")
     )
 }

@@ -8,7 +8,7 @@ use rebound_batch::swarm::FaultSearchReport;
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
-use rebound_sim::results::{RecordedRandomChoices, RunReport};
+use rebound_sim::results::RecordedRandomChoices;
 use rebound_view::{RunStateReport, StoryLine};
 use schemars::schema_for;
 
@@ -91,7 +91,7 @@ enum SchemaName {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
-        SchemaName::Run => out.json(&schema_for!(RunReport)),
+        SchemaName::Run => out.json(&schema_for!(rebound_batch::explain::ExplainedRunReport)),
         SchemaName::Sweep => out.json(&schema_for!(TimedSweepReport)),
         SchemaName::Swarm => out.json(&schema_for!(FaultSearchReport)),
         SchemaName::Compare => out.json(&schema_for!(CompareReport)),

@@ -150,7 +150,7 @@ test("events are chosen by kind, client and time", async () => {
   assert.match(await page.locator("#said").textContent(), /soon is not a time: expected a value such as 1\.2s/);
   await page.locator("#until").fill("1s");
   await page.getByRole("button", { name: "Apply" }).click();
-  assert.match(await page.locator("#said").textContent(), /the second must be later/);
+  assert.match(await page.locator("#said").textContent(), /end time must be later/);
   assert.deepEqual(complaints, []);
   await close();
 });

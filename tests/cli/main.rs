@@ -7,6 +7,7 @@ mod comparisons;
 mod conform;
 mod diagrams;
 mod drawn;
+mod explanations;
 mod explorations;
 #[cfg(unix)]
 mod file_system;

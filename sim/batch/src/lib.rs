@@ -29,6 +29,7 @@ mod checkpoint;
 pub mod compare;
 mod compat;
 mod error;
+pub mod explain;
 pub mod files;
 mod merge;
 pub mod mutate;

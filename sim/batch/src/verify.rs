@@ -173,7 +173,7 @@ impl RunSpec {
         }
     }
 
-    fn compare(&self, first: &RunReport, again: &RunReport) -> Result<(), Error> {
+    pub(crate) fn compare(&self, first: &RunReport, again: &RunReport) -> Result<(), Error> {
         if again == first {
             return Ok(());
         }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rebound_batch::explain::RunExplanation;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::SCENARIO_EXTENSIONS;
@@ -19,7 +20,7 @@ use crate::render::report::run::{RunPageData, capture};
 /// # Errors
 /// If the named scenario has another hash, or the model panics.
 pub fn redraw(
-    report: RunReport,
+    (report, mut explanation): (RunReport, RunExplanation),
     source: &Path,
     named: Option<&Path>,
     overrides: &OverrideArguments,
@@ -59,6 +60,7 @@ pub fn redraw(
             let case = RunSpec::new(plan, behaviour, seed);
             let again = capture(&case, window)?;
             if again.report.trace_hash == report.trace_hash {
+                explanation = again.explanation;
                 again.details
             } else {
                 Err(format!(
@@ -75,6 +77,7 @@ pub fn redraw(
     };
     Ok(RunPageData {
         report,
+        explanation,
         details,
         cause: None,
     })

@@ -19,6 +19,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
     unvalidated_row, verdict, wrapped_row,
 };
+use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 use crate::render::text::summary::{SummaryOpening, paragraph};
 use crate::render::text::table::AlignedTable;
@@ -64,7 +65,9 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             .paragraphs()
             .map(|it| paragraph(it, "")),
     );
-    text.extend(main_finding(finished).map(|finding| run::explain(out, &finding)));
+    let names =
+        current_plan(finished).map_or_else(Abbreviations::default, |it| Abbreviations::of(it));
+    text.extend(main_finding(finished).map(|finding| run::explain(out, &finding, &names)));
     if let (Some(seed), Some(plan)) = (seed_to_inspect(report), current_plan(finished)) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",

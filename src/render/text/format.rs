@@ -372,6 +372,26 @@ pub fn instant(at_ns: u64) -> String {
     rebound_engine::Time(at_ns).to_string()
 }
 
+/// Returns the sentence that names the steps which a finding depends on, if they were tested.
+pub fn required_steps(
+    finding: &Finding,
+    report: &RunReport,
+    explanation: &rebound_batch::explain::RunExplanation,
+) -> Option<String> {
+    const MAX_NAMED: usize = 4;
+    let steps = explanation.steps_of(finding)?;
+    let actions = steps.iter().filter_map(|index| report.steps.get(*index));
+    let mut named: Vec<String> =
+        (actions.take(MAX_NAMED).map(|it| it.action.to_string())).collect();
+    let more = steps.len().saturating_sub(MAX_NAMED) as u64;
+    named.extend((more > 0).then(|| count(more, "more step")));
+    Some(match steps.len() {
+        0 => "It also happens without the scenario's steps.".to_owned(),
+        1 => format!("It depends on this step: {}.", named.join("; ")),
+        _ => format!("It depends on these steps: {}.", named.join("; ")),
+    })
+}
+
 /// The number of hops shown at the start and at the end of a long chain.
 const SHOWN_HOPS: (usize, usize) = (6, 3);
 

@@ -10,6 +10,7 @@ mod coverage;
 mod disks;
 mod exercise;
 mod expectations;
+mod explanations;
 mod library;
 mod misbehaving;
 mod runs;

@@ -5,9 +5,9 @@
 //! arrivals, delays, losses and faults, as long as it draws the same choices. Runs are therefore
 //! compared in pairs, seed by seed.
 
-mod bootstrap;
 mod findings;
 mod hand_over;
+mod intervals;
 mod load;
 mod metrics;
 
@@ -21,7 +21,6 @@ mod table;
 mod variants;
 mod work;
 
-use bootstrap::RESAMPLES;
 pub use findings::CheckFindingCounts;
 pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 

@@ -42,21 +42,20 @@ impl CompareReport {
 #[serde(deny_unknown_fields)]
 #[serde(rename = "IntervalMethod")]
 pub struct ConfidenceMethod {
-    /// `paired percentile bootstrap`: seeds are resampled, and the mean of their differences is
-    /// taken each time.
+    /// `paired t`. Older reports have `paired percentile bootstrap`.
     pub method: String,
     /// The confidence level, in percent.
     pub level_percent: u32,
-    /// The number of resamples.
+    /// The number of resamples of a bootstrap, and otherwise zero.
     pub resamples: u64,
 }
 
 impl Default for ConfidenceMethod {
     fn default() -> Self {
         ConfidenceMethod {
-            method: "paired percentile bootstrap".to_owned(),
+            method: "paired t".to_owned(),
             level_percent: 95,
-            resamples: super::RESAMPLES as u64,
+            resamples: 0,
         }
     }
 }

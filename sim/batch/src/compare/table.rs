@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::bootstrap::intervals;
 use super::findings::FindingsTally;
+use super::intervals::intervals;
 use super::metrics::{Metric, RunMetrics};
 use super::report::{BehaviourResults, DistributionSummary, MeanDifference, ScenarioComparison};
 use super::series::TimeSeriesAccumulator;

@@ -100,6 +100,13 @@ impl<'a> SetupScript<'a> {
         self.scenario["config"][name] = value;
     }
 
+    /// Gives a setting of all nodes its default.
+    pub(super) fn unset(&mut self, name: &str) {
+        if let Some(config) = self.scenario["config"].as_object_mut() {
+            config.remove(name);
+        }
+    }
+
     /// Changes a setting that only real servers have.
     pub(super) fn set_unmodelled(&mut self, name: &str, value: &str) {
         self.scenario["server_config"][name] = json!(value);

@@ -67,6 +67,7 @@ fn split_brain(script: &mut SetupScript<'_>) {
 }
 
 fn power_loss(script: &mut SetupScript<'_>) {
+    script.unset("appendonly");
     script.set("persistence", json!("everything"));
     script.send("a", json!(["BGREWRITEAOF"]));
     script.wait(0, 1_000);
@@ -145,9 +146,7 @@ fn isolated_primary(script: &mut SetupScript<'_>) {
 /// The primary loses power again and again, so each start loads a file that the last one repaired.
 fn torn_writes(script: &mut SetupScript<'_>) {
     script.set("appendonly", json!(true));
-    if let Some(config) = script.scenario["config"].as_object_mut() {
-        config.remove("persistence");
-    }
+    script.unset("persistence");
     script.set_unmodelled("auto-aof-rewrite-percentage", "0");
     for _ in 0..8 {
         script.act(json!({"host_down": {"node": "a", "lasts": "20ms"}}));

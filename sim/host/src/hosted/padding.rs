@@ -3,6 +3,10 @@
 //! It is a Lua comment in the files that a node starts with. Unlike a key, it is invisible to the
 //! scenario, survives `FLUSHALL`, and needs neither a slot nor a writable primary.
 
+use std::fs::{self, File};
+use std::io::{self, Seek, SeekFrom, Write};
+use std::path::Path;
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Command, Config, DisklessLoad, Parameter, Persistence};
@@ -87,4 +91,33 @@ pub(super) fn padded_snapshot(bytes: u64, has_functions: bool) -> Vec<u8> {
     let code = format!("{code}--{}", "x".repeat(bytes as usize));
     let length = (code.len() as u32).to_be_bytes();
     [header, &[LENGTH_OF_32_BITS], &length, code.as_bytes(), END].concat()
+}
+
+/// Makes the snapshot at `path` large enough for Redis 6.2 to answer about four times a second
+/// during a `load`. Such a server polls for events only after every 2 MB (`rdbLoadProgressCallback`).
+///
+/// The filler is a series of unknown auxiliary fields, which a server skips and does not save
+/// again. Their zeros are holes in the file.
+pub(super) fn add_filler(path: &Path, load: Duration) -> io::Result<()> {
+    const HEADER_BYTES: usize = "REDIS0009".len();
+    const CHECKSUM_BYTES: usize = 8;
+    const STEP: u32 = 2 << 20;
+    const FIELD: &[u8] = b"\xfa\x06filler\x80";
+    let snapshot = match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        read => read?,
+    };
+    let end = snapshot.len().saturating_sub(CHECKSUM_BYTES);
+    let parts = snapshot[..end].split_at_checked(HEADER_BYTES);
+    let Some((header, body)) = parts.filter(|(_, body)| !body.starts_with(FIELD)) else {
+        return Ok(());
+    };
+    let mut file = File::create(path)?;
+    file.write_all(header)?;
+    for _ in 0..(millis(load) / 250).min(256) {
+        file.write_all(&[FIELD, &STEP.to_be_bytes()].concat())?;
+        file.seek(SeekFrom::Current(STEP.into()))?;
+    }
+    // A checksum of zero turns the check off.
+    file.write_all(&[body, &[0; CHECKSUM_BYTES]].concat())
 }

@@ -28,7 +28,7 @@ use super::log::{self, LogLine};
 use super::monitor::NodeStateTracker;
 use super::operator::{InFlightOperatorCommand, WaitCommandContext};
 use super::padding::{
-    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, has_load_step_setting,
+    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
 };
 use super::sanitizer;
@@ -218,6 +218,10 @@ impl RealServerInstance {
                 }
             }
         } else {
+            let load = startup_load(&self.config);
+            if load >= SLOW_LOAD && !has_load_step_setting(&self.binary) {
+                add_filler(&directory.join("dump.rdb"), load)?;
+            }
             return Ok(());
         }
         if let (InstanceId::Node(_), Some(bytes)) = (self.party, padding_bytes(plan)) {

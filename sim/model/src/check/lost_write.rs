@@ -152,6 +152,7 @@ impl Check for LostWriteCheck {
                 };
                 let cause = provenance.cause();
                 findings.affected(cause, acknowledged.command.0);
+                findings.lost_writes.add(acknowledged.at, 1);
                 findings.add(cause, || {
                     self.found(cause, &acknowledged, lost, &provenance)
                 });
@@ -170,6 +171,7 @@ impl Check for LostWriteCheck {
                     write: write.id,
                 };
                 let cause = provenance.cause();
+                findings.lost_writes.add(write.at, 1);
                 findings.add(cause, || {
                     let why = format!(
                         "{} acknowledged {} at {}.{}",

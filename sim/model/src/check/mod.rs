@@ -14,6 +14,7 @@ mod error_surfaced;
 mod event_kind;
 mod failover_log;
 mod false_quorum;
+pub(crate) mod harm;
 mod history;
 mod inconsistent_slots;
 mod linearizability;
@@ -81,7 +82,7 @@ use self::two_primaries::TwoPrimariesCheck;
 use self::undone_migration::UndoneMigrationCheck;
 use self::unvoted_election::UnvotedElectionCheck;
 use crate::inspection::InspectedNodeState;
-use crate::trace::Event;
+use crate::trace::{Event, LostWritesByTime};
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
 use rebound_scenario::results::{
@@ -162,6 +163,8 @@ pub(crate) struct Findings {
     by_cause: Vec<CauseFindings>,
     /// The number of findings that are kept in full for each cause.
     kept: u64,
+    /// The times of all `lost-write` findings.
+    pub(crate) lost_writes: LostWritesByTime,
 }
 
 impl Default for Findings {
@@ -169,6 +172,7 @@ impl Default for Findings {
         Findings {
             by_cause: Vec::new(),
             kept: Finding::KEPT_PER_CAUSE,
+            lost_writes: LostWritesByTime::default(),
         }
     }
 }

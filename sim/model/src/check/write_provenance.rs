@@ -104,14 +104,33 @@ impl LostWriteAnalysis<'_> {
                 format!("{name} had it when it died at {at}, and is still down")
             }
             WriteFateOnNode::Keeps => format!("{name} has it at the end, and is a replica"),
+            // Rebound reads a real server's keys as a client does, and a node may refuse that.
+            WriteFateOnNode::NeverHad if self.by == Some(node) => {
+                "No primary returns it at the end of the run".to_owned()
+            }
             WriteFateOnNode::NeverHad => format!("{name}, a primary since {at}, never had it"),
             WriteFateOnNode::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
                     format!(": {} had forced the failover", self.plan.node_name(by))
                 });
-                format!("{name} became a primary at {at} without it{forced}")
+                let missed = self.missed_it(node);
+                format!("{name} became a primary at {at} without it{forced}{missed}")
             }
         }
+    }
+
+    /// Returns a sentence that follows another, if `node` was down when the write was made.
+    fn missed_it(&self, node: NodeId) -> String {
+        let mut changes = self.state.role_log.of(node).rev();
+        let then = changes.find(|entry| entry.at <= self.at);
+        let Some(died) = then.filter(|entry| entry.became == RoleTransition::Dead) else {
+            return String::new();
+        };
+        let name = self.plan.node_name(node);
+        format!(
+            ". {name} had been down since {} when the write was made",
+            died.at
+        )
     }
 
     fn dropped(&self, name: &str, dropped: &DroppedWrites) -> String {
@@ -130,7 +149,7 @@ impl LostWriteAnalysis<'_> {
             WriteLossCause::ByRestart => "when it restarted from disk".to_owned(),
             WriteLossCause::WithSlots => {
                 return format!(
-                    "{name} deleted it at {at}, because the slot belonged to another shard"
+                    "{name} had deleted it by {at}, because the slot belonged to another shard"
                 );
             }
         };

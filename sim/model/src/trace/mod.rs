@@ -5,15 +5,19 @@ mod hash;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_client::{Client, ClientId, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_scenario::results::Finding;
-use rebound_server::valkey::Message;
+use rebound_scenario::results::{Finding, ReadOrWrite, TimeBins};
+use rebound_server::valkey::{Message, NodeId};
 
 #[doc(hidden)]
 pub use crate::compat::trace::*;
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHasher;
+
+/// The lost writes of a run, counted by the time of their acknowledgement.
+pub type LostWritesByTime = TimeBins<256>;
 
 /// A message at the moment when it is sent.
 pub type OutgoingMessage = rebound_net::OutgoingMessage<Message>;
@@ -39,6 +43,24 @@ pub struct ServerCoverage {
     /// The server's write commands in upper case, each with whether `exercise` has run it without
     /// an error. Empty if the scenario has no such step.
     pub write_commands: BTreeMap<String, bool>,
+}
+
+/// A period in which a client's reads or writes went unserved.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClientOutage {
+    /// The client.
+    pub client: ClientId,
+    /// The kind of commands.
+    pub kind: ReadOrWrite,
+    /// The node that owned the commands' shard at the start of the run, if that is known.
+    pub shard: Option<NodeId>,
+    /// The time at which the first unserved command was issued.
+    pub since: Time,
+    /// The time at which a command was served again, or else the end of the run.
+    pub until: Time,
+    /// `false` if no command was served again.
+    pub has_ended: bool,
 }
 
 /// Receives the records of a run.
@@ -67,6 +89,24 @@ pub trait Sink {
 
     /// Receives the coverage of a run on real servers, once at its end and at every level of detail.
     fn server_coverage(&mut self, _: &ServerCoverage) {}
+
+    /// Receives a modelled client's open commands after each of its inputs, at the level
+    /// [`TraceLevel::Records`].
+    fn open_commands(
+        &mut self,
+        _at: Time,
+        _client: ClientId,
+        _commands: &mut dyn Iterator<Item = PendingCommandInfo>,
+    ) {
+    }
+
+    /// Receives each client's longest outage of each kind, once at the end of a run and at every
+    /// level of detail.
+    fn outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
+
+    /// Receives the number of lost writes by the time of their acknowledgement, once at the end of
+    /// a run and at every level of detail.
+    fn lost_writes(&mut self, _: &LostWritesByTime) {}
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
@@ -101,6 +141,18 @@ impl<'a> SinkWithTraceLevel<'a> {
     #[inline(never)]
     fn pass(&mut self, at: Time, event: &Event) {
         self.sink.record(&Record { at, event: *event });
+    }
+
+    #[inline]
+    pub(crate) fn open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
+        if self.wants_records() {
+            self.pass_open_commands(at, id, client);
+        }
+    }
+
+    #[inline(never)]
+    fn pass_open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
+        self.sink.open_commands(at, id, &mut client.unfinished());
     }
 
     pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {

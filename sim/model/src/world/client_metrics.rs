@@ -14,7 +14,7 @@ use std::sync::Arc;
 use super::Time;
 use super::blocking_pops::BlockingPops;
 use super::outages::{ClientOutageTracker, OutageScope};
-use crate::trace::FaultKind;
+use crate::trace::{ClientOutage, FaultKind};
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
@@ -111,6 +111,15 @@ impl ClientMetrics {
     pub(super) fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
+    }
+
+    /// Returns each client's longest outage of each kind, once the run has ended.
+    pub(super) fn longest_outages(&self) -> impl Iterator<Item = ClientOutage> {
+        let clients = (0..).map(ClientId).zip(&self.clients);
+        clients.flat_map(|(id, client)| {
+            let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
+            kinds.filter_map(move |(kind, outages)| outages.describe(id, kind))
+        })
     }
 
     #[inline(always)]

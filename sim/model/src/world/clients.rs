@@ -87,6 +87,7 @@ impl ActiveRun<'_> {
         let (recorder, sink) = (&mut state.recorder, &mut self.sink);
         recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
         recorder.record_client(sink, now, id, &step.note);
+        sink.open_commands(now, id, &port.client);
         if let Some((slot, request)) = step.send {
             self.client_sends(id, slot, request, sched);
         }
@@ -136,6 +137,10 @@ impl ActiveRun<'_> {
             }
         }
         self.state.client_effects.clear();
+        if self.sink.wants_records() {
+            let client = &self.state.clients[id.0 as usize].client;
+            self.sink.open_commands(now, id, client);
+        }
         if !self.state.unresolved.is_empty() {
             self.report_unresolved(id, sched);
         }

@@ -2,6 +2,9 @@
 
 use rebound_engine::{Duration, Time};
 
+use crate::trace::ClientOutage;
+use rebound_client::ClientId;
+use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
@@ -38,17 +41,56 @@ impl OutageScope {
 pub(super) struct ClientOutageTracker {
     /// For each target that is failing, the issue time of its first failed command.
     ongoing: Vec<(OutageScope, Time)>,
-    longest: Duration,
+    longest: OutagePeriod,
+}
+
+/// One outage. The default is an empty one.
+#[derive(Copy, Clone, Debug, Default)]
+struct OutagePeriod {
+    shard: Option<NodeId>,
+    since: Time,
+    length: Duration,
+    has_ended: bool,
+}
+
+impl OutagePeriod {
+    /// Becomes the outage of `scope` between two times, if that is longer.
+    fn keep_longer(&mut self, scope: OutageScope, [since, until]: [Time; 2], has_ended: bool) {
+        if until.since(since) > self.length {
+            *self = OutagePeriod {
+                shard: match scope {
+                    OutageScope::Shard(node) => Some(node),
+                    OutageScope::Keyless | OutageScope::Uncovered => None,
+                },
+                since,
+                length: until.since(since),
+                has_ended,
+            };
+        }
+    }
 }
 
 impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing.clear();
-        self.longest = Duration::ZERO;
+        self.longest = OutagePeriod::default();
     }
 
     pub(super) fn longest(&self) -> Duration {
-        self.longest
+        self.longest.length
+    }
+
+    /// Returns the longest outage, if there was any.
+    pub(super) fn describe(&self, client: ClientId, kind: ReadOrWrite) -> Option<ClientOutage> {
+        let longest = self.longest;
+        (longest.length > Duration::ZERO).then(|| ClientOutage {
+            client,
+            kind,
+            shard: longest.shard,
+            since: longest.since,
+            until: longest.since + longest.length,
+            has_ended: longest.has_ended,
+        })
     }
 
     pub(super) fn is_ongoing(&self) -> bool {
@@ -67,7 +109,7 @@ impl ClientOutageTracker {
             !ends
         });
         if let Some(since) = since {
-            self.longest = self.longest.max(now.since(since));
+            self.longest.keep_longer(target, [since, now], true);
         }
     }
 
@@ -80,8 +122,8 @@ impl ClientOutageTracker {
 
     /// Ends the run, and with it every outage that is still going on.
     pub(super) fn end(&mut self, now: Time) {
-        for (_, since) in self.ongoing.drain(..) {
-            self.longest = self.longest.max(now.since(since));
+        for (scope, since) in self.ongoing.drain(..) {
+            self.longest.keep_longer(scope, [since, now], false);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::external_clients::ExternalClientConnections;
 use super::{ActiveRun, RunProgress, Scheduler, WorldState};
-use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
+use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
 use crate::real::RealServersReport;
 use crate::trace::{Sink, SinkWithTraceLevel};
 use rebound_client::ClientId;
@@ -165,6 +165,9 @@ impl ScenarioRunner {
             .map(|external| ExternalClientConnections::new(external.as_mut()));
         let stop = self.simulate(seed, port, sink);
         self.end(stop);
+        let recorder = &self.state.recorder;
+        sink.outages(&mut recorder.metrics.longest_outages());
+        sink.lost_writes(&recorder.checks.findings.lost_writes);
         self.report(seed, stop)
     }
 
@@ -391,7 +394,8 @@ impl ScenarioRunner {
             (false, false) => Verdict::Clean,
         };
         let causes = state.recorder.checks.causes();
-        let found = state.recorder.checks.take_findings();
+        let mut found = state.recorder.checks.take_findings();
+        found.sort_by_key(|found| harm::rank(found, self.sched.now()));
         let mut commands = state.recorder.counters.commands.clone();
         commands.unfinished = state.recorder.counters.open_commands();
         let groups = state.recorder.metrics.groups();
@@ -424,7 +428,11 @@ impl ScenarioRunner {
             bounces: state.recorder.counters.bounces.clone(),
             errors: ClientGroupTally::errors_of(groups),
             groups: groups.iter().map(ClientGroupTally::report).collect(),
-            resyncs: resyncs(&self.plan, &state.recorder.counters.resyncs),
+            resyncs: resyncs(
+                &self.plan,
+                state.behaviour,
+                &state.recorder.counters.resyncs,
+            ),
             connections_opened: state.recorder.counters.connections,
             commands,
             findings: found
@@ -441,11 +449,17 @@ impl ScenarioRunner {
 /// Rekeys the resync counts by node name.
 fn resyncs(
     plan: &Plan,
+    behaviour: &Behaviour,
     by_host: &BTreeMap<HostId, ResyncCounts>,
 ) -> BTreeMap<String, ResyncCounts> {
     let named = by_host.iter().filter_map(|(host, resyncs)| {
         let node = plan.node_at(*host)?;
-        Some((plan.node_name(node).to_owned(), resyncs.clone()))
+        let mut resyncs = resyncs.clone();
+        // A scenario starts with its replicas in sync. The model still connects them at time zero.
+        if behaviour.binaries().is_none() && plan.nodes[usize::from(node.0)].replica_of.is_some() {
+            resyncs.partial = resyncs.partial.saturating_sub(1);
+        }
+        Some((plan.node_name(node).to_owned(), resyncs))
     });
     named.collect()
 }
@@ -458,11 +472,6 @@ fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFindi
     data.command = found.command.map(|(_, number, kind)| (number, kind));
     data.period = Some(found.period).filter(|(since, until)| since < until);
     data.events = found.events;
-    let mut why = found.why;
-    for event in &data.events {
-        why.push(' ');
-        why.push_str(&event.describe(plan.names()));
-    }
     let client = data.client.map(|client| plan.client_name(client));
     let whose = client
         .as_ref()
@@ -477,7 +486,7 @@ fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFindi
             .command
             .map(|(number, kind)| format!("{} #{number}", kind.name())),
         chain: found.chain,
-        why,
+        why: found.why,
         replay: replay_command(plan, behaviour, seed) + &whose,
         client,
         data: Some(data),

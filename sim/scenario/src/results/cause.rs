@@ -289,6 +289,10 @@ impl Cause {
     }
 
     /// Returns the check that reports this cause.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "the match is one table of all causes"
+    )]
     pub const fn check(self) -> CheckId {
         match self {
             Cause::HandOver

@@ -22,7 +22,7 @@ pub struct FindingCauseAndSubjects {
     pub command: Option<(u32, CommandKind)>,
     /// The start and the end of the state that the finding reports, if it reports one.
     pub period: Option<(Time, Time)>,
-    /// The failover events around the finding, in order of time.
+    /// The failover events around the finding, in order of time. Its text does not repeat them.
     pub events: Vec<FailoverEvent>,
 }
 

@@ -51,8 +51,9 @@ impl Verdict {
 }
 
 /// The report of one run: `rebound run --format json`.
+///
+/// It accepts unknown fields, because that command adds the fields of the run's explanation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct RunReport {
     /// Always `rebound.run/1`.
     pub schema: String,
@@ -114,8 +115,7 @@ pub struct RunReport {
     pub resyncs: BTreeMap<String, ResyncCounts>,
     /// Connections that were opened.
     pub connections_opened: u64,
-    /// The first few findings of each cause, sorted by the importance of check and cause, and then
-    /// by time.
+    /// The first few findings of each cause, the most harmful first.
     pub findings: Vec<Finding>,
     /// The number of findings of each check, including those that `findings` omits.
     pub findings_total: BTreeMap<String, u64>,

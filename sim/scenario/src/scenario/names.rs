@@ -18,6 +18,8 @@ impl Plan {
 #[derive(Copy, Clone)]
 pub struct DisplayNames<'a> {
     plan: &'a Plan,
+    /// True if nodes have their [short names](Self::short_node).
+    is_short: bool,
 }
 
 impl<'a> DisplayNames<'a> {
@@ -26,7 +28,18 @@ impl<'a> DisplayNames<'a> {
 
     /// Creates the view of `plan`.
     pub fn new(plan: &'a Plan) -> DisplayNames<'a> {
-        DisplayNames { plan }
+        DisplayNames {
+            plan,
+            is_short: false,
+        }
+    }
+
+    /// Returns the view in which nodes have their [short names](Self::short_node).
+    pub fn shortened(self) -> DisplayNames<'a> {
+        DisplayNames {
+            is_short: true,
+            ..self
+        }
     }
 
     /// Returns the scenario's name.
@@ -41,7 +54,24 @@ impl<'a> DisplayNames<'a> {
 
     /// Returns a node's name.
     pub fn node(&self, node: NodeId) -> &'a str {
-        self.plan.node_name(node)
+        if self.is_short {
+            self.short_node(node)
+        } else {
+            self.plan.node_name(node)
+        }
+    }
+
+    /// Returns a node's name without the domain that all nodes share, such as `cache-0` for
+    /// `cache-0.cache.svc`. An IP address stays whole.
+    pub fn short_node(&self, node: NodeId) -> &'a str {
+        let (name, nodes) = (self.plan.node_name(node), &self.plan.nodes);
+        let is_host_name = name.starts_with(|first: char| first.is_ascii_alphabetic());
+        let is_shared = |dot: &usize| nodes.iter().all(|it| it.name.ends_with(&name[*dot..]));
+        let mut dots = name.match_indices('.').map(|(dot, _)| dot);
+        let shared = dots
+            .find(is_shared)
+            .filter(|_| is_host_name && nodes.len() > 1);
+        shared.map_or(name, |dot| &name[..dot])
     }
 
     /// Returns a client's name, `group/number`, numbered from zero.

@@ -75,7 +75,8 @@ pub enum VoteRefusal {
     OldEpoch,
     /// The voter has already voted in this epoch.
     AlreadyVoted,
-    /// The voter does not know the requester as a replica.
+    /// The voter knows no primary of the requester: it has forgotten that node, or it considers the
+    /// requester a primary.
     NotAReplica,
     /// The replica's primary is not marked `FAIL`, and the failover is not manual.
     PrimaryIsUp,
@@ -95,7 +96,7 @@ impl VoteRefusal {
         match self {
             VoteRefusal::OldEpoch => "that epoch is over",
             VoteRefusal::AlreadyVoted => "it has voted already",
-            VoteRefusal::NotAReplica => "the requester is not a replica",
+            VoteRefusal::NotAReplica => "it does not know the requester's primary",
             VoteRefusal::PrimaryIsUp => "its primary has not failed",
             VoteRefusal::VotedLately => {
                 "it voted for a replica of that primary within twice the node timeout"

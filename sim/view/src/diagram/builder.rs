@@ -414,9 +414,13 @@ impl Sink for DiagramBuilder {
         self.order += 1;
         let between_nodes = client.is_none() && kind == StoryKind::Handshake;
         let number = attempt.map(|(number, _)| number);
-        let (label, look) =
-            labels::message(self.run.names(), sending.message, number, between_nodes);
-        let detail = labels::detail(self.run.names(), sending.message);
+        let (label, look) = labels::message(
+            self.run.names().shortened(),
+            sending.message,
+            number,
+            between_nodes,
+        );
+        let detail = labels::detail(self.run.names().shortened(), sending.message);
         let of = client.map(|client| DiagramEntryClient { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
         let index = self.push_arrow(
@@ -459,7 +463,11 @@ impl Sink for DiagramBuilder {
                 by, what, about, ..
             } => {
                 if let Some(line) = text {
-                    let label = format!("{} {}", what.name(), self.run.names().party(about));
+                    let label = format!(
+                        "{} {}",
+                        what.name(),
+                        self.run.names().shortened().party(about)
+                    );
                     let (kind, label, look) = if what.is_process_event() {
                         (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
                     } else {
@@ -473,7 +481,7 @@ impl Sink for DiagramBuilder {
                 if let Some(line) = text
                     && !self.merge_path_fault((kind, of), (from, to))
                 {
-                    let names = self.run.names();
+                    let names = self.run.names().shortened();
                     let other = (from != to).then(|| names.host(to));
                     let (label, look) = labels::fault(kind, of, other.as_deref());
                     let owner = self.run.client_at(from).map(DiagramEntryClient::client);
@@ -518,7 +526,7 @@ impl DiagramBuilder {
         what: (FaultKind, FaultKind),
         (from, to): (HostId, HostId),
     ) -> bool {
-        let names = self.run.names();
+        let names = self.run.names().shortened();
         let now = self.run.at();
         let host = names.role(from);
         if from == to {
@@ -587,7 +595,7 @@ impl DiagramBuilder {
             TcpEvent::Closed { from, to, how, .. } => {
                 let shown = how != CloseReason::Fin || !self.filter.condensed;
                 if let Some(line) = text.filter(|_| shown) {
-                    let names = self.run.names();
+                    let names = self.run.names().shortened();
                     let of = self.run.client_at(to).map(DiagramEntryClient::client);
                     let label = labels::closed(&names.host(from), how);
                     let host = (names.role(to), NoteStyle::Bad);
@@ -629,7 +637,7 @@ impl DiagramBuilder {
         let Some(line) = text else {
             return;
         };
-        let names = self.run.names();
+        let names = self.run.names().shortened();
         let mut routine = false;
         let (kind, of, look, label) = match note {
             ServerEvent::Gate {
@@ -710,7 +718,7 @@ impl DiagramBuilder {
             } => {
                 let flight = self.run.links.redirect.and_then(|redirect| redirect.flight);
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
-                    let label = labels::hop(self.run.names(), hops, to, bounce);
+                    let label = labels::hop(self.run.names().shortened(), hops, to, bounce);
                     let entry = &mut self.entries[index];
                     entry.of = Some(DiagramEntryClient::command(client, command));
                     entry.hops_before = hops - 1;
@@ -725,7 +733,10 @@ impl DiagramBuilder {
             }
             ClientEvent::Ignored { command, to, .. } => {
                 if let Some(line) = text {
-                    let label = format!("ignores redirect to {}", self.run.names().listener(to));
+                    let label = format!(
+                        "ignores redirect to {}",
+                        self.run.names().shortened().listener(to)
+                    );
                     let host = (HostRole::Client(client), NoteStyle::State);
                     let of = Some(DiagramEntryClient::command(client, command));
                     self.push_note(StoryKind::Command, of, host, (label, line.words));

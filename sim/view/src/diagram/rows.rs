@@ -168,7 +168,7 @@ fn column(
         return DiagramLifeline { name, lives };
     }
     let name = match host {
-        HostRole::Node(node) => builder.run.names().node(node).to_owned(),
+        HostRole::Node(node) => builder.run.names().shortened().node(node).to_owned(),
         HostRole::Client(client) => builder.run.names().client(client),
         HostRole::Operator => "operator".to_owned(),
         HostRole::Sentinel(sentinel) => builder.run.names().sentinel(sentinel),

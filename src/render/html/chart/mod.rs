@@ -18,7 +18,7 @@ use super::table::Table;
 use super::{Markup, markup};
 
 pub use axis::{AxisUnit, label};
-pub use commands::{CommandRateScale, ServedAndFailedRates, command_rates};
+pub use commands::{ChartPhase, CommandRateScale, ServedAndFailedRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};

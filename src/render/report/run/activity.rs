@@ -1,10 +1,11 @@
 //! Collects served and failed command counts and step times for the chart in a run's report.
 
 use rebound_batch::compare::{ExecutedTimelineStep, RedirectPostponeTimeSeries};
+use rebound_batch::explain::ExplainedOutage;
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{RunReport, TimeBins};
-use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::trace::{Event, LostWritesByTime, Record, Sink};
 
 use crate::render::html::Markup;
 use crate::render::report::commands_over_time::{self, CommandRateChartInput};
@@ -16,6 +17,7 @@ const MAX_BINS: usize = 256;
 pub struct CommandRateCollector {
     served: TimeBins<MAX_BINS>,
     failed: TimeBins<MAX_BINS>,
+    lost: LostWritesByTime,
     steps: Vec<(usize, Time)>,
 }
 
@@ -33,15 +35,19 @@ impl Sink for CommandRateCollector {
     fn step(&mut self, at: Time, index: usize) {
         self.steps.push((index, at));
     }
+
+    fn lost_writes(&mut self, lost: &LostWritesByTime) {
+        self.lost.clone_from(lost);
+    }
 }
 
 impl CommandRateCollector {
     /// Renders the page's section. `report` is that of the run that this sink observed.
-    pub fn section(&self, report: &RunReport) -> Markup {
+    pub fn section(&self, report: &RunReport, outage: Option<&ExplainedOutage>) -> Markup {
         let mut covered = TimeBins::<MAX_BINS>::default();
         // A command may end at the run's last instant.
         covered.spread(Time::ZERO, Time(report.virtual_ns.saturating_add(1)));
-        let [served, failed] = [&self.served, &self.failed].map(|bins| {
+        let [served, failed, lost] = [&self.served, &self.failed, &self.lost].map(|bins| {
             let mut bins = bins.clone();
             bins.coarsen(covered.exponent());
             let mut counts = bins.sums().to_vec();
@@ -61,6 +67,8 @@ impl CommandRateCollector {
                 failed,
                 ..RedirectPostponeTimeSeries::default()
             },
+            lost: &lost,
+            outage,
             steps: &steps.collect::<Vec<_>>(),
         }])
     }

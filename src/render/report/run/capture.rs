@@ -1,12 +1,15 @@
 //! Executes a run and collects the data for its HTML report.
 
 use rebound_batch::RootCauseReport;
+use rebound_batch::explain::{RunExplanation, WorstOutages};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
-use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
+use rebound_sim::trace::{
+    ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
+};
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
 use super::activity::CommandRateCollector;
@@ -14,16 +17,27 @@ use super::logs::ServerLogs;
 use crate::exit::Failure;
 use crate::render::diagram::{self, DiagramClientPicker};
 use crate::render::focus;
-use crate::render::text::summary::warnings;
+use crate::render::text::summary::{Abbreviations, warnings};
 use rebound_batch::verify::RunSpec;
 
 /// Everything that a run's page shows.
 pub struct RunPageData {
     pub report: RunReport,
+    pub explanation: RunExplanation,
     /// The parts that need the scenario, or the reason that they are missing.
     pub details: Result<RunPageDetails, String>,
     /// The root cause analysis, if it was requested.
     pub cause: Option<RootCauseReport>,
+}
+
+impl RunPageData {
+    /// Shortens the times and the host names in a sentence.
+    pub fn shorten(&self, sentence: &str) -> String {
+        match &self.details {
+            Ok(details) => details.names.apply(sentence),
+            Err(_) => Abbreviations::default().apply(sentence),
+        }
+    }
 }
 
 /// The parts of a run's page that come from executing its scenario.
@@ -44,6 +58,7 @@ pub struct RunPageDetails {
     pub logs: ServerLogs,
     /// The commands and steps over time.
     pub activity: CommandRateCollector,
+    pub names: Abbreviations,
 }
 
 /// The sequence diagram of one client's story.
@@ -79,8 +94,10 @@ pub fn capture_with_focus(
         affected: DiagramClientPicker::default(),
         logs: ServerLogs::default(),
         activity: CommandRateCollector::default(),
+        outages: WorstOutages::new(&case.plan, None),
     };
     let report = case.run(&mut sink)?;
+    let explanation = RunExplanation::new(case, &report, &sink.outages)?;
     let worst = report.worst_first();
     let worst = worst.iter().find_map(|finding| finding.client_id());
     let client = worst.or_else(|| sink.affected.client(case));
@@ -94,9 +111,11 @@ pub fn capture_with_focus(
         focus,
         logs: sink.logs,
         activity: sink.activity,
+        names: Abbreviations::of(&case.plan),
     };
     Ok(RunPageData {
         report,
+        explanation,
         details: Ok(details),
         cause: None,
     })
@@ -109,7 +128,8 @@ pub fn capture_verified(case: &RunSpec, window: TimeWindow) -> Result<RunPageDat
 
 /// Returns `data`, or fails if its run is flagged and does not reproduce.
 pub(super) fn verified(case: &RunSpec, data: RunPageData) -> Result<RunPageData, Failure> {
-    if data.report.verdict == Verdict::Flagged {
+    // The explanation of an outage has repeated the run already.
+    if data.report.verdict == Verdict::Flagged && data.explanation.outages.is_empty() {
         case.reproduce(&data.report)?;
     }
     Ok(data)
@@ -179,6 +199,7 @@ struct RunPageCollector<'a> {
     affected: DiagramClientPicker,
     logs: ServerLogs,
     activity: CommandRateCollector,
+    outages: WorstOutages<'a>,
 }
 
 impl Sink for RunPageCollector<'_> {
@@ -194,6 +215,14 @@ impl Sink for RunPageCollector<'_> {
 
     fn step(&mut self, at: Time, index: usize) {
         self.activity.step(at, index);
+    }
+
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        self.outages.outages(outages);
+    }
+
+    fn lost_writes(&mut self, lost: &LostWritesByTime) {
+        self.activity.lost_writes(lost);
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {

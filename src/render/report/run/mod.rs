@@ -21,6 +21,7 @@ use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
+use crate::render::text::summary::outages;
 
 /// Renders the page.
 pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
@@ -37,15 +38,19 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
     let body = [
         with_details(&|_| markup!("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n")),
         html::heading(&title, &verdict),
-        summary::answer(report),
+        summary::answer(run),
         with_details(&|it| html::caveats(&it.warnings)),
         with_details(&about),
+        summary::outages(run),
         baseline::section(since),
         summary::section(run),
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),
-        with_details(&|it| it.activity.section(report)),
+        with_details(&|it| {
+            it.activity
+                .section(report, outages::notable(&run.explanation).first())
+        }),
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
         findings(report, details.is_ok()),

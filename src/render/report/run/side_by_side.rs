@@ -85,7 +85,7 @@ fn behaviour_section(run: &RunPageData) -> Markup {
         "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}</section>\n",
         report.behaviour,
         report.verdict.name(),
-        summary::answer(report),
+        summary::answer(run),
         summary::causes(run),
         story.unwrap_or_default()
     )

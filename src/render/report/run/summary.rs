@@ -3,21 +3,48 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rebound_sim::results::{Finding, FindingsOfCause, RunReport, Verdict};
+use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
 use super::link;
 use crate::render::html::{self, Markup, command, markup};
-use crate::render::text::format::{affected_suffix, count, instant};
-use crate::render::text::summary::SummaryOpening;
+use crate::render::text::format::{affected_suffix, count, instant, required_steps, short_span};
+use crate::render::text::summary::{SummaryOpening, outages};
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
 
 /// Renders the run's impact on the application.
-pub fn answer(report: &RunReport) -> Markup {
-    let answer = SummaryOpening::of_run(report);
-    html::answer(&answer.caveats, &answer.impact)
+pub fn answer(run: &RunPageData) -> Markup {
+    let answer = SummaryOpening::of_explained_run(&run.report, &run.explanation);
+    let longest = outages::notable(&run.explanation).first();
+    let sentences = [Some(answer.impact), longest.map(outages::headline)];
+    let impact = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+    html::answer(&answer.caveats, &run.shorten(&impact))
+}
+
+/// Renders the phases of each client group's worst outage.
+pub fn outages(run: &RunPageData) -> Markup {
+    const MAX_PHASES: usize = 12;
+    let phase = |(nanos, why): (u64, String)| {
+        markup!(
+            "<li><strong>{}</strong>: {}</li>\n",
+            short_span(nanos),
+            run.shorten(&why)
+        )
+    };
+    let outage = |outage| {
+        let phases = outages::rows(outage, MAX_PHASES).into_iter().map(phase);
+        markup!(
+            "<p>{}</p>\n<ol class=\"phases\">\n{}</ol>\n",
+            run.shorten(&outages::headline(outage)),
+            phases.collect::<Markup>()
+        )
+    };
+    match outages::notable(&run.explanation) {
+        [] => Markup::default(),
+        all => html::section("Outages", &all.iter().map(outage).collect()),
+    }
 }
 
 /// Renders the list of causes beside the sequence diagram.
@@ -44,10 +71,9 @@ pub fn section(run: &RunPageData) -> Markup {
 /// Renders the list of causes, most important first.
 pub fn causes(run: &RunPageData) -> Markup {
     let causes = run.report.by_cause();
-    let has_timeline = run.details.is_ok();
     match (causes.is_empty(), run.report.verdict) {
         (false, _) => {
-            let causes = causes.iter().map(|alike| cause(alike, has_timeline));
+            let causes = causes.iter().map(|alike| cause(alike, run));
             markup!(
                 "<ol class=\"causes\">\n{}</ol>\n",
                 causes.collect::<Markup>()
@@ -61,14 +87,16 @@ pub fn causes(run: &RunPageData) -> Markup {
 }
 
 /// Renders a cause by its worst finding, with the replay command.
-fn cause(alike: &FindingsOfCause<'_>, has_timeline: bool) -> Markup {
+fn cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
+    let steps = required_steps(worst, &run.report, &run.explanation);
+    let why = steps.map_or(worst.why.clone(), |steps| format!("{} {steps}", worst.why));
     let mut html = markup!(
         "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
         worst.check.name(),
         affected_suffix(worst),
-        worst.why
+        run.shorten(&why)
     );
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {
         let findings = count(all.findings, "finding");
@@ -77,7 +105,7 @@ fn cause(alike: &FindingsOfCause<'_>, has_timeline: bool) -> Markup {
             clients => markup!("{} like this, {}. ", findings, count(clients, "client")),
         });
     }
-    if has_timeline {
+    if run.details.is_ok() {
         let links: Vec<Markup> = findings
             .iter()
             .take(MAX_LINKS)

@@ -36,6 +36,9 @@ pub fn verdicts(report: &SweepReport) -> Markup {
 
 /// Renders the histogram of commands by number of redirects and bounces.
 pub fn chains(report: &SweepReport) -> Markup {
+    if report.hops.total == 0 {
+        return Markup::default();
+    }
     let (name, x_label, caption, kinds) = match &report.detail {
         Some(detail) => (
             "Redirects and bounces per command",
@@ -66,7 +69,11 @@ pub fn chains(report: &SweepReport) -> Markup {
 }
 
 /// Renders the histogram of clients by their longest outage.
-pub fn outages(detail: &SweepDetailReport) -> Markup {
+pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
+    let mut services = report.groups.iter().flat_map(|it| [it.reads, it.writes]);
+    if services.all(|it| it.clients_with_outage == 0) {
+        return Markup::default();
+    }
     let kinds = [
         ("reads", "reads", columns(&detail.read_outages_ns)),
         ("writes", "writes", columns(&detail.write_outages_ns)),
@@ -217,7 +224,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         .iter()
         .any(|row| row.redirects.iter().any(|n| *n > 0));
     if !any {
-        return section(markup!("<p>No command was redirected in any run.</p>\n"));
+        return Markup::default();
     }
     let per_row = map.seeds_per_row.max(1);
     let first = map.rows.first().map_or(0, |row| seed(&row.from));

@@ -14,7 +14,7 @@ pub use summary::verdict;
 pub fn page(report: &SweepReport, since: &[FindingWithStatus]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
-            charts::outages(detail),
+            charts::outages(report, detail),
             charts::redirects(report, &detail.redirects),
         ]
         .into_iter()
@@ -25,8 +25,8 @@ pub fn page(report: &SweepReport, since: &[FindingWithStatus]) -> String {
         summary::heading(report),
         baseline::section(since),
         charts::verdicts(report),
-        summary::facts(report),
         summary::findings(report),
+        summary::facts(report),
         summary::worst(report),
         flagged_vs_clean::section(report),
         charts::chains(report),

@@ -166,9 +166,12 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
         return format!("Its cost relative to {against} is unknown");
     }
     let increase = |metric: &Metric| {
-        let difference = column.against_first.as_ref()?.get(metric.name())?;
+        let differences = column.against_first.as_ref()?;
+        let difference = differences.get(metric.name())?;
+        let tests = differences.values().filter(|it| it.is_noisy()).count();
         let before = spread(first, *metric).mean;
-        let matters = difference.low > 0.0 && difference.mean > before * NEGLIGIBLE;
+        let matters = difference.is_significant(column.verdicts.total(), tests)
+            && difference.mean > before * NEGLIGIBLE;
         matters.then(|| {
             let more = change(*metric, difference.mean);
             match metric.unit() {

@@ -102,7 +102,19 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
     let tried = variants.search.as_ref()?.discarded.len() + variants.rows.len().saturating_sub(1);
     let changes = count(tried as u64, "change");
     Some(match best(variants) {
-        Some((_, change)) => format!("Tried {changes}. The best: {}", change.description),
+        Some((_, change)) => {
+            let best = &variants.rows[1];
+            let metrics = COLUMNS.into_iter().chain([Metric::DuplicateWrites]);
+            let worse = metrics.filter(|it| best.effect(*it) == Some(VariantMetricVerdict::Higher));
+            let trade_off = match &*worse.map(name).join(", ") {
+                "" => String::new(),
+                worse => format!(" This is a trade-off, since it increases: {worse}."),
+            };
+            format!(
+                "Tried {changes}. The best: {}{trade_off}",
+                change.description
+            )
+        }
         None if tried == 0 => "None of the known changes applies to this scenario.".to_owned(),
         None => format!("Tried {changes}. None has a clear gain."),
     })

@@ -1,8 +1,12 @@
 //! The opening of every report: the impact on the application, with caveats and warnings.
 
+mod abbreviations;
 mod layout;
+pub mod model_limits;
 mod opening;
+pub mod outages;
 pub mod warnings;
 
+pub use abbreviations::{Abbreviations, short_time};
 pub use layout::{OneScreenReport, paragraph};
 pub use opening::{SummaryOpening, step_count};

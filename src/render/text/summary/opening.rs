@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
@@ -10,6 +11,7 @@ use rebound_sim::results::{
 };
 
 use crate::render::text::format::{RunOrSweepMetrics, count, counts, grouped, share, short_span};
+use crate::render::text::summary::outages;
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -24,6 +26,12 @@ pub struct SummaryOpening {
 
 impl SummaryOpening {
     pub fn of_run(report: &RunReport) -> SummaryOpening {
+        SummaryOpening::of_explained_run(report, &RunExplanation::default())
+    }
+
+    /// Like [`of_run`](Self::of_run), but leaves the outages to their explanation if they have one.
+    pub fn of_explained_run(report: &RunReport, explanation: &RunExplanation) -> SummaryOpening {
+        let is_explained = !outages::notable(explanation).is_empty();
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
             caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
@@ -39,7 +47,7 @@ impl SummaryOpening {
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
         let totals = ClientImpactMetrics {
             figures: RunOrSweepMetrics::of_run(report),
-            groups: &report.groups,
+            groups: if is_explained { &[] } else { &report.groups },
             findings: &report.findings_total,
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
             checks_off: &report.checks_off,
@@ -188,6 +196,7 @@ pub fn step_count(step: &StepSweepSummary) -> String {
 /// The results of a run or a sweep from which its impact is described.
 struct ClientImpactMetrics<'a> {
     figures: RunOrSweepMetrics<'a>,
+    /// The groups whose outages are mentioned.
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
     /// The finding with the most redirects.

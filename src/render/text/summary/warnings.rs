@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::output::{Output, Style};
 use crate::render::text::format::count;
-use crate::render::text::summary::paragraph;
+use crate::render::text::summary::{model_limits, paragraph};
 
 /// The versions that a command simulates.
 #[derive(Copy, Clone)]
@@ -34,7 +34,8 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
 
 /// Returns the warnings that follow from the scenario alone.
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
-    let mut warnings: Vec<String> = ignored_sentinels(plan).collect();
+    let mut warnings = Vec::from_iter(model_limits::warning(plan, versions.simulated));
+    warnings.extend(ignored_sentinels(plan));
     // Real servers have their own versions, whatever the scenario names.
     if versions.simulated.iter().all(|it| it.binaries().is_some()) {
         return warnings;

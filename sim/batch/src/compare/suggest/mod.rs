@@ -1,11 +1,13 @@
 //! `compare --suggest`: tries changes to settings and procedure, and ranks them by measured effect.
 //!
-//! The unchanged scenario runs on all seeds. Every candidate is screened on the few seeds that went
-//! worst, and the most promising ones then run on all seeds. The number of runs follows from the
-//! number of events in the first run, never from the wall clock.
+//! Every candidate is screened on a few seeds that went badly, and the most promising ones then run
+//! on the comparison's seeds. The screening seeds lie outside those, so luck in the screening cannot
+//! confirm a change. The number of runs follows from the number of events in the first run, never
+//! from the wall clock.
 
 mod change;
 mod features;
+mod phases;
 mod score;
 mod settings;
 mod steps;
@@ -27,7 +29,7 @@ use crate::error::Error;
 use crate::pool::Pool;
 use crate::seeds::Seeds;
 use change::CandidateChange;
-use score::{MIN_GAIN, score};
+use score::{HarmReductions, MIN_GAIN, harm_reductions, is_improvement, score};
 
 /// The number of events that the default seeds of the baseline add up to.
 const BASELINE_EVENTS: u64 = 15_000_000;
@@ -53,6 +55,8 @@ struct RankedSuggestion {
     summary: VariantSummary,
     /// The score of its significant effects.
     gain: i128,
+    /// Its significant reductions of harm.
+    reductions: HarmReductions,
     is_recommended: bool,
 }
 
@@ -78,18 +82,22 @@ pub fn suggest(
     let pool = pool_for(std::slice::from_ref(baseline), threads);
     let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
     let before = tally(baseline, &runs);
-    let first_row = before.report(None);
+    let first_row = before.report(None, 0);
     let mut search = ScenarioChangeSearch {
         pool,
         baseline: runs,
         discarded: Vec::new(),
     };
+    let screening = search.screening_seeds(baseline, &seeds)?;
     let mut candidates = steps::candidates(baseline);
     candidates.extend(settings::candidates(baseline, &first_row.0.behaviours[0]));
+    let reports = search.baseline.values().map(|(report, _)| report);
+    candidates.extend(settings::persistence(&baseline.plan, reports));
+    let following_phases = phases::candidates(baseline, screening[0], &candidates)?;
+    candidates.extend(following_phases);
     let trials = candidates.into_iter();
     let trials = trials.filter_map(|candidate| SuggestionTrial::new(candidate, baseline));
 
-    let screening = search.worst_seeds((seeds.count() / MIN_SEEDS).min(4) as usize);
     let screened = search.run(trials.collect(), &screening)?;
     let room = if seeds.count() < 2 * MIN_SEEDS { 3 } else { 5 };
     let mut finalists = search.select(screened, room);
@@ -102,11 +110,14 @@ pub fn suggest(
     let (both, parts) = pair.unzip();
     let both_label = both.as_ref().map(|it| it.candidate.label.clone());
     finalists.extend(both);
+    finalists.iter_mut().for_each(|trial| trial.runs.clear());
 
     let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
-    let ranked = finalists.iter().map(|trial| search.judge(trial, &before));
+    let ranked = finalists
+        .iter()
+        .map(|trial| search.judge(trial, &before, finalists.len()));
     let mut ranked: Vec<RankedSuggestion> = ranked.collect();
-    ranked.sort_by_key(|it| Reverse((it.is_recommended, it.gain)));
+    ranked.sort_by_key(|it| Reverse((it.is_recommended, it.reductions, it.gain)));
     if let Some((label, parts)) = both_label.zip(parts) {
         search.place_combination(&mut ranked, &label, &parts);
     }
@@ -190,14 +201,23 @@ impl ScenarioChangeSearch {
         });
     }
 
-    /// Returns the `count` seeds on which the baseline did the most harm, in ascending order.
-    fn worst_seeds(&self, count: usize) -> Vec<u64> {
-        let harm = [Metric::LostWrites, Metric::Failed, Metric::WriteOutage];
-        let mut seeds: Vec<u64> = self.baseline.keys().copied().collect();
+    /// Runs the baseline on seeds that follow `compared`, and returns those on which it did the most
+    /// harm, in ascending order.
+    fn screening_seeds(
+        &mut self,
+        baseline: &ScenarioVariant,
+        compared: &Seeds,
+    ) -> Result<Vec<u64>, Error> {
+        let count = (compared.count() / MIN_SEEDS).min(4);
+        let following = (0..3 * count).map(|offset| compared.0.end.wrapping_add(offset));
+        let mut seeds: Vec<u64> = following.collect();
+        let runs = (self.pool).map(&seeds, |seed| Ok((*seed, baseline.run(*seed, false)?)))?;
+        self.baseline.extend(runs);
+        let harm = [Metric::LostWrites, Metric::WriteOutage, Metric::Failed];
         seeds.sort_by_key(|seed| Reverse(harm.map(|it| self.baseline[seed].1.value(it))));
-        seeds.truncate(count);
+        seeds.truncate(count as usize);
         seeds.sort_unstable();
-        seeds
+        Ok(seeds)
     }
 
     /// Runs each trial on those of `seeds` that it lacks. Returns the trials whose runs were all
@@ -240,12 +260,18 @@ impl ScenarioChangeSearch {
     }
 
     /// Scores a trial on the seeds that it ran, by the metrics that `counts` accepts.
-    fn gain(&self, trial: &SuggestionTrial, counts: impl Fn(Metric) -> bool) -> i128 {
-        score(trial.runs.len(), |metric| {
+    fn gain(
+        &self,
+        trial: &SuggestionTrial,
+        counts: impl Fn(Metric) -> bool,
+    ) -> (HarmReductions, i128) {
+        let totals = |metric| {
             let value = |run: &(RunReport, RunMetrics)| i128::from(run.1.value(metric));
             let before = trial.runs.keys().map(|seed| value(&self.baseline[seed]));
             counts(metric).then(|| (before.sum(), trial.runs.values().map(value).sum()))
-        })
+        };
+        let runs = trial.runs.len();
+        (harm_reductions(runs, totals), score(runs, totals))
     }
 
     /// Returns at most `room` trials that promise a gain, the best first, and discards the others.
@@ -253,7 +279,7 @@ impl ScenarioChangeSearch {
         trials.sort_by_cached_key(|trial| Reverse(self.gain(trial, |_| true)));
         let mut finalists = Vec::new();
         for trial in trials {
-            if self.gain(&trial, |_| true) < MIN_GAIN {
+            if !is_improvement(self.gain(&trial, |_| true).0) {
                 self.discard(&trial.candidate.label, "no gain in screening");
             } else if finalists.len() == room {
                 self.discard(&trial.candidate.label, "a smaller gain in screening");
@@ -264,15 +290,22 @@ impl ScenarioChangeSearch {
         finalists
     }
 
-    fn judge(&self, trial: &SuggestionTrial, baseline: &VariantTally<'_>) -> RankedSuggestion {
-        let (scenario, mut summary) = tally(&trial.variant, &trial.runs).report(Some(baseline));
-        let gain = self.gain(trial, |metric| {
+    /// Judges one of `trials` trials that have run on the baseline's seeds.
+    fn judge(
+        &self,
+        trial: &SuggestionTrial,
+        baseline: &VariantTally<'_>,
+        trials: usize,
+    ) -> RankedSuggestion {
+        let own = tally(&trial.variant, &trial.runs);
+        let (scenario, mut summary) = own.report(Some(baseline), trials);
+        let (reductions, gain) = self.gain(trial, |metric| {
             matches!(
                 summary.effect(metric),
                 Some(VariantMetricVerdict::Lower | VariantMetricVerdict::Higher)
             )
         });
-        let is_recommended = gain >= MIN_GAIN
+        let is_recommended = is_improvement(reductions)
             && summary.effect(Metric::LostWrites) != Some(VariantMetricVerdict::Higher);
         let mut change = trial.candidate.change.clone();
         change.recommended = is_recommended;
@@ -281,6 +314,7 @@ impl ScenarioChangeSearch {
             scenario,
             summary,
             gain,
+            reductions,
             is_recommended,
         }
     }
@@ -297,7 +331,7 @@ impl ScenarioChangeSearch {
         let Some(both) = position(label) else {
             return;
         };
-        let beats = |part: usize| ranked[both].gain >= ranked[part].gain + 5 * MIN_GAIN;
+        let beats = |part: usize| ranked[both].gain >= ranked[part].gain + MIN_GAIN;
         match parts.each_ref().map(|part| position(part)) {
             [Some(one), Some(other)] if beats(one) && beats(other) => {
                 let (first, second) = (one.min(other) + 1, one.max(other) + 1);

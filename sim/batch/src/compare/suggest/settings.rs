@@ -2,8 +2,9 @@
 
 use rebound_engine::Duration;
 use rebound_sim::client::Policy;
+use rebound_sim::results::{Cause, CheckId, RunReport};
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{BaseVersion, Config};
+use rebound_sim::valkey::{BaseVersion, Config, Persistence};
 
 use super::change::CandidateChange;
 use super::features::{has_shutdown_failover, oldest_version};
@@ -24,9 +25,62 @@ pub(super) fn candidates(
     if plan.cluster.is_some() {
         all.extend(cluster(baseline, results));
     }
-    all.extend(client_timeouts(plan, results));
+    all.extend(client_timeouts(plan, occurred(results, Metric::Failed)));
     all.extend(client_discovery(plan));
     all
+}
+
+/// Returns the change that shortens a phase of an outage which `governing` governs, if there is one.
+pub(super) fn for_phase(variant: &ScenarioVariant, governing: &str) -> Option<CandidateChange> {
+    let plan = &*variant.plan;
+    let mut all = sentinel(variant);
+    all.extend(node_timeout(plan));
+    all.extend(client_timeouts(plan, false));
+    all.extend(client_discovery(plan));
+    all.extend(client_setting(
+        plan,
+        "sentinel.on_switch=0s",
+        |it| (it.sentinel.as_ref()).is_some_and(|it| it.on_switch.is_none()),
+        (
+            "Make clients subscribe to +switch-master, and leave the old primary at once.",
+            "Not every library can. Each client keeps a connection to a Sentinel.",
+        ),
+    ));
+    let sentinels = plan.sentinel.as_ref();
+    if sentinels.is_some_and(|it| it.config.failover_timeout > Duration::secs(20)) {
+        all.push(setting(
+            "failover-timeout=10000",
+            "Make the Sentinels retry a failed failover sooner.",
+            "A slow promotion or a slow resync is abandoned.",
+        ));
+    }
+    all.push(setting(
+        "cluster-replica-validity-factor=0",
+        "Let a replica fail over however old its data are.",
+        "A failover can lose more writes.",
+    ));
+    // An override has the form `GROUP:KEY=VALUE` or `KEY=VALUE`.
+    let governs = |text: &String| {
+        let key = text.rsplit_once('=').map_or("", |(key, _)| key);
+        (key.rsplit(':').next()).is_some_and(|key| key.starts_with(governing))
+    };
+    (all.into_iter()).find(|it| it.change.overrides.iter().any(governs))
+}
+
+/// Returns the change that keeps a node's writes across a restart, if one of `runs` lost some so.
+pub(super) fn persistence<'r>(
+    plan: &Plan,
+    runs: impl Iterator<Item = &'r RunReport>,
+) -> Option<CandidateChange> {
+    let mut causes = runs.filter_map(|run| run.causes.get(CheckId::LostWrite.name()));
+    let restarts_lose = causes.any(|causes| causes.contains_key(Cause::Restart.name()));
+    (restarts_lose && any_node(plan, |it| it.persistence != Persistence::Everything)).then(|| {
+        setting(
+            "appendonly=yes",
+            "Make each node log its writes, so that it restarts with them.",
+            "Each write goes to the disk. A power loss can still lose about a second of writes.",
+        )
+    })
 }
 
 /// Creates the change of one setting, which also names it.
@@ -133,14 +187,7 @@ fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<Candid
             "Without a replica that has caught up, it is an ordinary shutdown.",
         ));
     }
-    let timeouts = plan.nodes.iter().map(|it| it.config.cluster_node_timeout);
-    if let Some(millis) = timeouts.max().and_then(shorter_detection) {
-        all.push(setting(
-            &format!("cluster-node-timeout={millis}"),
-            "Make the cluster detect a dead primary sooner.",
-            FALSE_ALARM_COST,
-        ));
-    }
+    all.extend(node_timeout(plan));
     if results.errors.contains_key("CLUSTERDOWN")
         && any_node(plan, |it| it.cluster_require_full_coverage)
     {
@@ -151,6 +198,16 @@ fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<Candid
         ));
     }
     all
+}
+
+fn node_timeout(plan: &Plan) -> Option<CandidateChange> {
+    let timeouts = plan.nodes.iter().map(|it| it.config.cluster_node_timeout);
+    let millis = timeouts.max().and_then(shorter_detection)?;
+    Some(setting(
+        &format!("cluster-node-timeout={millis}"),
+        "Make the cluster detect a dead primary sooner.",
+        FALSE_ALARM_COST,
+    ))
 }
 
 /// Returns the change that applies `text` to the client groups whose policy `needs` it.
@@ -166,8 +223,7 @@ fn client_setting(
         .then(|| CandidateChange::of_settings(text, overrides, description, cost))
 }
 
-fn client_timeouts(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> {
-    let has_errors = occurred(results, Metric::Failed);
+fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
     let second = Duration::secs(1);
     let all = [
         client_setting(

@@ -92,7 +92,7 @@ pub fn compare_variants(
         }
     }
     let rows = (tallies.iter().enumerate())
-        .map(|(index, tally)| tally.report((index > 0).then(|| &tallies[0])));
+        .map(|(index, tally)| tally.report((index > 0).then(|| &tallies[0]), variants.len() - 1));
     Ok(assemble(seeds, rows, None))
 }
 

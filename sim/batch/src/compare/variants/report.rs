@@ -146,7 +146,7 @@ pub struct TimelineStepEdit {
 #[non_exhaustive]
 #[serde(rename = "SuggestionSearch")]
 pub struct SuggestionScreening {
-    /// The seeds on which every change ran, as decimal strings: the baseline's worst.
+    /// The seeds on which every change ran, as decimal strings. The ranking uses other seeds.
     pub screening_seeds: Vec<String>,
     /// The changes that were not ranked.
     pub discarded: Vec<DiscardedSuggestion>,

@@ -8,17 +8,13 @@ use super::ScenarioVariant;
 use super::report::{
     ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
-use crate::compare::bootstrap::intervals;
+use crate::compare::intervals::intervals;
 use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
 use crate::compare::table::{ComparisonAccumulator, signed};
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
-
-/// The bootstrap's intervals are too narrow for fewer seeds than this. A difference is then
-/// significant only if no seed contradicts it.
-const BOOTSTRAP_SEEDS: usize = 10;
 
 /// The runs of one variant.
 pub(in crate::compare) struct VariantTally<'a> {
@@ -61,10 +57,12 @@ impl<'a> VariantTally<'a> {
         self.counts_lost_writes || !matches!(metric, Metric::LostWrites | Metric::LostWriteRuns)
     }
 
-    /// Returns the report. `baseline` must have the same seeds.
+    /// Returns the report. `baseline` must have the same seeds, and is compared with `variants`
+    /// variants in all.
     pub fn report(
         &self,
         baseline: Option<&VariantTally<'_>>,
+        variants: usize,
     ) -> (ScenarioComparison, VariantSummary) {
         let scenario = self.comparison.report(&self.variant.plan);
         let timed = scenario.behaviours[0].steps.iter().filter_map(|step| {
@@ -76,29 +74,35 @@ impl<'a> VariantTally<'a> {
         steps.sort_by_key(|step| step.at_ns);
         let summary = VariantSummary {
             label: self.variant.label.clone(),
-            figures: self.figures(baseline),
+            figures: self.figures(baseline, variants),
             steps,
             change: None,
         };
         (scenario, summary)
     }
 
-    fn figures(&self, baseline: Option<&VariantTally<'_>>) -> BTreeMap<String, VariantMetricStats> {
+    fn figures(
+        &self,
+        baseline: Option<&VariantTally<'_>>,
+        variants: usize,
+    ) -> BTreeMap<String, VariantMetricStats> {
         let before = baseline.map_or(&[][..], |baseline| &baseline.values);
         let differences: Vec<Vec<i64>> = (self.values.iter().zip(before))
             .map(|(after, before)| after.iter().zip(before).map(|(a, b)| a - b).collect())
             .collect();
         let paired = intervals(&differences);
+        let tests = variants * paired.iter().filter(|it| it.is_noisy()).count();
         let means = Metric::ALL.into_iter().zip(intervals(&self.values));
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
             let against_first = (baseline.filter(|it| it.measures(metric))).map(|_| paired[index]);
             let figure = VariantMetricStats {
                 mean,
-                low,
+                low: low.max(0.0),
                 high,
                 against_first,
-                effect: against_first.map(|it| effect(&before[index], &differences[index], it)),
+                effect: against_first
+                    .map(|it| effect(&before[index], &differences[index], it, tests)),
             };
             (metric.name().to_owned(), figure)
         };
@@ -108,16 +112,19 @@ impl<'a> VariantTally<'a> {
     }
 }
 
-/// Judges the `differences` from the baseline's values `before`, given their `interval`.
-fn effect(before: &[i64], differences: &[i64], interval: MeanDifference) -> VariantMetricVerdict {
+/// Judges the `differences` from the baseline's values `before`, given their `interval` and the
+/// number of `tests` in the comparison.
+fn effect(
+    before: &[i64],
+    differences: &[i64],
+    interval: MeanDifference,
+    tests: usize,
+) -> VariantMetricVerdict {
     let sum = |values: &[i64]| values.iter().copied().map(i128::from).sum::<i128>();
-    let rises = differences.iter().any(|it| *it > 0);
-    let falls = differences.iter().any(|it| *it < 0);
-    let is_significant = (interval.high < 0.0 || interval.low > 0.0)
-        && differences.len() as u64 >= MIN_SEEDS
-        && (differences.len() >= BOOTSTRAP_SEEDS || rises != falls);
+    let seeds = differences.len() as u64;
+    let is_significant = seeds >= MIN_SEEDS && interval.is_significant(seeds, tests);
     let total = sum(differences);
-    if (rises || falls) && !is_significant {
+    if differences.iter().any(|it| *it != 0) && !is_significant {
         VariantMetricVerdict::WithinNoise
     } else if total.abs() * 100 <= sum(before) {
         VariantMetricVerdict::Negligible
@@ -148,7 +155,7 @@ mod tests {
         ] {
             let before = vec![100; differences.len()];
             let interval = intervals(std::slice::from_ref(&differences))[0];
-            let found = effect(&before, &differences, interval);
+            let found = effect(&before, &differences, interval, 4);
             assert_eq!(found, expected, "{differences:?}");
         }
     }

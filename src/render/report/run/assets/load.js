@@ -157,7 +157,8 @@ class Load {
   /** The command nearest to the pointer, if it is near, and where the pointer is. */
   nearest(event) {
     const box = this.canvas.getBoundingClientRect();
-    const [x, y] = [event.clientX - box.left, event.clientY - box.top];
+    // A click has whole coordinates, and must find the command that the pointer has shown.
+    const [x, y] = [Math.floor(event.clientX) - box.left, Math.floor(event.clientY) - box.top];
     let best;
     let nearest = REACH;
     for (const i of this.inView()) {

@@ -1,0 +1,151 @@
+//! The explanation of a run: the phases of each client group's worst outage, and the steps that its
+//! findings depend on.
+//!
+//! A first run finds the worst outages. A second one keeps the events that change the deployment's
+//! `state`, and the open commands of the affected clients (`recording`). At each instant of an
+//! outage, `phases` then asks what prevents the next request from succeeding. Either no primary can
+//! serve it (`servers`, which asks `sentinel` or `cluster` why none has taken over), or the client
+//! does not know that primary or cannot reach it (`client`).
+
+mod client;
+mod cluster;
+mod phases;
+mod recording;
+mod report;
+mod sentinel;
+mod servers;
+mod state;
+mod steps;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::results::{ReadOrWrite, RunReport};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
+
+pub use report::{
+    ExplainedOutage, ExplainedRunReport, OutagePhase, OutagePhaseCause, RequiredSteps,
+    RunExplanation,
+};
+
+use crate::error::Error;
+use crate::verify::RunSpec;
+use recording::OutageRecorder;
+
+/// A sink that finds each client group's worst outages, and passes the records on to another sink.
+pub struct WorstOutages<'a> {
+    plan: Arc<Plan>,
+    inner: Option<&'a mut dyn Sink>,
+    /// By group, and then by [`ReadOrWrite`].
+    worst: BTreeMap<(usize, usize), ClientOutage>,
+}
+
+impl<'a> WorstOutages<'a> {
+    /// Creates a sink for a run of `plan`. `inner` receives only the records.
+    pub fn new(plan: &Arc<Plan>, inner: Option<&'a mut dyn Sink>) -> WorstOutages<'a> {
+        WorstOutages {
+            plan: Arc::clone(plan),
+            inner,
+            worst: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether no client had an outage.
+    pub fn is_empty(&self) -> bool {
+        self.worst.is_empty()
+    }
+
+    /// Repeats the run that this sink has observed, and splits its outages into phases. Returns one
+    /// outage for each group that had any, the worst first.
+    ///
+    /// # Errors
+    /// If the repeated run differs from `report`.
+    pub fn explain(
+        &self,
+        case: &RunSpec,
+        report: &RunReport,
+    ) -> Result<Vec<ExplainedOutage>, Error> {
+        if self.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values());
+        case.compare(report, &case.run(&mut recorder)?)?;
+        let mut all = Vec::new();
+        for group in 0..case.plan.groups.len() {
+            let [reads, writes] = ReadOrWrite::ALL.map(|kind| {
+                let outage = self.worst.get(&(group, kind as usize))?;
+                Some(phases::explain(case, &recorder, outage))
+            });
+            // An outage of both is reported as one of writes, which may end a little earlier.
+            let covers = |writes: &ExplainedOutage, reads: &ExplainedOutage| {
+                writes.length_ns() >= reads.length_ns() / 10 * 9
+            };
+            all.extend(match (reads, writes) {
+                (Some(reads), Some(writes)) if !covers(&writes, &reads) => Some(reads),
+                (reads, writes) => writes.or(reads),
+            });
+        }
+        all.sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
+        Ok(all)
+    }
+}
+
+impl Sink for WorstOutages<'_> {
+    fn wants(&self) -> TraceLevel {
+        (self.inner.as_ref()).map_or(TraceLevel::Nothing, |inner| inner.wants())
+    }
+
+    fn record(&mut self, record: &Record) {
+        if let Some(inner) = &mut self.inner {
+            inner.record(record);
+        }
+    }
+
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        let length = |it: &ClientOutage| it.until.since(it.since);
+        self.worst.clear();
+        for outage in outages {
+            let (group, _) = self.plan.group_of(outage.client.0);
+            let worst = self.worst.entry((group, outage.kind as usize));
+            let worst = worst.or_insert(outage);
+            if length(&outage) > length(worst) {
+                *worst = outage;
+            }
+        }
+    }
+}
+
+/// Executes a run, and returns its report with the phases of its outages.
+///
+/// # Errors
+/// If the run fails or is not deterministic.
+pub fn run_with_phases(case: &RunSpec) -> Result<(RunReport, Vec<ExplainedOutage>), Error> {
+    let mut worst = WorstOutages::new(&case.plan, None);
+    let report = case.run(&mut worst)?;
+    let outages = worst.explain(case, &report)?;
+    Ok((report, outages))
+}
+
+impl RunExplanation {
+    /// Explains the run that `worst` has observed.
+    ///
+    /// # Errors
+    /// If a further run fails, or the run is not deterministic.
+    pub fn new(
+        case: &RunSpec,
+        report: &RunReport,
+        worst: &WorstOutages<'_>,
+    ) -> Result<RunExplanation, Error> {
+        Ok(RunExplanation {
+            outages: worst.explain(case, report)?,
+            required_steps: steps::required(case, report)?,
+        })
+    }
+}
+
+/// Returns the time from `since` to `until` in nanoseconds.
+fn nanos_between(since: Time, until: Time) -> u64 {
+    until.nanos().saturating_sub(since.nanos())
+}

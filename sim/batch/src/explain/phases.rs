@@ -1,0 +1,206 @@
+//! Splits an outage into phases, by replaying the recorded events and client states in order.
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::client::CommandOutcome;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::NodeId;
+
+use super::client::{AbleServers, ClientView};
+use super::nanos_between;
+use super::recording::{ClientChange, OpenCommand, OutageRecorder};
+use super::report::{ExplainedOutage, Obstacle, OutagePhase, OutagePhaseCause};
+use super::servers::Requests;
+use super::state::DeploymentState;
+use crate::verify::RunSpec;
+
+/// The round trips within which a healthy system answers, including a new connection.
+const ROUND_TRIPS: u64 = 8;
+
+/// A period with one obstacle. It has none while a node can serve and the client sends nothing.
+struct Segment {
+    since: Time,
+    obstacle: Option<Obstacle>,
+}
+
+/// Returns the command whose wait explains the outage of `kind` at `shard`. A client that is blocked
+/// in a command of the other kind would fare no better with this one.
+fn relevant(open: &[OpenCommand], kind: ReadOrWrite, shard: NodeId) -> Option<&OpenCommand> {
+    let own = open.iter().filter(|it| it.shard == shard);
+    own.min_by_key(|it| it.kind != kind)
+}
+
+/// Returns the shard of the oldest command that is open at the end of an outage.
+fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Option<NodeId> {
+    let within = changes.iter().rev().filter(|(at, _)| *at <= outage.until);
+    let mut commands = within.flat_map(|(_, change)| match change {
+        ClientChange::Open(open) => &open[..],
+        ClientChange::Ended(..) | ClientChange::Verdict(..) => &[],
+    });
+    Some(commands.find(|it| it.kind == outage.kind)?.shard)
+}
+
+/// Splits `outage` into phases. Its start moves back to the time at which service was lost.
+pub(super) fn explain(
+    case: &RunSpec,
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+) -> ExplainedOutage {
+    let plan = &*case.plan;
+    let changes = &recorder.clients[&outage.client].changes;
+    let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
+    let shard = shard.unwrap_or(NodeId(0));
+    let mut segments = segments(case, recorder, outage, shard);
+    let group = &plan.groups[plan.group_of(outage.client.0).0];
+    attribute_idle_time(&mut segments, &group.name);
+    let is_served = |it: &Segment| {
+        let cause = it.obstacle.as_ref().map(|it| it.cause);
+        matches!(
+            cause,
+            None | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
+        )
+    };
+    let noticed = segments.partition_point(|it| it.since < outage.since);
+    let lost = segments[..noticed].iter().rposition(is_served);
+    let segments = &segments[lost.map_or(0, |last| last + 1)..];
+
+    let mut phases: Vec<OutagePhase> = Vec::new();
+    let ends = segments.iter().skip(1).map(|it| it.since);
+    for (segment, until) in segments.iter().zip(ends.chain([outage.until])) {
+        let length_ns = nanos_between(segment.since, until);
+        let Some(obstacle) = segment.obstacle.as_ref().filter(|_| length_ns > 0) else {
+            continue;
+        };
+        match phases.last_mut() {
+            Some(last) if last.why == obstacle.why => last.length_ns += length_ns,
+            Some(_) | None => phases.push(OutagePhase {
+                since_ns: segment.since.nanos(),
+                length_ns,
+                cause: obstacle.cause,
+                why: obstacle.why.clone(),
+                setting: obstacle.setting.map(str::to_owned),
+            }),
+        }
+    }
+    ExplainedOutage {
+        group: group.name.clone(),
+        client: plan.client_name(outage.client),
+        of_writes: outage.kind == ReadOrWrite::Write,
+        shard: (plan.cluster.as_ref()).map(|_| plan.node_name(shard).to_owned()),
+        since_ns: segments.first().map_or(outage.since, |it| it.since).nanos(),
+        until_ns: outage.until.nanos(),
+        ended: outage.has_ended,
+        phases,
+    }
+}
+
+/// Gives an obstacle to the segments in which the client sent nothing. If its next command goes to
+/// the wrong node, an earlier one would have gone there too.
+fn attribute_idle_time(segments: &mut [Segment], client: &str) {
+    let why = format!("{client} had not sent its next command");
+    let idle = Obstacle::new(OutagePhaseCause::ClientDelay, why);
+    let mut next: Option<&Obstacle> = None;
+    for segment in segments.iter_mut().rev() {
+        let stale = next.filter(|it| it.cause == OutagePhaseCause::StaleClient);
+        let obstacle = (segment.obstacle).get_or_insert_with(|| stale.unwrap_or(&idle).clone());
+        next = Some(obstacle);
+    }
+}
+
+/// Returns the obstacles from the client's last success before `outage` until its end. One segment
+/// starts with the outage.
+fn segments(
+    case: &RunSpec,
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+    shard: NodeId,
+) -> Vec<Segment> {
+    let plan = &*case.plan;
+    let changes = &recorder.clients[&outage.client].changes[..];
+    let (group, _) = plan.group_of(outage.client.0);
+    let success = ClientChange::Ended(outage.kind, shard, CommandOutcome::Served);
+    let mut earlier = changes.iter().rev();
+    let served = earlier.find(|(at, change)| *at <= outage.since && *change == success);
+    let first = served.or(changes.first()).map_or(outage.since, |it| it.0);
+    let first = first.min(outage.since);
+
+    let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
+    times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
+    times.retain(|at| (first..outage.until).contains(at));
+    times.sort_unstable();
+    times.dedup();
+
+    let mut client = ClientView {
+        name: &plan.groups[group].name,
+        policy: &plan.groups[group].policy,
+        requests: Requests {
+            from: plan.client_host(outage.client),
+            kind: outage.kind,
+            shard: plan.shard_of(shard),
+        },
+        latency: plan.longest_round_trip(group).times(ROUND_TRIPS),
+        last_outcome: None,
+        last_verdict: None,
+    };
+    let mut state = DeploymentState::new(plan);
+    let (mut events, mut changes) = (&recorder.events[..], changes);
+    let mut open: &[OpenCommand] = &[];
+    let (mut servers, mut able_since) = (state.servers_of(client.requests), Time::ZERO);
+    let mut segments: Vec<Segment> = Vec::new();
+    for now in times {
+        let (due, later) = events.split_at(events.partition_point(|it| it.at <= now));
+        events = later;
+        due.iter().for_each(|record| state.apply(record));
+        if !due.is_empty() {
+            let before = std::mem::replace(&mut servers, state.servers_of(client.requests));
+            if before.ok().map(|it| it[0]) != servers.as_ref().ok().map(|it| it[0]) {
+                able_since = now;
+            }
+        }
+        let (due, later) = changes.split_at(changes.partition_point(|it| it.0 <= now));
+        changes = later;
+        for (at, change) in due {
+            match change {
+                ClientChange::Open(commands) => open = commands,
+                ClientChange::Ended(_, own, outcome) if *own == shard => {
+                    client.last_outcome = Some(*outcome);
+                }
+                ClientChange::Ended(..) => {}
+                ClientChange::Verdict(node, verdict) => {
+                    client.last_verdict = Some((*at, *node, *verdict))
+                }
+            }
+        }
+        let obstacle = match &servers {
+            Err(obstacle) => Some(obstacle.clone()),
+            // Rebound does not know the state of a real client.
+            Ok(_) if plan.visit.is_some() => {
+                Some(Obstacle::new(OutagePhaseCause::Unexplained, "unexplained"))
+            }
+            Ok(nodes) => {
+                let since = able_since;
+                let able = AbleServers { nodes, since };
+                client.rejection(&state, &able).or_else(|| {
+                    let command = relevant(open, outage.kind, shard)?;
+                    let length = wait_length(changes, command, outage.until);
+                    Some(client.obstacle(&state, &able, command, length))
+                })
+            }
+        };
+        if now == outage.since || segments.last().is_none_or(|it| it.obstacle != obstacle) {
+            let since = now;
+            segments.push(Segment { since, obstacle });
+        }
+    }
+    segments
+}
+
+/// Returns for how long `command` waits for one thing in all, given the client's `later` changes.
+fn wait_length(later: &[(Time, ClientChange)], command: &OpenCommand, end: Time) -> Duration {
+    /// A wait that outlasts this many changes of the client counts as lasting to the end.
+    const LOOKAHEAD: usize = 1_000;
+    let is_over = |(_, change): &&(Time, ClientChange)| matches!(change, ClientChange::Open(open) if !open.contains(command));
+    let over = later.iter().take(LOOKAHEAD).find(is_over);
+    let until = over.map_or(end, |(at, _)| end.min(*at));
+    Duration(nanos_between(command.waiting_since, until))
+}

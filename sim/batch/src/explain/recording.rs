@@ -1,0 +1,210 @@
+//! Records the events and the client states from which outages are explained.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Time;
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{ClientOutage, Event, Record, Sink};
+use rebound_sim::valkey::{Gate, GateVerdict, HashSlot, NodeId, ServerEvent};
+
+/// The most open commands of a client that are examined after one input.
+const MAX_EXAMINED_COMMANDS: usize = 256;
+
+/// The entries of a client that are kept from before its first outage.
+const LEAD_ENTRIES: usize = 1_024;
+
+/// The oldest open command of one kind for one shard.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) struct OpenCommand {
+    pub(super) kind: ReadOrWrite,
+    pub(super) shard: NodeId,
+    pub(super) waits: WaitReason,
+    /// The time since which it has had this `waits`.
+    pub(super) waiting_since: Time,
+    number: u32,
+}
+
+/// A change in the state of a watched client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ClientChange {
+    Open(Vec<OpenCommand>),
+    /// A command of this kind for this shard has ended.
+    Ended(ReadOrWrite, NodeId, CommandOutcome),
+    /// A node has decided on one of its commands.
+    Verdict(NodeId, GateVerdict),
+}
+
+/// The history of a watched client.
+#[derive(Default)]
+pub(super) struct ClientHistory {
+    pub(super) changes: Vec<(Time, ClientChange)>,
+    /// The start of its first outage, and the end of its last one.
+    period: (Time, Time),
+    /// The shard of each open command, by number.
+    shards: BTreeMap<u32, NodeId>,
+    open: Vec<OpenCommand>,
+}
+
+impl ClientHistory {
+    fn push(&mut self, at: Time, change: ClientChange) {
+        if at < self.period.0 && self.changes.len() == 2 * LEAD_ENTRIES {
+            self.changes.drain(..LEAD_ENTRIES);
+        }
+        if at <= self.period.1 {
+            self.changes.push((at, change));
+        }
+    }
+}
+
+/// A sink for the second run.
+pub(super) struct OutageRecorder<'a> {
+    plan: &'a Plan,
+    /// The events of servers, Sentinels and faults.
+    pub(super) events: Vec<Record>,
+    pub(super) clients: BTreeMap<ClientId, ClientHistory>,
+    /// By node: the gate that has stopped the last write of any client.
+    write_gates: Vec<Option<Gate>>,
+}
+
+impl<'a> OutageRecorder<'a> {
+    pub(super) fn new<'o>(
+        plan: &'a Plan,
+        outages: impl Iterator<Item = &'o ClientOutage>,
+    ) -> OutageRecorder<'a> {
+        let mut clients = BTreeMap::new();
+        for outage in outages {
+            let history = clients.entry(outage.client).or_insert(ClientHistory {
+                period: (outage.since, outage.until),
+                ..ClientHistory::default()
+            });
+            let (since, until) = history.period;
+            history.period = (since.min(outage.since), until.max(outage.until));
+        }
+        OutageRecorder {
+            plan,
+            events: Vec::new(),
+            clients,
+            write_gates: vec![None; plan.nodes.len()],
+        }
+    }
+
+    fn record_client(&mut self, at: Time, client: ClientId, event: ClientEvent) {
+        let Some(history) = self.clients.get_mut(&client) else {
+            return;
+        };
+        if let ClientEvent::Issued { command, keys, .. } = event {
+            let cluster = self.plan.cluster.as_ref();
+            let owner = cluster.and_then(|cluster| {
+                cluster.initial_owner(HashSlot::of_key(keys.key(0), cluster.keys_per_tag))
+            });
+            history.shards.insert(command, owner.unwrap_or(NodeId(0)));
+        } else if let ClientEvent::Ended {
+            command,
+            kind,
+            outcome,
+            ..
+        } = event
+            && let Some(shard) = history.shards.remove(&command)
+        {
+            history.push(
+                at,
+                ClientChange::Ended(ReadOrWrite::of(kind), shard, outcome),
+            );
+        }
+    }
+}
+
+/// Returns the gate that has postponed or rejected a command.
+pub(super) fn closed_gate(verdict: GateVerdict) -> Option<Gate> {
+    match verdict {
+        GateVerdict::Postponed(gate) | GateVerdict::Rejected(gate, _) => Some(gate),
+        GateVerdict::Passed | GateVerdict::Redirected(..) => None,
+    }
+}
+
+impl Sink for OutageRecorder<'_> {
+    fn record(&mut self, record: &Record) {
+        let is_kept = match record.event {
+            Event::Net(_) => false,
+            Event::Client(client, event) => {
+                self.record_client(record.at, client, event);
+                false
+            }
+            Event::Node(
+                node,
+                ServerEvent::Gate {
+                    peer,
+                    command,
+                    verdict,
+                    ..
+                },
+            ) => {
+                let client = self.plan.client_at(peer);
+                if let Some(history) = client.and_then(|client| self.clients.get_mut(&client)) {
+                    history.push(record.at, ClientChange::Verdict(node, verdict));
+                }
+                // Some states of a node show only in its answers.
+                let (last, gate) = (
+                    &mut self.write_gates[usize::from(node.0)],
+                    closed_gate(verdict),
+                );
+                ReadOrWrite::of(command) == ReadOrWrite::Write
+                    && std::mem::replace(last, gate) != gate
+            }
+            Event::Node(node, ServerEvent::Released { .. } | ServerEvent::Role { .. }) => {
+                self.write_gates[usize::from(node.0)] = None;
+                true
+            }
+            Event::Node(_, ServerEvent::Repeated { .. } | ServerEvent::Published { .. }) => false,
+            Event::Fault { from, to, .. } => [from, to].iter().all(|host| {
+                let client = self.plan.client_at(*host);
+                client.is_none_or(|client| self.clients.contains_key(&client))
+            }),
+            Event::Node(..) | Event::Sentinel { .. } => true,
+        };
+        if is_kept {
+            self.events.push(*record);
+        }
+    }
+
+    fn open_commands(
+        &mut self,
+        at: Time,
+        client: ClientId,
+        commands: &mut dyn Iterator<Item = PendingCommandInfo>,
+    ) {
+        let Some(history) = self.clients.get_mut(&client) else {
+            return;
+        };
+        let mut commands: Vec<_> = commands.take(MAX_EXAMINED_COMMANDS).collect();
+        commands.sort_by_key(|pending| pending.command);
+        let mut open: Vec<OpenCommand> = Vec::new();
+        for pending in commands {
+            let (kind, number) = (ReadOrWrite::of(pending.kind), pending.command);
+            let shard = history.shards.get(&number).copied().unwrap_or(NodeId(0));
+            if open.iter().any(|it| (it.kind, it.shard) == (kind, shard)) {
+                continue;
+            }
+            let mut before = history.open.iter();
+            let waiting_since = match before.find(|it| it.number == number) {
+                Some(it) if it.waits == pending.waits => it.waiting_since,
+                Some(_) => at,
+                // Older commands have hidden this one until now.
+                None => pending.issued_at,
+            };
+            open.push(OpenCommand {
+                kind,
+                shard,
+                waits: pending.waits,
+                waiting_since,
+                number,
+            });
+        }
+        if open != history.open {
+            history.push(at, ClientChange::Open(open.clone()));
+            history.open = open;
+        }
+    }
+}

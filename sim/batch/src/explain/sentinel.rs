@@ -1,0 +1,167 @@
+//! The stage of a Sentinel failover, derived from the events that each Sentinel logs.
+
+use std::collections::BTreeSet;
+
+use rebound_engine::Time;
+use rebound_sim::scenario::{Plan, SentinelPlan};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
+use rebound_sim::valkey::NodeId;
+
+use super::report::Obstacle;
+use super::state::DeploymentState;
+
+/// The progress of one Sentinel's own failover attempt.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum FailoverAttempt {
+    Electing,
+    Selecting,
+    Promoting(NodeId),
+    /// It has ended with this event, at this time.
+    Aborted(SentinelEvent, Time),
+}
+
+/// The state of one Sentinel.
+#[derive(Clone, Debug)]
+pub(super) struct SentinelState {
+    pub(super) is_running: bool,
+    /// The primary that it names, or `None` after `SENTINEL REMOVE`.
+    pub(super) primary: Option<NodeId>,
+    /// The nodes that it has in SDOWN.
+    pub(super) down: BTreeSet<NodeId>,
+    has_odown: bool,
+    is_in_tilt: bool,
+    attempt: Option<FailoverAttempt>,
+}
+
+impl SentinelState {
+    pub(super) fn all_of(plan: &Plan) -> Vec<SentinelState> {
+        let state = SentinelState {
+            is_running: true,
+            primary: plan.sentinel.as_ref().map(|it| it.primary),
+            down: BTreeSet::new(),
+            has_odown: false,
+            is_in_tilt: false,
+            attempt: None,
+        };
+        plan.sentinels().map(|_| state.clone()).collect()
+    }
+
+    fn forget_failure(&mut self) {
+        self.down.clear();
+        (self.has_odown, self.attempt) = (false, None);
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most events do not change why a failover waits"
+    )]
+    pub(super) fn apply(&mut self, at: Time, what: SentinelEvent, about: InstanceId) {
+        use SentinelEvent as E;
+        let node = match about {
+            InstanceId::Node(node) => Some(node),
+            InstanceId::Sentinel(_) => None,
+        };
+        match what {
+            E::Stopped => self.is_running = false,
+            E::Dies | E::HostDown => {
+                (self.is_running, self.is_in_tilt) = (false, false);
+                self.forget_failure();
+            }
+            E::GoesOn | E::StartsAgain => self.is_running = true,
+            E::Down => self.down.extend(node),
+            E::Up => self.down.retain(|down| Some(*down) != node),
+            E::ObjectivelyDown | E::ObjectivelyUp => self.has_odown = what == E::ObjectivelyDown,
+            E::TiltBegins | E::TiltEnds => self.is_in_tilt = what == E::TiltBegins,
+            E::TryFailover => self.attempt = Some(FailoverAttempt::Electing),
+            E::ElectedLeader => self.attempt = Some(FailoverAttempt::Selecting),
+            E::Selected => self.attempt = node.map(FailoverAttempt::Promoting),
+            // The leader names the new primary while it reconfigures the other replicas.
+            E::Promoted | E::SwitchPrimary | E::Monitor => {
+                self.primary = node;
+                self.forget_failure();
+            }
+            E::Removed => self.primary = None,
+            E::Reset => self.forget_failure(),
+            _ if what.aborts_failover() => self.attempt = Some(FailoverAttempt::Aborted(what, at)),
+            _ => {}
+        }
+    }
+}
+
+impl DeploymentState<'_> {
+    /// Says why the Sentinels have not replaced `primary`.
+    pub(super) fn sentinel_stage(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
+        let running = || self.sentinels.iter().filter(|it| it.is_running);
+        let attempts = || running().filter_map(|it| it.attempt);
+        let (count, all) = (running().count(), self.sentinels.len());
+        let quorum = plan.config.quorum as usize;
+        let needed = quorum.max(all / 2 + 1);
+        for attempt in attempts() {
+            match attempt {
+                FailoverAttempt::Promoting(replica) if !self.is_running(replica) => {
+                    let name = self.name(replica);
+                    let why = format!("Sentinel waited for {name}, the replica that it had chosen");
+                    return Obstacle::no_primary(why).governed_by("failover-timeout");
+                }
+                FailoverAttempt::Promoting(_) | FailoverAttempt::Selecting => {
+                    return Obstacle::no_primary("Sentinel was promoting a replica");
+                }
+                FailoverAttempt::Electing | FailoverAttempt::Aborted(..) => {}
+            }
+        }
+        if count < needed {
+            let why =
+                format!("only {count} of {all} Sentinels ran, while a failover needs {needed}");
+            return Obstacle::no_primary(why).governed_by("quorum");
+        }
+        let watching = || running().filter(|it| it.primary == Some(primary));
+        let is_odown = watching().any(|it| it.has_odown);
+        let aborts = attempts().filter_map(|attempt| {
+            let FailoverAttempt::Aborted(how, at) = attempt else {
+                return None;
+            };
+            Some((at, how))
+        });
+        let last_abort = aborts.max().map(|(_, how)| how).filter(|_| is_odown);
+        let (why, setting) = if watching().next().is_none() {
+            ("no Sentinel monitored it as the primary", None)
+        } else if last_abort == Some(SentinelEvent::NoGoodReplica) {
+            return self.why_no_good_replica(primary);
+        } else if attempts().any(|it| it == FailoverAttempt::Electing) {
+            ("the Sentinels were electing a leader", None)
+        } else if last_abort == Some(SentinelEvent::NotElected) {
+            let why = "the Sentinels had elected no leader, and waited before the next attempt";
+            (why, Some("failover-timeout"))
+        } else if watching().filter(|it| !it.is_in_tilt).count() < quorum
+            && watching().any(|it| it.is_in_tilt)
+        {
+            ("Sentinel was in TILT mode", None)
+        } else if is_odown {
+            let why = "the Sentinels waited after an earlier failover attempt";
+            (why, Some("failover-timeout"))
+        } else {
+            let why = "too few Sentinels had marked it down";
+            (why, Some("down-after-milliseconds"))
+        };
+        Obstacle {
+            setting,
+            ..Obstacle::no_primary(why)
+        }
+    }
+
+    fn why_no_good_replica(&self, primary: NodeId) -> Obstacle {
+        let replicas = self.nodes().map(|(id, _)| id).filter(|id| *id != primary);
+        let running: Vec<NodeId> = replicas.filter(|id| self.is_running(*id)).collect();
+        let is_excluded =
+            |id: &NodeId| self.plan.nodes[usize::from(id.0)].config.replica_priority == 0;
+        if running.is_empty() {
+            Obstacle::no_primary("no replica was running for Sentinel to promote")
+        } else if running.iter().all(is_excluded) {
+            Obstacle::no_primary("every running replica had priority 0")
+                .governed_by("replica-priority")
+        } else {
+            Obstacle::no_primary("Sentinel had found no replica that it could promote")
+                .governed_by("failover-timeout")
+        }
+    }
+}

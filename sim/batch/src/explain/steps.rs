@@ -1,0 +1,111 @@
+//! Finds the timeline steps that a finding depends on, by repeating the run without them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_sim::results::{CheckId, Finding, RunReport};
+use rebound_sim::scenario::parse;
+use rebound_sim::trace::NoTrace;
+use serde_json::Value;
+
+use super::report::RequiredSteps;
+use crate::error::Error;
+use crate::verify::RunSpec;
+
+/// The number of causes whose steps are sought, the most harmful first.
+const CAUSES: usize = 2;
+
+/// The events that all further runs may have together, on the model and on real servers. Each takes
+/// about two seconds. A limit on time would make the report depend on the machine.
+const EVENT_BUDGETS: [u64; 2] = [4_000_000, 40_000];
+
+/// The start of real servers costs as much as this many events.
+const REAL_START_EVENTS: u64 = 3_000;
+
+/// The runs of a scenario with subsets of its steps.
+struct StepSubsets<'a> {
+    case: &'a RunSpec,
+    /// The report of each subset, or `None` if that scenario cannot run.
+    reports: BTreeMap<Vec<usize>, Option<RunReport>>,
+}
+
+impl StepSubsets<'_> {
+    fn report(&mut self, steps: &[usize]) -> Result<Option<&RunReport>, Error> {
+        if !self.reports.contains_key(steps) {
+            let report = match self.run(steps) {
+                Ok(report) => Some(report),
+                Err(Error::Input(_)) => None,
+                Err(error) => return Err(error),
+            };
+            self.reports.insert(steps.to_vec(), report);
+        }
+        Ok(self.reports[steps].as_ref())
+    }
+
+    fn run(&self, steps: &[usize]) -> Result<RunReport, Error> {
+        let plan = &self.case.plan;
+        let mut scenario = Value::Object(plan.runnable_fields());
+        let kept = steps
+            .iter()
+            .map(|index| scenario["timeline"][*index].clone());
+        scenario["timeline"] = kept.collect();
+        let mut smaller = parse(&scenario.to_string(), &plan.path)
+            .map_err(|error| Error::Input(error.to_string()))?;
+        // The default phases follow from the timeline.
+        smaller.limits = plan.limits;
+        RunSpec::new(Arc::new(smaller), self.case.behaviour, self.case.seed).run(&mut NoTrace)
+    }
+}
+
+/// Returns the length of the state that a finding reports, if that measures its harm.
+fn length_ns(finding: &Finding) -> u64 {
+    let period = finding.data.as_ref().and_then(|data| data.period);
+    let period = period.filter(|_| finding.check == CheckId::NoPrimary);
+    period.map_or(0, |(since, until)| until.since(since).as_nanos())
+}
+
+/// Returns the steps of the most harmful findings, as far as the budget allows.
+///
+/// # Errors
+/// If Rebound panics.
+pub(super) fn required(case: &RunSpec, report: &RunReport) -> Result<Vec<RequiredSteps>, Error> {
+    let count = case.plan.written["timeline"].as_array().map_or(0, Vec::len);
+    // Recorded choices and real clients do not fit another timeline.
+    if case.given_choices().is_some() || case.plan.visit.is_some() || count != report.steps.len() {
+        return Ok(Vec::new());
+    }
+    let is_real = case.behaviour.binaries().is_some();
+    let cost = report.events + u64::from(is_real) * REAL_START_EVENTS;
+    let affordable = EVENT_BUDGETS[usize::from(is_real)] / cost.max(1);
+    let mut subsets = StepSubsets {
+        case,
+        reports: BTreeMap::new(),
+    };
+    let mut all = Vec::new();
+    for group in report.by_cause().iter().take(CAUSES) {
+        let finding = group.findings[0];
+        let may_cost = (subsets.reports.len() + count) as u64;
+        if count == 0 || may_cost > affordable || finding.check == CheckId::BudgetExceeded {
+            break;
+        }
+        // A much shorter outage is another finding.
+        let is_same = |other: &Finding| {
+            (other.check, &other.cause) == (finding.check, &finding.cause)
+                && length_ns(other) >= length_ns(finding) / 2
+        };
+        // Steps go one after another, so that of two which are each enough, one stays.
+        let mut steps: Vec<usize> = (0..count).collect();
+        for index in (0..count).rev() {
+            let fewer: Vec<usize> = steps.iter().copied().filter(|it| *it != index).collect();
+            if (subsets.report(&fewer)?).is_some_and(|it| it.findings.iter().any(is_same)) {
+                steps = fewer;
+            }
+        }
+        all.push(RequiredSteps {
+            check: finding.check,
+            cause: finding.cause.clone(),
+            steps,
+        });
+    }
+    Ok(all)
+}

@@ -1,0 +1,181 @@
+//! The explanation of outages, the order of findings, and advice, on scenarios from public reports.
+
+use serde_json::Value;
+
+use crate::commands::assert_valid;
+use crate::program::Lab;
+
+/// Returns the path of a scenario in the folder of this module.
+pub fn input(name: &str) -> String {
+    let root = env!("CARGO_MANIFEST_DIR");
+    format!("{root}/tests/cli/explanations/{name}.json")
+}
+
+/// Returns the first 15 lines of `rebound run` as one line.
+fn first_lines(name: &str) -> String {
+    let text = Lab::empty().run(&["run", &input(name)]).stdout;
+    let words = text.lines().take(15).flat_map(str::split_whitespace);
+    words.collect::<Vec<_>>().join(" ")
+}
+
+fn assert_says(name: &str, sentences: &[&str]) {
+    let text = first_lines(name);
+    for sentence in sentences {
+        assert!(text.contains(sentence), "no {sentence:?} in {text}");
+    }
+}
+
+fn report(name: &str) -> Value {
+    Lab::empty().json(&["run", &input(name)]).1
+}
+
+fn longest_phase(outage: &Value) -> &Value {
+    let phases = outage["phases"].as_array().unwrap().iter();
+    phases.max_by_key(|it| it["length_ns"].as_u64()).unwrap()
+}
+
+#[test]
+fn a_stale_slot_map_causes_most_of_an_outage() {
+    assert_says(
+        "stale-slot-map",
+        &[
+            "had not yet marked it as failed (cluster-node-timeout)",
+            "app kept its old slot map: this client does not refresh it after timeouts",
+        ],
+    );
+    let report = report("stale-slot-map");
+    assert_valid(&Lab::empty(), "run", &report);
+    let phase = longest_phase(&report["outages"][0]);
+    assert_eq!(phase["cause"], "stale-client");
+    assert!(phase["length_ns"].as_u64() > Some(80_000_000_000));
+}
+
+#[test]
+fn a_worker_without_a_timeout_waits_at_the_silent_primary() {
+    assert_says(
+        "worker-without-timeout",
+        &["worker waited at the silent a, because it has no timeout (command_timeout)"],
+    );
+    let findings = &report("worker-without-timeout")["findings"];
+    let checks = findings.as_array().unwrap().iter().map(|it| &it["check"]);
+    let checks: Vec<&Value> = checks.collect();
+    assert_ne!(checks[0], "two-primaries");
+    assert_eq!(checks[checks.len() - 1], "two-primaries");
+}
+
+#[test]
+fn an_outage_that_never_ends_comes_before_a_shorter_one() {
+    assert_says(
+        "never-recovers",
+        &["never recovered", "n1 and n0 replicated each other"],
+    );
+    let first = &report("never-recovers")["findings"][0];
+    assert!(first["why"].as_str().unwrap().contains("end of the run"));
+}
+
+#[test]
+fn sentinel_counts_a_loading_primary_as_alive() {
+    assert_says("loading-primary", &["counts a loading primary as alive"]);
+}
+
+#[test]
+fn forgetting_a_primary_costs_its_replica_the_votes() {
+    assert_says(
+        "forget-before-election",
+        &["CLUSTER FORGET had removed it from shard-1-0 and shard-2-0"],
+    );
+    let report = report("forget-before-election");
+    // The client was not writing when the primary died.
+    assert_eq!(report["outages"][0]["since_ns"], 1_000_000_000);
+    assert_eq!(
+        report["required_steps"][0]["steps"],
+        serde_json::json!([0, 1])
+    );
+    let why = self::report("forget-after-fail")["findings"][0]["why"].to_string();
+    assert!(
+        why.contains("does not know the requester's primary"),
+        "{why}"
+    );
+}
+
+#[test]
+fn a_promoted_replica_was_down_during_the_lost_writes() {
+    assert_says("stale-replica-returns", &["b had been down since 2."]);
+}
+
+#[test]
+fn a_setting_that_the_model_ignores_is_named_first() {
+    assert_says(
+        "ignored-server-config",
+        &["it ignores cluster-slot-stats-enabled", "--server"],
+    );
+}
+
+#[test]
+fn a_replicas_first_connection_is_no_resync() {
+    let resyncs = &report("ignored-server-config")["resyncs"];
+    assert_eq!(resyncs["shard-1-1"]["partial"], 0);
+    assert_eq!(resyncs["shard-0-0"]["partial"], 1);
+}
+
+#[test]
+fn a_page_draws_the_phases_and_the_lost_writes() {
+    let lab = Lab::empty();
+    lab.run(&["report", &input("loading-primary"), "--out", "page.html"]);
+    let page = lab.read("page.html");
+    for part in ["phase servers", "area lost", "loading primary as alive"] {
+        assert!(page.contains(part), "{part}");
+    }
+}
+
+#[test]
+fn identical_scenarios_do_not_differ() {
+    let (one, two) = (input("twin-1"), input("twin-2"));
+    let arguments = ["compare", &one, &two, "--side-by-side", "--seeds", "20..30"];
+    let figures = &Lab::empty().json(&arguments).1["variants"]["rows"][1]["figures"];
+    let effects = figures
+        .as_object()
+        .unwrap()
+        .values()
+        .map(|it| &it["effect"]);
+    let effects: Vec<&Value> = effects.collect();
+    assert!(effects.contains(&&"within-noise".into()));
+    assert!(effects.iter().all(|it| *it != "lower" && *it != "higher"));
+}
+
+/// Returns the rows of `compare --suggest`, and checks that it has screened on other seeds.
+fn suggestions(lab: &Lab, scenario: &str) -> Value {
+    let (_, mut report) = lab.json(&["compare", scenario, "--suggest", "--seeds", "0..10"]);
+    let screening = report["variants"]["search"]["screening_seeds"].as_array();
+    let mut screening = screening.unwrap().iter();
+    assert!(screening.all(|seed| seed.as_str().unwrap().parse::<u64>().unwrap() >= 10));
+    report["variants"]["rows"].take()
+}
+
+#[test]
+fn suggestions_follow_the_phases_of_the_outage() {
+    for (name, setting) in [
+        ("worker-without-timeout", "worker:command_timeout"),
+        ("loading-primary-redis-7", "master-reboot-down-after-period"),
+    ] {
+        let rows = suggestions(&Lab::empty(), &input(name));
+        let outage = |row: usize| {
+            rows[row]["figures"]["write_outage"]["mean"]
+                .as_f64()
+                .unwrap()
+        };
+        assert!(rows[1]["change"]["overrides"].to_string().contains(setting));
+        assert!(outage(1) < outage(0) / 2.0, "{name}");
+    }
+}
+
+#[test]
+fn a_primary_that_restarts_empty_gets_an_append_only_file() {
+    let lab = Lab::empty();
+    lab.write(
+        "s.json",
+        r#"{"name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}],
+            "timeline": [{"at": "3s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}}]}"#,
+    );
+    assert_eq!(suggestions(&lab, "s.json")[1]["label"], "appendonly=yes");
+}
