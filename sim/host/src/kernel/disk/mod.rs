@@ -8,7 +8,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -115,8 +115,25 @@ impl EmulatedDisk {
     /// Destroys changes that are not durable. The machine's processes must be dead. `draw` decides
     /// what survives; with 0, nothing does.
     pub(crate) fn lose_power(&mut self, now: Time, draw: u32) -> io::Result<PowerLossDamage> {
+        let damage = self.cache.lose_power(&self.directory, now, draw)?;
         self.inodes.clear();
-        self.cache.lose_power(&self.directory, now, draw)
+        self.register_files(Path::new(""));
+        Ok(damage)
+    }
+
+    /// Gives an inode to each file below `folder`, so that opening an empty one does not count as
+    /// creating it.
+    fn register_files(&mut self, folder: &Path) {
+        let entries = fs::read_dir(self.directory.join(folder)).into_iter();
+        let names = entries.flatten().flatten().map(|entry| entry.file_name());
+        for name in names.collect::<BTreeSet<_>>() {
+            let path = folder.join(name);
+            if self.directory.join(&path).is_dir() {
+                self.register_files(&path);
+            } else {
+                self.inode(&path.to_string_lossy().into());
+            }
+        }
     }
 
     fn inode(&mut self, path: &Arc<str>) -> InodeNumber {

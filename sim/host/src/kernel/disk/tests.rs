@@ -79,6 +79,17 @@ fn a_file_that_was_never_synced_may_be_missing() {
 }
 
 #[test]
+fn an_empty_file_that_has_survived_a_power_loss_survives_the_next() {
+    let history = |files: &mut DiskWithFiles| {
+        files.append("log", "");
+        files.sync(None);
+        files.disk.lose_power(Time::ZERO, 0).unwrap();
+        files.append("log", "");
+    };
+    assert_eq!(outcomes("log", Time::ZERO, history), [""]);
+}
+
+#[test]
 fn a_rename_is_durable_once_the_directory_or_the_file_is_synced() {
     for (synced, possible) in [
         (Some("other"), &["new", "old"][..]),
