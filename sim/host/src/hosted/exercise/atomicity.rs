@@ -10,6 +10,8 @@ const MULTI: &[u8] = b"\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"\r\n$4\r\nEXEC\r\n";
 /// The argument that the templates use only in a transaction or a script with several writes.
 const MARKER: &[u8] = b"\r\n$6\r\natomic\r\n";
+/// The start of a slot import. Its writes arrive singly, but nobody sees them until it is complete.
+const IMPORT: &[u8] = b"\r\nSYNCSLOTS\r\n";
 
 /// The position of one replication stream with respect to transactions.
 #[derive(Debug, Default)]
@@ -17,7 +19,8 @@ pub(in crate::hosted) struct TransactionFraming {
     /// The last bytes, which may hold the start of a pattern.
     tail: Vec<u8>,
     is_inside: bool,
-    has_reported: bool,
+    /// True after a report or a slot import.
+    is_finished: bool,
 }
 
 impl TransactionFraming {
@@ -27,21 +30,26 @@ impl TransactionFraming {
         let known = self.tail.len();
         self.tail.extend_from_slice(bytes);
         let mut found: Vec<(usize, &[u8])> = Vec::new();
-        for pattern in [MULTI, EXEC, MARKER] {
+        for pattern in [MULTI, EXEC, MARKER, IMPORT] {
             let ends = memmem::find_iter(&self.tail, pattern).map(|at| at + pattern.len());
             found.extend(ends.filter(|end| *end > known).map(|end| (end, pattern)));
         }
         found.sort_unstable();
-        self.tail
-            .drain(..self.tail.len().saturating_sub(MARKER.len()));
+        self.tail.drain(
+            ..self
+                .tail
+                .len()
+                .saturating_sub(MARKER.len().max(IMPORT.len())),
+        );
         let mut is_split = false;
         for (_, pattern) in found {
             match pattern {
                 MARKER => is_split |= !self.is_inside,
+                IMPORT => self.is_finished = true,
                 _ => self.is_inside = pattern == MULTI,
             }
         }
-        is_split && !std::mem::replace(&mut self.has_reported, true)
+        is_split && !std::mem::replace(&mut self.is_finished, true)
     }
 }
 
@@ -65,6 +73,8 @@ mod tests {
             assert_eq!(splits(&whole, size), 0, "{size}");
             let split = ["MULTI", "SET k 1", "EXEC", marked, marked];
             assert_eq!(splits(&split, size), 1, "{size}");
+            let import = ["CLUSTER SYNCSLOTS ESTABLISH", marked, marked];
+            assert_eq!(splits(&import, size), 0, "{size}");
         }
     }
 }
