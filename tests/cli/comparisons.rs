@@ -116,9 +116,9 @@ fn tables_are_laid_out_for_people_documents_and_spreadsheets() {
         "runs flagged",
         "Difference from 8.0.0-rc1\n",
         "-100.0%",
-        "paired\npercentile bootstrap",
+        "(paired t)",
         "runs flagged by",
-        "  merged: no finding in 2 runs. Its cost relative to 8.0.0-rc1: ",
+        "  merged: no finding in 2 runs. ",
     ] {
         assert!(terminal.contains(part), "{part}: {terminal}");
     }

@@ -21,8 +21,8 @@ fn method(report: &CompareReport) -> String {
     let intervals = &report.intervals;
     format!(
         "Mean difference of a run from the run with the same seed; in brackets the {} % interval \
-         ({}, {} resamples).",
-        intervals.level_percent, intervals.method, intervals.resamples
+         ({}).",
+        intervals.level_percent, intervals.method
     )
 }
 

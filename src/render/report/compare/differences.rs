@@ -25,11 +25,10 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     }
     html.push(markup!(
         "<p>Mean difference of a run from the run with the same seed; the bar is the {} % interval \
-         ({}, {} resamples). Values left of the line are lower. A value is grey if its interval \
+         ({}). Values left of the line are lower. A value is grey if its interval \
          includes zero or it is at most {} % of the mean under {}.</p>\n<div class=\"panels\">\n",
         method.level_percent,
         method.method,
-        method.resamples,
         NEGLIGIBLE * 100.0,
         first.behaviour
     ));

@@ -91,7 +91,7 @@ impl<'a> VariantTally<'a> {
             .map(|(after, before)| after.iter().zip(before).map(|(a, b)| a - b).collect())
             .collect();
         let paired = intervals(&differences);
-        let tests = variants * paired.iter().filter(|it| it.is_noisy()).count();
+        let tests = |metric| variants * divisor_of_level(metric, &paired);
         let means = Metric::ALL.into_iter().zip(intervals(&self.values));
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
@@ -102,13 +102,24 @@ impl<'a> VariantTally<'a> {
                 high,
                 against_first,
                 effect: against_first
-                    .map(|it| effect(&before[index], &differences[index], it, tests)),
+                    .map(|it| effect(&before[index], &differences[index], it, tests(metric))),
             };
             (metric.name().to_owned(), figure)
         };
         (means.filter(|(metric, _)| self.measures(*metric)))
             .map(figure)
             .collect()
+    }
+}
+
+/// Returns the number by which a variant's significance level is divided for `metric`. Lost writes
+/// are the worst harm, so they get half of the level, and the other noisy metrics share the rest.
+fn divisor_of_level(metric: Metric, paired: &[MeanDifference]) -> usize {
+    let noisy = paired.iter().filter(|it| it.is_noisy()).count();
+    match paired.get(Metric::LostWrites as usize) {
+        Some(lost) if lost.is_noisy() && metric == Metric::LostWrites => 2,
+        Some(lost) if lost.is_noisy() => 2 * (noisy - 1),
+        Some(_) | None => noisy,
     }
 }
 
