@@ -17,9 +17,35 @@ pub(super) struct KnownHazard {
 }
 
 const MANUAL_FAILOVER: &str = "\"CLUSTER FAILOVER\"";
+/// Stands for a standalone deployment of more than two nodes, in which a replica can follow another.
+const CHAIN: &str = "(chain)";
 
 /// The first entry that fits a finding names it.
 const KNOWN_HAZARDS: &[KnownHazard] = &[
+    KnownHazard {
+        title: "A reset replica gets its keys back from the AOF",
+        raises: &["different-after-reload"],
+        says: "missing in memory, and is present in a slot that the node does not serve",
+        needs: &[],
+    },
+    KnownHazard {
+        title: "`COPY` of an expired hash can crash the primary",
+        raises: &["different-data"],
+        says: "including expired fields, is \"0\"",
+        needs: &[],
+    },
+    KnownHazard {
+        title: "A chained replica writes to the wrong database",
+        raises: &["different-data", "replicated-command-failed"],
+        says: "",
+        needs: &["dual-channel-replication-enabled", CHAIN],
+    },
+    KnownHazard {
+        title: "Reports about an old primary count against its successor",
+        raises: &["never-agreed"],
+        says: "It had earlier marked",
+        needs: &[],
+    },
     KnownHazard {
         title: "A dual-channel resync leaves writes out of the AOF",
         raises: &["different-after-reload"],
@@ -106,7 +132,10 @@ impl KnownHazard {
     }
 
     fn is_possible_in(&self, plan: &Plan) -> bool {
-        let written = format!("{}{}", plan.written["timeline"], plan.written["config"]);
+        let mut written = format!("{}{}", plan.written["timeline"], plan.written["config"]);
+        if plan.cluster.is_none() && plan.nodes.len() > 2 {
+            written += CHAIN;
+        }
         self.needs.iter().all(|text| {
             let needed = self.needs.iter().filter(|other| *other == text).count();
             written.matches(text).count() >= needed

@@ -27,6 +27,8 @@ pub(super) struct FalseQuorumCheck {
     last_quorum: BTreeMap<NodeId, Time>,
     /// The primary that each Sentinel considers objectively down, and since when.
     objectively_down: BTreeMap<SentinelId, (NodeId, Time)>,
+    /// Every primary that each Sentinel has considered objectively down.
+    ever_objectively_down: BTreeSet<(SentinelId, NodeId)>,
     /// The entry of `objectively_down` with which each Sentinel started its latest failover.
     failovers: BTreeMap<SentinelId, Option<(NodeId, Time)>>,
 }
@@ -41,6 +43,7 @@ impl Check for FalseQuorumCheck {
             down: BTreeSet::new(),
             last_quorum: BTreeMap::new(),
             objectively_down: BTreeMap::new(),
+            ever_objectively_down: BTreeSet::new(),
             failovers: BTreeMap::new(),
         }
     }
@@ -67,6 +70,7 @@ impl Check for FalseQuorumCheck {
             }
             (SentinelEvent::ObjectivelyDown, InstanceId::Node(node)) => {
                 self.objectively_down.insert(by, (node, now));
+                self.ever_objectively_down.insert((by, node));
             }
             (SentinelEvent::ObjectivelyUp, _) => {
                 self.objectively_down.remove(&by);
@@ -126,13 +130,18 @@ impl FalseQuorumCheck {
                 Some(at) => format!("had last considered it down together at {at}"),
                 None => "had never considered it down together".to_owned(),
             };
-            let why = format!(
+            let mut why = format!(
                 "{} marked {} objectively down at {declared_at} and replaced it while it was \
                  running, although a quorum of {} Sentinels {history}.",
                 self.plan.names().sentinel(leader),
                 self.plan.node_name(primary),
                 self.quorum
             );
+            let mut earlier = self.ever_objectively_down.iter();
+            if let Some((_, other)) = earlier.find(|(by, node)| *by == leader && *node != primary) {
+                let other = self.plan.node_name(*other);
+                why += &format!(" It had earlier marked {other} objectively down.");
+            }
             let finding = RawFinding::of_nodes(cause, now, why).about(primary);
             finding.during(declared_at, now)
         });

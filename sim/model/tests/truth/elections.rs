@@ -99,6 +99,17 @@ impl Claim<'_> {
 pub const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::FalseQuorum],
+        r"It had earlier marked {a} objectively down\.",
+        |c| {
+            let (leader, node) = (c.finding.why.split(' ').next()?, c.node("a")?);
+            Some(c.seen.events().any(|(at, event)| {
+                matches!(*event, Event::Sentinel { by, what: SentinelEvent::ObjectivelyDown, about: InstanceId::Node(of), .. }
+                    if at.0 < c.finding.at_ns && of == node && c.seen.names().sentinel(by) == leader)
+            }))
+        },
+    ),
+    (
+        &[CheckId::FalseQuorum],
         r"{s} marked {a} objectively down at {t} and replaced it while it was running, although a quorum of {q} Sentinels had (?:last considered it down together at {u}|never considered it down together)\.",
         |c| {
             let (node, quorum, now) = (c.node("a")?, c.number("q")?, Time(c.finding.at_ns));
