@@ -112,9 +112,28 @@ fn a_setting_that_the_model_ignores_is_named_first() {
 }
 
 #[test]
+fn a_connection_stays_with_its_node_when_the_name_moves() {
+    let lab = Lab::empty();
+    lab.write(
+        "s.json",
+        r#"{"name": "s", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+            "names": [{"name": "db", "leads_to": "a"}],
+            "clients": [{"name": "app", "policy": "lettuce", "start": "db",
+                         "workload": {"pace": {"closed": {"workers": 1, "think": "250ms"}}}}],
+            "timeline": [{"at": "3s", "do": {"host_down": {"node": "a", "lasts": "200s"}}},
+                         {"at": "8s", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}},
+                         {"at": "9s", "do": {"point": {"name": "db", "to": "b"}}}],
+            "phases": {"faults_until": "204s", "load_until": "204s"}}"#,
+    );
+    let outage = lab.json(&["run", "s.json"]).1["outages"][0].to_string();
+    assert!(outage.contains("kept its connection to a, although db"));
+    assert!(!outage.contains("unexplained"), "{outage}");
+}
+
+#[test]
 fn a_replicas_first_connection_is_no_resync() {
     let resyncs = &report("ignored-server-config")["resyncs"];
-    assert_eq!(resyncs["shard-1-1"]["partial"], 0);
+    assert_eq!(resyncs.get("shard-1-1"), None);
     assert_eq!(resyncs["shard-0-0"]["partial"], 1);
 }
 
@@ -160,7 +179,7 @@ fn suggestions_follow_the_phases_of_the_outage() {
     ] {
         let rows = suggestions(&Lab::empty(), &input(name));
         let outage = |row: usize| {
-            rows[row]["figures"]["write_outage"]["mean"]
+            rows[row]["figures"]["write-outage"]["mean"]
                 .as_f64()
                 .unwrap()
         };

@@ -89,15 +89,6 @@ fn assert_says(text: &str, lines: usize, parts: &[&str]) {
     }
 }
 
-/// Returns the explanations of all findings of `check`.
-fn explanations(report: &Value, check: &str) -> String {
-    let findings = report["findings"].as_array().expect("findings").iter();
-    let findings = findings.filter(|finding| finding["check"] == check);
-    findings
-        .filter_map(|finding| finding["why"].as_str())
-        .collect()
-}
-
 fn write_outage_ms(report: &Value) -> u64 {
     let outage = &report["groups"][0]["writes"]["longest_outage_ns"];
     outage.as_u64().expect("an outage") / 1_000_000
@@ -413,32 +404,25 @@ fn the_offset_of_a_primary_keeps_up_with_its_replicas() {
 }
 
 #[test]
-fn findings_name_the_events_that_explain_them() {
+fn a_run_names_the_causes_of_its_outage() {
     let crashed = cluster(json!({
         "timeline": [crash("1s", "a")], "checks": {"no-primary": {"allowed_for": "1s"}},
         "clients": [{"name": "app", "policy": "jedis-cluster", "workload": slow_workload()}],
     }));
-    let mut takeover =
-        cluster(json!({"timeline": [command("1s", "a2", "CLUSTER FAILOVER TAKEOVER")]}));
-    // The node with the highest epoch takes no new one, so `a2` must not be the last node.
-    let nodes = takeover["nodes"].as_array_mut().expect("nodes");
-    nodes.push(json!({"name": "b2", "replica_of": "b"}));
     let no_quorum = pair(json!({
-        "sentinel": {"down_after": "1s"}, "phases": {"load_until": "10s"}, "clients": [],
+        "sentinel": {"down_after": "1s"}, "phases": {"load_until": "10s"},
+        "clients": [{"name": "app", "workload": slow_workload()}],
         "timeline": [crash("1s", "sentinel/1"), crash("1s", "sentinel/2"), crash("2s", "a")],
     }));
     #[rustfmt::skip]
     let cases = [
-        (case("sentinel-undoes-failover"), "two-primaries", ["ran FAILOVER on r1 at 2.0", "Sentinel selected r2 for promotion at 34."]),
-        (case("no-good-replica"), "no-primary", ["+reset-master", "-failover-abort-no-good-slave"]),
-        (case("stays-at-old-primary"), "error-surfaced", ["from a.", "a was demoted to a replica of b"]),
-        (case("one-shard-down"), "error-surfaced", ["a2 started a manual failover", "a2 won the election"]),
-        (crashed, "no-primary", ["marked a FAIL", "a2 won the election"]),
-        (takeover, "two-primaries", ["a2 started a manual failover", "no election"]),
-        (no_quorum, "no-primary", ["without a quorum", "+sdown on sentinel/0"]),
+        (case("no-good-replica"), "no replica that it could promote"),
+        (case("stays-at-old-primary"), "kept using a"),
+        (crashed, "had not yet marked it as failed"),
+        (no_quorum, "1 of 3 Sentinels were running, fewer than the quorum of 2"),
     ];
-    for (scenario, check, parts) in cases {
-        assert_says(&explanations(&report(&scenario), check), 1, &parts);
+    for (scenario, part) in cases {
+        assert_says(&report(&scenario)["outages"].to_string(), 1, &[part]);
     }
     assert_eq!(
         report(&case("stays-at-old-primary"))["findings"][0]["node"],

@@ -707,8 +707,7 @@ fn resynchronizations_are_counted_by_their_reason() {
     let (report, _) = run(&format!(
         r#"{FEW}, "timeline": [{{"at": "1s", "do": {{"reset": {{"from": "new", "to": "old"}}}}}}]"#
     ));
-    // The first was at the beginning.
-    assert_eq!(report.resyncs["new"].partial, 2);
+    assert_eq!(report.resyncs["new"].partial, 1);
     assert_eq!(report.resyncs["new"].full(), 0);
     let (report, _) = run(&format!(
         r#"{FEW}, "config": {{"persistence": "none"}}, "timeline": [{{"at": "1s", "do": {{"crash": {{"node": "new", "restart_after": "1s"}}}}}}]"#

@@ -53,7 +53,10 @@ fn a_real_client_is_checked_like_a_simulated_one() {
 fn a_recorded_session_replays_only_as_recorded() {
     let (lab, report) = bounced(&["--record", "r.json", "--seed", "7"]);
     std::fs::remove_file(lab.path("s.json")).expect("the scenario");
-    assert_eq!(lab.json(&["run", "r.json"]), (1, report["run"].clone()));
+    let (code, mut again) = lab.json(&["run", "r.json"]);
+    // Only `run` explains outages.
+    again.as_object_mut().expect("a report").remove("outages");
+    assert_eq!((code, again), (1, report["run"].clone()));
     let replay = report["run"]["findings"][0]["replay"]
         .as_str()
         .expect("a command");

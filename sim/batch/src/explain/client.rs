@@ -24,6 +24,8 @@ pub(super) struct ClientView<'a> {
     pub(super) last_outcome: Option<CommandOutcome>,
     /// The last decision of a node on one of its commands.
     pub(super) last_verdict: Option<(Time, NodeId, GateVerdict)>,
+    /// The node that it has last connected to or heard from.
+    pub(super) last_peer: Option<NodeId>,
 }
 
 /// The nodes that can serve the client.
@@ -61,7 +63,7 @@ impl ClientView<'_> {
             | WaitReason::Retry { to, .. }
             | WaitReason::Redial { to, .. } => to,
         };
-        let target = state.resolve(address);
+        let target = self.target(state, address, command);
         let reads_replicas = self.policy.readonly && command.kind == ReadOrWrite::Read;
         match target {
             Some(node) if able.nodes.contains(&node) => {
@@ -72,6 +74,23 @@ impl ClientView<'_> {
                 .unwrap_or_else(|| self.at_server(state, node, command, length)),
             Some(_) | None => self.elsewhere(state, able, address, command),
         }
+    }
+
+    /// Returns the node at which `command` waits. An open connection stays with its node when the
+    /// host name that it was made to leads elsewhere.
+    fn target(
+        &self,
+        state: &DeploymentState<'_>,
+        address: Addr,
+        command: &OpenCommand,
+    ) -> Option<NodeId> {
+        let is_connected = matches!(
+            command.waits,
+            WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
+        );
+        let is_name = state.plan.cluster.is_none() && state.plan.dns_name_at(address).is_some();
+        let peer = self.last_peer.filter(|_| is_connected && is_name);
+        peer.or_else(|| state.resolve(address))
     }
 
     /// Returns the error with which a node that seems able to serve has last answered.
@@ -189,7 +208,7 @@ impl ClientView<'_> {
         command: &OpenCommand,
     ) -> Obstacle {
         let (name, from) = (self.name, self.requests.from);
-        let target = state.resolve(address);
+        let target = self.target(state, address, command);
         let old = target.map_or_else(
             || state.plan.names().listener(address),
             |node| state.name(node).to_owned(),
@@ -224,13 +243,18 @@ impl ClientView<'_> {
             self.with_old_slot_map()
         } else if state.plan.dns_name_at(address).is_some() {
             let host = state.plan.names().host_at(address);
-            stale(format!("the name {host} still led to {old}"))
-        } else if self.policy.sentinel.is_some() {
+            if target == state.resolve(address) {
+                return stale(format!("the name {host} still led to {old}"));
+            }
+            let why = format!("{name} kept its connection to {old}, although {host} led elsewhere");
+            stale(why).governed_by(if answers { "on_readonly" } else { "on_timeout" })
+        } else if let Some(sentinel) = &self.policy.sentinel {
+            let reason = match sentinel.on_switch {
+                Some(_) => ", and had not acted on a +switch-master",
+                None => ": this client does not listen for +switch-master",
+            };
             ClientView::misleading_name(state, able).unwrap_or_else(|| {
-                stale(format!(
-                    "{name} kept using {old} without asking the Sentinels again"
-                ))
-                .governed_by("sentinel.on_switch")
+                stale(format!("{name} kept using {old}{reason}")).governed_by("sentinel.on_switch")
             })
         } else if answers && target.is_some_and(|node| state.node(node).primary.is_some()) {
             stale(format!(

@@ -88,7 +88,10 @@ impl DeploymentState<'_> {
                 Obstacle::no_primary("the other primaries had not yet marked it as failed")
                     .governed_by("cluster-node-timeout")
             }
-            ElectionState::Idle | ElectionState::Planned | ElectionState::Started(None) => {
+            ElectionState::Idle => {
+                Obstacle::no_primary(format!("{name} had not started an election yet"))
+            }
+            ElectionState::Planned | ElectionState::Started(None) => {
                 Obstacle::no_primary(format!("{name} was standing for election"))
             }
             ElectionState::Started(Some((voter, why))) => {

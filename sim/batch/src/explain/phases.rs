@@ -1,7 +1,7 @@
 //! Splits an outage into phases, by replaying the recorded events and client states in order.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::CommandOutcome;
+use rebound_sim::client::{CommandOutcome, WaitReason};
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::NodeId;
@@ -141,6 +141,7 @@ fn segments(
         latency: plan.longest_round_trip(group).times(ROUND_TRIPS),
         last_outcome: None,
         last_verdict: None,
+        last_peer: None,
     };
     let mut state = DeploymentState::new(plan);
     let (mut events, mut changes) = (&recorder.events[..], changes);
@@ -161,13 +162,21 @@ fn segments(
         changes = later;
         for (at, change) in due {
             match change {
-                ClientChange::Open(commands) => open = commands,
+                ClientChange::Open(commands) => {
+                    open = commands;
+                    for command in commands {
+                        if let WaitReason::Connection(address) = command.waits {
+                            client.last_peer = state.resolve(address);
+                        }
+                    }
+                }
                 ClientChange::Ended(_, own, outcome) if *own == shard => {
                     client.last_outcome = Some(*outcome);
                 }
                 ClientChange::Ended(..) => {}
                 ClientChange::Verdict(node, verdict) => {
-                    client.last_verdict = Some((*at, *node, *verdict))
+                    client.last_verdict = Some((*at, *node, *verdict));
+                    client.last_peer = Some(*node);
                 }
             }
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rebound_engine::Time;
 use rebound_sim::scenario::{Plan, SentinelPlan};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
-use rebound_sim::valkey::NodeId;
+use rebound_sim::valkey::{LinkState, NodeId};
 
 use super::report::Obstacle;
 use super::state::DeploymentState;
@@ -28,6 +28,8 @@ pub(super) struct SentinelState {
     pub(super) primary: Option<NodeId>,
     /// The nodes that it has in SDOWN.
     pub(super) down: BTreeSet<NodeId>,
+    /// The last time at which it put its primary in SDOWN.
+    primary_down_at: Time,
     has_odown: bool,
     is_in_tilt: bool,
     attempt: Option<FailoverAttempt>,
@@ -39,6 +41,7 @@ impl SentinelState {
             is_running: true,
             primary: plan.sentinel.as_ref().map(|it| it.primary),
             down: BTreeSet::new(),
+            primary_down_at: Time::ZERO,
             has_odown: false,
             is_in_tilt: false,
             attempt: None,
@@ -68,7 +71,12 @@ impl SentinelState {
                 self.forget_failure();
             }
             E::GoesOn | E::StartsAgain => self.is_running = true,
-            E::Down => self.down.extend(node),
+            E::Down => {
+                self.down.extend(node);
+                if node == self.primary {
+                    self.primary_down_at = at;
+                }
+            }
             E::Up => self.down.retain(|down| Some(*down) != node),
             E::ObjectivelyDown | E::ObjectivelyUp => self.has_odown = what == E::ObjectivelyDown,
             E::TiltBegins | E::TiltEnds => self.is_in_tilt = what == E::TiltBegins,
@@ -110,9 +118,13 @@ impl DeploymentState<'_> {
             }
         }
         if count < needed {
-            let why =
-                format!("only {count} of {all} Sentinels ran, while a failover needs {needed}");
-            return Obstacle::no_primary(why).governed_by("quorum");
+            let why = format!("only {count} of {all} Sentinels were running");
+            return if count < quorum {
+                Obstacle::no_primary(format!("{why}, fewer than the quorum of {quorum}"))
+                    .governed_by("quorum")
+            } else {
+                Obstacle::no_primary(format!("{why}, too few to elect a leader"))
+            };
         }
         let watching = || running().filter(|it| it.primary == Some(primary));
         let is_odown = watching().any(|it| it.has_odown);
@@ -122,11 +134,13 @@ impl DeploymentState<'_> {
             };
             Some((at, how))
         });
-        let last_abort = aborts.max().map(|(_, how)| how).filter(|_| is_odown);
+        // Another Sentinel's lost election does not help a leader that has found no replica.
+        let last_abort = aborts.max_by_key(|(at, how)| (*how == SentinelEvent::NoGoodReplica, *at));
+        let last_abort = last_abort.map(|(_, how)| how).filter(|_| is_odown);
         let (why, setting) = if watching().next().is_none() {
             ("no Sentinel monitored it as the primary", None)
         } else if last_abort == Some(SentinelEvent::NoGoodReplica) {
-            return self.why_no_good_replica(primary);
+            return self.why_no_good_replica(plan, primary);
         } else if attempts().any(|it| it == FailoverAttempt::Electing) {
             ("the Sentinels were electing a leader", None)
         } else if last_abort == Some(SentinelEvent::NotElected) {
@@ -149,19 +163,33 @@ impl DeploymentState<'_> {
         }
     }
 
-    fn why_no_good_replica(&self, primary: NodeId) -> Obstacle {
+    /// Follows the conditions of `sentinelSelectReplica` (`sentinel.c`, 9.1).
+    fn why_no_good_replica(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
         let replicas = self.nodes().map(|(id, _)| id).filter(|id| *id != primary);
         let running: Vec<NodeId> = replicas.filter(|id| self.is_running(*id)).collect();
         let is_excluded =
             |id: &NodeId| self.plan.nodes[usize::from(id.0)].config.replica_priority == 0;
+        let watching = self
+            .sentinels
+            .iter()
+            .filter(|it| it.down.contains(&primary));
+        let down_at = watching.map(|it| it.primary_down_at).min();
+        let is_outdated = |id: &NodeId| {
+            let node = self.node(*id);
+            let lost_at = node.link_lost_at.filter(|_| node.link != LinkState::Up);
+            (lost_at.zip(down_at))
+                .is_some_and(|(lost, down)| lost + plan.config.down_after.times(10) < down)
+        };
         if running.is_empty() {
             Obstacle::no_primary("no replica was running for Sentinel to promote")
         } else if running.iter().all(is_excluded) {
             Obstacle::no_primary("every running replica had priority 0")
                 .governed_by("replica-priority")
+        } else if running.iter().all(|id| is_excluded(id) || is_outdated(id)) {
+            Obstacle::no_primary("its replicas had been disconnected for too long to be promoted")
+                .governed_by("down-after-milliseconds")
         } else {
             Obstacle::no_primary("Sentinel had found no replica that it could promote")
-                .governed_by("failover-timeout")
         }
     }
 }

@@ -37,6 +37,8 @@ pub(super) struct NodeState {
     /// Its primary when it last ran, or `None` if it was one.
     pub(super) primary: Option<Addr>,
     pub(super) link: LinkState,
+    /// The last time at which its link stopped being up, unless it has restarted since.
+    pub(super) link_lost_at: Option<Time>,
     /// The last time at which it became a primary.
     pub(super) promoted_at: Time,
     pub(super) failover: FailoverState,
@@ -220,6 +222,9 @@ impl<'a> DeploymentState<'a> {
                 }
                 if node.primary != primary {
                     node.election = ElectionState::Idle;
+                }
+                if node.link == LinkState::Up && link != LinkState::Up {
+                    node.link_lost_at = Some(at);
                 }
                 (node.process, node.primary, node.link) = (ProcessState::Running, primary, link);
                 node.is_empty = claim.is_some_and(|claim| claim.slots == 0);

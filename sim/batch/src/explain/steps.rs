@@ -70,8 +70,8 @@ fn length_ns(finding: &Finding) -> u64 {
 /// If Rebound panics.
 pub(super) fn required(case: &RunSpec, report: &RunReport) -> Result<Vec<RequiredSteps>, Error> {
     let count = case.plan.written["timeline"].as_array().map_or(0, Vec::len);
-    // Recorded choices and real clients do not fit another timeline.
-    if case.given_choices().is_some() || case.plan.visit.is_some() || count != report.steps.len() {
+    // The requests of real clients do not fit another timeline.
+    if case.plan.visit.is_some() || count != report.steps.len() {
         return Ok(Vec::new());
     }
     let is_real = case.behaviour.binaries().is_some();
@@ -81,6 +81,13 @@ pub(super) fn required(case: &RunSpec, report: &RunReport) -> Result<Vec<Require
         case,
         reports: BTreeMap::new(),
     };
+    // Neither do recorded choices, so the seed alone must give the same run.
+    if case.given_choices().is_some() {
+        let by_seed = RunSpec::new(Arc::clone(&case.plan), case.behaviour, case.seed);
+        if affordable == 0 || by_seed.run(&mut NoTrace)?.trace_hash != report.trace_hash {
+            return Ok(Vec::new());
+        }
+    }
     let mut all = Vec::new();
     for group in report.by_cause().iter().take(CAUSES) {
         let finding = group.findings[0];

@@ -9,7 +9,7 @@ use rebound_engine::Time;
 use rebound_sim::real::{Context, FinalNodeState, ServerError};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::key;
-use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
+use rebound_sim::valkey::{CommandKind, LinkState, NodeId, ReplOp, WriteId};
 
 use super::deployment::RealServerDeployment;
 use super::keyspace::{Query, query};
@@ -98,13 +98,15 @@ impl RealServerDeployment {
             .collect();
         // For each key, the answers of the primaries that serve it.
         let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
-        let mut are_primaries = Vec::new();
+        // For each node, whether it is a primary, and whether it is a replica whose link is up.
+        let mut roles = Vec::new();
         for index in 0..self.plan.nodes.len() {
             let Some(process) = &mut self.servers[index].process else {
-                are_primaries.push(false);
+                roles.push((false, false));
                 continue;
             };
-            are_primaries.push(process.monitor.is_primary());
+            let is_linked = process.monitor.belief().link == LinkState::Up;
+            roles.push((process.monitor.is_primary(), is_linked));
             process.status_is_stale = true;
             let reads: Vec<Query> = (keys.iter().filter(|_| process.monitor.is_primary()))
                 .map(|number| query(&["GET", &key(*number, self.plan.cluster.as_ref())]))
@@ -129,11 +131,12 @@ impl RealServerDeployment {
         };
         let finals = (0..)
             .map(NodeId)
-            .zip(are_primaries)
-            .map(|(node, is_primary)| {
+            .zip(roles)
+            .map(|(node, (is_primary, is_linked))| {
                 let mut state = FinalNodeState::default();
-                (state.data, state.dropped) =
-                    self.ledger.close(node, |op| !is_primary || survives(op));
+                // A linked replica is credited only with what the primaries return.
+                let holds = |op| !(is_primary || is_linked) || survives(op);
+                (state.data, state.dropped) = self.ledger.close(node, holds);
                 state.is_primary = is_primary;
                 state
             });

@@ -146,7 +146,7 @@ impl LostWriteAnalysis<'_> {
                 let of = self.plan.names().listener(*of);
                 format!("in a full resync from {of}")
             }
-            WriteLossCause::ByRestart => "when it restarted from disk".to_owned(),
+            WriteLossCause::ByRestart => "when it restarted".to_owned(),
             WriteLossCause::WithSlots => {
                 return format!(
                     "{name} had deleted it by {at}, because the slot belonged to another shard"

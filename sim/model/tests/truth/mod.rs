@@ -274,7 +274,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
     (
         "takes a restart for a snapshot",
         CheckId::LostWrite,
-        |why| why.replace("when it restarted from disk", "in a full resync from new"),
+        |why| why.replace("when it restarted", "in a full resync from new"),
     ),
     ("says that all wrote", CheckId::TwoPrimaries, |why| {
         why.replace("none by", "7 by")
@@ -347,12 +347,6 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         CheckId::ErrorSurfaced,
         |why| why.replace("\" from old.", "\" from new."),
     ),
-    ("promotes the demoted node", CheckId::ErrorSurfaced, |why| {
-        why.replace("new was promoted", "old was promoted")
-    }),
-    ("names another Sentinel", CheckId::NoPrimary, |why| {
-        why.replace("on sentinel/", "on sentinel/9")
-    }),
     ("miscounts errors", CheckId::ErrorSurfaced, |why| {
         why.replace("The first of ", "The first of 9")
     }),

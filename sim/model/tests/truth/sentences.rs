@@ -217,7 +217,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} discarded it at {t}, when it restarted from disk(?:: its offset went from {n} to {m})?\.",
+        r"{a} discarded it at {t}, when it restarted(?:: its offset went from {n} to {m})?\.",
         |c| {
             let (a, after) = (c.node("a")?, c.number("m"));
             let mut later = c.seen.later(c.text("t")).iter();
@@ -241,7 +241,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} deleted it at {t}, because the slot belonged to another shard\.",
+        r"{a} had deleted it by {t}, because the slot belonged to another shard\.",
         |c| {
             let a = c.node("a")?;
             let lost = |what: &ClusterEvent| {
@@ -258,6 +258,15 @@ const SENTENCES: &[Sentence] = &[
                 matches!(event, Event::Node(of, ServerEvent::Cluster(what)) if *of == a && lost(what))
                     || matches!(event, Event::Node(of, ServerEvent::Role { role: Role::Primary, .. }) if *of == a)
             }))
+        },
+    ),
+    (
+        &[CheckId::LostWrite],
+        r"{a} had been down since {t} when the write was made\.",
+        |c| {
+            let node = c.node("a")?;
+            let (since, role) = c.seen.since(node, Time(c.finding.at_ns))?;
+            Some(role.is_none() && c.is_printed("t", since))
         },
     ),
     (

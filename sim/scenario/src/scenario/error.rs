@@ -128,7 +128,9 @@ fn unknown(text: &str, start: &str, kind: &str, plural: &str) -> Option<String> 
     // The name may itself contain the separator, so split at the last one.
     let (found, expected) = rest
         .rsplit_once("`, expected ")
-        .or_else(|| rest.rsplit_once("`, there are no "))?;
+        .or_else(|| rest.rsplit_once("`, there are no "))
+        // A struct with flattened fields does not list them.
+        .or_else(|| rest.rsplit_once('`'))?;
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
     Some(format!(
         "unknown {kind} {}{}",
