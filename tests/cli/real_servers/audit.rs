@@ -1,6 +1,5 @@
 //! `rebound audit`. A wrapper script that changes a setting stands in for a patch.
 
-use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
@@ -28,13 +27,7 @@ const BROKEN_LINK: &str = r#"{
 fn patched() -> (Workspace, PathBuf, PathBuf) {
     let (workspace, sound) = (Workspace::new(), server("9.1.0"));
     workspace.write("link.json", BROKEN_LINK);
-    let script = format!(
-        "#!/bin/sh\nexec '{}' \"$@\" --repl-backlog-size 16384\n",
-        sound.display()
-    );
-    workspace.write("patched", &script);
-    let patched = workspace.path().join("patched");
-    std::fs::set_permissions(&patched, PermissionsExt::from_mode(0o755)).unwrap();
+    let patched = workspace.server_with(&sound, "--repl-backlog-size 16384");
     (workspace, patched, sound)
 }
 

@@ -89,7 +89,7 @@ fn a_failover_under_all_families_is_clean_on_every_valkey() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn nearly_all_write_commands_succeed_and_runs_repeat() {
     let selection = ServerBinarySelection::new(server("9.1.0"));
-    let step = json!({"at": "0s", "do": {"exercise": {"every": "4ms"}}});
+    let step = json!({"at": "0s", "do": {"exercise": {"every": "2ms"}}});
     let plan = scenario::parse(&pair(&[step]).to_string(), "s.json").unwrap();
     let mut runner = ScenarioRunner::new(plan.into(), selection.behaviour().unwrap());
     let mut sink = CoverageRecorder::default();
@@ -217,7 +217,7 @@ fn an_isolated_primary_must_refuse_writes() {
     scenario["clients"] = json!([{"name": "app", "workload": workload}]);
     scenario["phases"] = json!({"faults_until": "6s", "load_until": "7s"});
     assert!(!findings(&run(&scenario, &server("9.1.0"))).contains(&"unsafe-election"));
-    let server = server_without("checkGoodReplicasStatus", &workspace);
+    let server = workspace.server_with(&server("9.1.0"), "--min-replicas-to-write 0");
     let report = run(&scenario, &server);
     assert_finds(&report, "unsafe-election", "min-replicas-to-write is 1");
 }

@@ -38,6 +38,16 @@ impl Sink for CoverageRecorder {
 struct Workspace(tempfile::TempDir);
 
 impl Workspace {
+    /// Returns a script that runs `server` with further options. It stands in for a patched build.
+    fn server_with(&self, server: &Path, options: &str) -> PathBuf {
+        use std::os::unix::fs::PermissionsExt;
+        let script = format!("#!/bin/sh\nexec '{}' \"$@\" {options}\n", server.display());
+        self.write("patched", &script);
+        let patched = self.path().join("patched");
+        std::fs::set_permissions(&patched, PermissionsExt::from_mode(0o755)).unwrap();
+        patched
+    }
+
     fn new() -> Workspace {
         Workspace(tempfile::tempdir().unwrap())
     }
