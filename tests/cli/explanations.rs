@@ -133,7 +133,7 @@ fn a_connection_stays_with_its_node_when_the_name_moves() {
 #[test]
 fn a_replicas_first_connection_is_no_resync() {
     let resyncs = &report("ignored-server-config")["resyncs"];
-    assert_eq!(resyncs.get("shard-1-1"), None);
+    assert_eq!(resyncs["shard-1-1"]["partial"], 0);
     assert_eq!(resyncs["shard-0-0"]["partial"], 1);
 }
 

@@ -274,6 +274,8 @@ pub fn writes(writes: &WriteCounts) -> String {
 /// of a large cluster.
 pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
     const MAX_REPLICAS: usize = 16;
+    let resynced = |(_, it): &(&String, &ResyncCounts)| it.partial + it.full() > 0;
+    let resyncs: BTreeMap<&String, &ResyncCounts> = resyncs.iter().filter(resynced).collect();
     let mut each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
         if resyncs.partial > 0 {
@@ -289,7 +291,7 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
         "none".to_owned()
     } else if resyncs.len() > MAX_REPLICAS {
         let partial = resyncs.values().map(|it| it.partial).sum();
-        let full = resyncs.values().map(ResyncCounts::full).sum();
+        let full = resyncs.values().map(|it| it.full()).sum();
         format!(
             "{}: {} partial, {} full (--format json lists each)",
             count(resyncs.len() as u64, "node"),

@@ -459,7 +459,7 @@ fn resyncs(
         if behaviour.binaries().is_none() && plan.nodes[usize::from(node.0)].replica_of.is_some() {
             resyncs.partial = resyncs.partial.saturating_sub(1);
         }
-        (resyncs != ResyncCounts::default()).then(|| (plan.node_name(node).to_owned(), resyncs))
+        Some((plan.node_name(node).to_owned(), resyncs))
     });
     named.collect()
 }
