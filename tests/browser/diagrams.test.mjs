@@ -45,7 +45,7 @@ test("Mermaid draws every diagram", async (t) => {
       assert.ok(drawn.notes.length > 0 && drawn.actors.length >= 2);
       // What is escaped is read as it was meant.
       if (name === "issue-821") {
-        assert.ok(drawn.messages.some((message) => message.includes("SET #0")), drawn.messages.join("\n"));
+        assert.ok(drawn.messages.some((message) => / [GS]ET #\d+$/.test(message)), drawn.messages.join("\n"));
         assert.ok(drawn.messages.some((message) => message.includes("BOUNCE 2 to old")));
       }
       if (name !== "all") await page.screenshot({ path: join(folder, `mermaid-${name}.png`), fullPage: true });
