@@ -93,16 +93,16 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
         )));
         text.push_str(&rules(turn, report.seeds));
     }
-    let is_cure = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
+    let is_fix = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
     let (fixes, others): (Vec<&BehaviourFindingRate>, Vec<&BehaviourFindingRate>) =
-        report.remedies.iter().partition(is_cure);
+        report.remedies.iter().partition(is_fix);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
         report.under.behaviour
     )));
     text.push_str(&wrapped_row("fix it", &remedy_names(&fixes)));
     text.push_str(&wrapped_row("do not", &remedy_names(&others)));
-    if fixes.is_empty() && !report.versions.iter().any(|tried| is_cure(&tried)) {
+    if fixes.is_empty() && !report.versions.iter().any(|tried| is_fix(&tried)) {
         text.push_str(&format!(
             "\nNo version or remedy fixes it. Try other settings and procedures:\n  {suggest}\n"
         ));

@@ -25,10 +25,10 @@ thread_local! {
 
 impl Panic {
     fn caught(payload: &(dyn Any + Send)) -> Panic {
-        let noted = LAST.with_borrow_mut(Option::take);
-        let noted = noted.or_else(|| payload.downcast_ref().map(ServerError::to_string));
+        let recorded = LAST.with_borrow_mut(Option::take);
+        let recorded = recorded.or_else(|| payload.downcast_ref().map(ServerError::to_string));
         Panic {
-            message: noted.unwrap_or_else(|| message(payload).to_owned()),
+            message: recorded.unwrap_or_else(|| message(payload).to_owned()),
         }
     }
 }

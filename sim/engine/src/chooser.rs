@@ -219,9 +219,9 @@ impl RandomChooser {
         &mut self,
         stream: StreamId,
         topic: impl Into<RandomChoicePurpose>,
-        odds: Probability,
+        probability: Probability,
     ) -> bool {
-        self.number(stream, topic, 1, |raw| u64::from(raw < odds.raw())) == 1
+        self.number(stream, topic, 1, |raw| u64::from(raw < probability.raw())) == 1
     }
 
     /// Returns a number in `0..n`, or zero if `n` is zero. The default is zero.
@@ -517,16 +517,16 @@ mod tests {
 
         /// Whatever is asked, in whichever order: what was recorded answers as the seed did.
         #[test]
-        fn a_recorded_run_replays_identically(seed in any::<u64>(), odds in 0u32..1_000_000) {
+        fn a_recorded_run_replays_identically(seed in any::<u64>(), ppm in 0u32..1_000_000) {
             let latency = Distribution::log_normal(Duration(5), Duration(500)).expect("valid");
             let ask = |chooser: &mut RandomChooser, streams: &[StreamId]| -> Vec<u64> {
                 (0..60).flat_map(|i| {
                     let stream = streams[i % streams.len()];
                     let segment = RandomChoicePurpose::from("delay").part_of(i as u64 / 20);
-                    let odds = Probability::per_million(odds);
+                    let probability = Probability::per_million(ppm);
                     let [one, other] = chooser.two_below(stream, ["one", "other"], [3, 9]);
                     [
-                        u64::from(chooser.happens(stream, "loss", odds)),
+                        u64::from(chooser.happens(stream, "loss", probability)),
                         chooser.below(stream, "who", 7),
                         chooser.one_of(stream, "whom", 7, DefaultChoice::InTurn),
                         chooser.between(stream, "wait", Duration(3), Duration(9)).0,

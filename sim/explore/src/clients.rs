@@ -91,14 +91,14 @@ impl TransitionExecutor<'_> {
                 }
             }
             Effect::WakeAt(_) => {}
-            Effect::Note(note) => self.observe_note(client, note),
+            Effect::Note(event) => self.observe_event(client, event),
         }
     }
 
-    fn observe_note(&mut self, client: u8, note: ClientEvent) {
+    fn observe_event(&mut self, client: u8, event: ClientEvent) {
         self.busy = true;
         let checks = &self.scenario.plan.checks;
-        match note {
+        match event {
             ClientEvent::Issued { .. } => {
                 let kinds = self.scenario.clients[usize::from(client)].specs.len();
                 self.state.clients[usize::from(client)].program /= kinds as u32;

@@ -39,7 +39,7 @@ impl<T: Clone + Hash> Interned<T> {
     }
 
     /// Returns the value if it has been modified since it was last hashed.
-    pub(crate) fn if_changed(&mut self) -> Option<&mut T> {
+    pub(crate) fn get_if_modified(&mut self) -> Option<&mut T> {
         match self.0.fingerprint {
             Some(_) => None,
             None => Some(self.make_mut()),

@@ -66,8 +66,8 @@ pub(crate) enum ExploredNetworkEvent {
 struct DefaultOnlyRandomSource;
 
 impl RandomSource for DefaultOnlyRandomSource {
-    fn below(&mut self, _: &'static str, _: u64, calm: DefaultChoice) -> u64 {
-        match calm {
+    fn below(&mut self, _: &'static str, _: u64, default: DefaultChoice) -> u64 {
+        match default {
             DefaultChoice::Always(answer) => answer,
             DefaultChoice::InTurn => 0,
         }
@@ -145,12 +145,12 @@ impl<'m> TransitionExecutor<'m> {
     fn canonicalise(&mut self) {
         let now = self.state.now;
         for node in &mut self.state.nodes {
-            if let Some(ServerWithConfig { server, config }) = node.process.if_changed() {
+            if let Some(ServerWithConfig { server, config }) = node.process.get_if_modified() {
                 server.canonicalize(now, config);
             }
         }
         for (snapshot, own) in self.state.clients.iter_mut().zip(&self.scenario.clients) {
-            if let Some(client) = snapshot.client.if_changed() {
+            if let Some(client) = snapshot.client.get_if_modified() {
                 client.canonicalize(&own.specs[0]);
             }
         }
@@ -217,13 +217,13 @@ impl<'m> TransitionExecutor<'m> {
         // them only during the turn.
         let snapshots = self.state.snapshots.make_mut();
         std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
-        let mut chance = DefaultOnlyRandomSource;
+        let mut random = DefaultOnlyRandomSource;
         let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
             self.scenario.behaviours[usize::from(node.0)],
             &self.scenario.plan.addresses,
-            &mut chance,
+            &mut random,
             &mut scratch.node_effects,
         );
         turn.pops_until = self.state.until;

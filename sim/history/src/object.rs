@@ -80,12 +80,12 @@ pub(crate) fn is_keyed(kind: HistoryDataType, records: &[HistoryRecord]) -> bool
     ) {
         return false;
     }
-    let mut telling = records
+    let mut informative = records
         .iter()
         .filter(|record| record.kind == HistoryRecordType::Invoke && record.function != "write")
         .peekable();
-    telling.peek().is_some()
-        && telling.all(|record| match (record.function.as_str(), &record.value) {
+    informative.peek().is_some()
+        && informative.all(|record| match (record.function.as_str(), &record.value) {
             ("read", Edn::Vector(pair)) => matches!(pair[..], [_, Edn::Nil]),
             (_, Edn::Vector(pair)) => matches!(pair[..], [_, Edn::Vector(_)]),
             _ => false,

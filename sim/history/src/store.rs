@@ -88,7 +88,7 @@ impl<'a> KeyValueStoreSpec<'a> {
 
     /// Returns true if an identical open operation completes earlier. That one can be linearized
     /// first without loss of generality.
-    fn has_earlier_twin(
+    fn has_earlier_equivalent(
         &self,
         open: &InFlightOperations,
         done: u128,
@@ -96,8 +96,8 @@ impl<'a> KeyValueStoreSpec<'a> {
         returned: (Time, usize),
     ) -> bool {
         open.pending(done).any(|(_, other)| {
-            let elder = &self.calls[other];
-            (elder.returned, other) < returned && elder.action == *action
+            let earlier = &self.calls[other];
+            (earlier.returned, other) < returned && earlier.action == *action
         })
     }
 
@@ -215,7 +215,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
             // `settle` applies read-only operations as soon as they match.
             return None;
         }
-        if self.has_earlier_twin(open, state.done, &call.action, (call.returned, index)) {
+        if self.has_earlier_equivalent(open, state.done, &call.action, (call.returned, index)) {
             return None;
         }
         self.after(state.holds, &call.action)
@@ -236,7 +236,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
                 Ok(at) => spent[at].1 += 1,
                 Err(at) => spent.insert(at, (kind as u32, 1)),
             }
-            if self.has_earlier_twin(open, state.done, action, (Time::NEVER, usize::MAX)) {
+            if self.has_earlier_equivalent(open, state.done, action, (Time::NEVER, usize::MAX)) {
                 continue;
             }
             // Do not use up an operation that changes nothing.

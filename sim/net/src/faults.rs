@@ -130,7 +130,7 @@ impl<M: Copy> Network<M> {
             let sides = Direction::BOTH.map(Direction::sender);
             let connection = &mut network.connections[index];
             for side in sides {
-                connection.note_traffic(&network.items, side, sched.now());
+                connection.record_traffic(&network.items, side, sched.now());
             }
             connection.pipes[direction.index()].cut = true;
             for side in sides {

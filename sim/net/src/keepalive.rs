@@ -32,7 +32,7 @@ impl Connection {
 
     /// Restarts the idle time of `side` at the latest data or ACK that got through to it. It reads
     /// the pipes, so that sending and receiving need not know of keepalive.
-    pub(super) fn note_traffic<M>(
+    pub(super) fn record_traffic<M>(
         &mut self,
         items: &PipeItems<M>,
         side: ConnectionSide,
@@ -141,7 +141,7 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         connection.keepalive[side.index()].fires_at = Time::NEVER;
         let options = connection.probes(side)?;
-        connection.note_traffic(&self.items, side, now);
+        connection.record_traffic(&self.items, side, now);
         let (is_cut, answered) = (connection.is_cut(), connection.answers_probes_of(side));
         let retransmits = connection.pipes[out].oldest_unacknowledged(&self.items) != Time::NEVER;
         let timer = &mut connection.keepalive[side.index()];

@@ -26,9 +26,9 @@ const MAX_EAGER_SERVERS: u32 = 48;
 #[derive(Clone, Default)]
 struct PathRandomStreams {
     /// Each direction's delay stream, registered on first use.
-    latencies: [Option<StreamId>; 2],
+    latency_streams: [Option<StreamId>; 2],
     /// Each direction's loss stream, registered once a loss is possible.
-    losses: [Option<StreamId>; 2],
+    loss_streams: [Option<StreamId>; 2],
 }
 
 /// An ordered pair of hosts.
@@ -83,9 +83,9 @@ impl PathFaults {
 /// The constant properties of one direction of a path. Each pipe has a copy, which saves a lookup.
 #[derive(Copy, Clone)]
 pub(super) struct CachedPathParameters {
-    pub latencies: StreamId,
+    pub latency_stream: StreamId,
     /// Valid only if `is_lossy`. An `Option` would add a cache line to each connection.
-    losses: StreamId,
+    loss_stream: StreamId,
     profile: u16,
     /// `true` if the profile loses segments even without a fault.
     is_lossy: bool,
@@ -95,7 +95,7 @@ impl CachedPathParameters {
     /// Returns the loss stream, if the profile loses segments even without a fault.
     #[inline]
     pub fn losses(&self) -> Option<StreamId> {
-        self.is_lossy.then_some(self.losses)
+        self.is_lossy.then_some(self.loss_stream)
     }
 }
 
@@ -234,14 +234,15 @@ impl PathTable {
         chooser: &mut RandomChooser,
     ) -> CachedPathParameters {
         let index = direction.index();
-        let latencies = self.streams_mut(path).latencies[index];
-        let latencies = latencies.unwrap_or_else(|| self.register(path, direction, chooser));
+        let latency_stream = self.streams_mut(path).latency_streams[index];
+        let latency_stream =
+            latency_stream.unwrap_or_else(|| self.register(path, direction, chooser));
         let profile = self.path(path).profiles[index];
         let is_lossy = self.profiles[usize::from(profile)].loss != Probability::NEVER;
-        let losses = is_lossy.then(|| self.loss_stream(path, direction, chooser));
+        let loss_stream = is_lossy.then(|| self.loss_stream(path, direction, chooser));
         CachedPathParameters {
-            latencies,
-            losses: losses.unwrap_or(latencies),
+            latency_stream,
+            loss_stream: loss_stream.unwrap_or(latency_stream),
             profile,
             is_lossy,
         }
@@ -259,7 +260,7 @@ impl PathTable {
     ) -> SegmentRandomDraws {
         let profile = &self.profiles[usize::from(route.profile)];
         let delay = RandomChoicePurpose::from(DELAYS[direction.index()]).part_of(conn.number());
-        let mut latency = chooser.sample(route.latencies, delay, &profile.latency);
+        let mut latency = chooser.sample(route.latency_stream, delay, &profile.latency);
         let mut probability = profile.loss;
         if self.has_had_faults() {
             let faults = self.faults(path);
@@ -285,9 +286,9 @@ impl PathTable {
         chooser: &mut RandomChooser,
     ) -> StreamId {
         let index = direction.index();
-        self.streams_mut(path).losses[index].unwrap_or_else(|| {
+        self.streams_mut(path).loss_streams[index].unwrap_or_else(|| {
             let [_, name] = self.stream_names(path, direction);
-            *self.streams_mut(path).losses[index].insert(chooser.stream(name))
+            *self.streams_mut(path).loss_streams[index].insert(chooser.stream(name))
         })
     }
 
@@ -300,7 +301,7 @@ impl PathTable {
     ) -> StreamId {
         let [name, _] = self.stream_names(path, direction);
         let stream = chooser.stream(name);
-        self.streams_mut(path).latencies[direction.index()] = Some(stream);
+        self.streams_mut(path).latency_streams[direction.index()] = Some(stream);
         stream
     }
 

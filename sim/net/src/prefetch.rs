@@ -21,7 +21,7 @@ impl<M> Network<M> {
     pub fn prefetch_sending(&self, conn: ConnId, side: ConnectionSide, chooser: &RandomChooser) {
         let connection = &self.connections[conn.index as usize];
         if let Some(route) = connection.pipes[side.sends().index()].route {
-            chooser.prefetch(route.latencies);
+            chooser.prefetch(route.latency_stream);
             if let Some(losses) = route.losses() {
                 chooser.prefetch(losses);
             }

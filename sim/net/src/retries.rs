@@ -84,7 +84,7 @@ impl<M: Copy> Network<M> {
             }
             return None;
         }
-        connection.note_traffic(&self.items, side.other(), sched.now());
+        connection.record_traffic(&self.items, side.other(), sched.now());
         let pipe = &mut connection.pipes[side.sends().index()];
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         self.time_out(sched, index, side)

@@ -124,13 +124,13 @@ impl SessionConfig {
     /// Returns the scenario's plan with these real clients in place of the simulated ones.
     pub(crate) fn plan_with(
         &self,
-        guests: &[ExternalClientIdentity],
+        identities: &[ExternalClientIdentity],
         visit: impl RecordedClients + 'static,
     ) -> Arc<Plan> {
         let place = (self.group, self.start());
         Arc::new(
             self.plan
-                .with_external_clients(place, guests, Arc::new(visit)),
+                .with_external_clients(place, identities, Arc::new(visit)),
         )
     }
 }

@@ -61,11 +61,12 @@ impl WireTrafficReport {
         transcript: &ClientTrafficTranscript,
         reconstruction: &ReconstructedCommands,
     ) -> WireTrafficReport {
-        let named = |guest: &ExternalClientIdentity| RealClientStats {
-            name: guest.name.clone(),
+        let named = |identity: &ExternalClientIdentity| RealClientStats {
+            name: identity.name.clone(),
             ..RealClientStats::default()
         };
-        let mut clients: Vec<RealClientStats> = reconstruction.guests.iter().map(named).collect();
+        let mut clients: Vec<RealClientStats> =
+            reconstruction.identities.iter().map(named).collect();
         for (conn, connection) in (0..).zip(&transcript.connections) {
             let client = &mut clients[reconstruction.owner(conn).0 as usize];
             match connection.server_kind {

@@ -42,7 +42,7 @@ pub fn build(
     if mode == DeploymentMode::Sentinel {
         document["sentinel"] = sentinels(deployment, &version, arguments, assumptions);
     }
-    add_machine(&mut document, deployment, drill, arguments, assumptions);
+    add_machine_times(&mut document, deployment, drill, arguments, assumptions);
     let mut group = clients::group(deployment, mode, arguments, assumptions)?;
     if mode == DeploymentMode::Cluster {
         let nodes = document["nodes"].as_array().into_iter().flatten();
@@ -241,7 +241,7 @@ fn sentinels(
 }
 
 /// Adds the times that depend on the machine and on the size of the dataset.
-fn add_machine(
+fn add_machine_times(
     document: &mut Value,
     deployment: &ImportedDeployment,
     drill: FailoverDrill,

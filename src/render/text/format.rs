@@ -415,12 +415,12 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
             Left.pad(&hop.what.node, node),
             Left.pad(&hop.what.to, to)
         );
-        let (at, belief) = (Right.pad(&instant(hop.at_ns), 12), &hop.what.belief);
+        let (at, status) = (Right.pad(&instant(hop.at_ns), 12), &hop.what.belief);
         let line = format!("    {at}  {route}  {via}{mark}");
-        if display_width(&line) + 2 + display_width(belief) > width::text() {
-            format!("{}\n{:18}{belief}\n", line.trim_end(), "")
+        if display_width(&line) + 2 + display_width(status) > width::text() {
+            format!("{}\n{:18}{status}\n", line.trim_end(), "")
         } else {
-            format!("{line}  {belief}\n")
+            format!("{line}  {status}\n")
         }
     };
     let (head, tail) = SHOWN_HOPS;

@@ -63,7 +63,7 @@ pub struct OverviewBarData {
 
 impl OverviewBarData {
     /// Collects a record that `now` has just observed.
-    pub fn note(&mut self, record: &Record, now: &RunState) {
+    pub fn observe(&mut self, record: &Record, now: &RunState) {
         if let Event::Client(_, ClientEvent::Hop { bounce, .. }) = record.event {
             if bounce {
                 self.bounces.push(record.at)
@@ -76,7 +76,7 @@ impl OverviewBarData {
         }
         for changed in now.changed() {
             if let ChangedHost::Node(node) = changed {
-                self.note_phase(*node, phase(now, *node), record.at);
+                self.record_phase(*node, phase(now, *node), record.at);
             }
         }
     }
@@ -86,7 +86,7 @@ impl OverviewBarData {
         self.promotions.push(at);
     }
 
-    fn note_phase(&mut self, node: NodeId, phase: OverviewFailoverPhase, at: Time) {
+    fn record_phase(&mut self, node: NodeId, phase: OverviewFailoverPhase, at: Time) {
         let node = usize::from(node.0);
         if self.nodes.len() <= node {
             self.nodes.resize(node + 1, OverviewFailoverPhase::Idle);

@@ -464,6 +464,6 @@ impl Sink for TraceRecordStore {
             }
         }
         self.now.observe(record);
-        self.overview.note(record, &self.now);
+        self.overview.observe(record, &self.now);
     }
 }

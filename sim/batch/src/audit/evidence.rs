@@ -61,7 +61,7 @@ impl SeedComparison {
     }
 
     /// Returns whether further seeds are unlikely to make the difference significant.
-    fn is_hopeless(self, is_guarantee: bool) -> bool {
+    fn is_futile(self, is_guarantee: bool) -> bool {
         let patience = if is_guarantee { 6 } else { 3 };
         self.tried >= MAX_SEEDS.min(patience * (self.agree + 1))
             || self.agree < Self::PENALTY * self.disagree
@@ -227,7 +227,7 @@ impl BuildPair {
         let is_guarantee = symptom.is_guarantee();
         let mut seeds = SeedComparison::default();
         while !(seeds.is_significant(is_guarantee)
-            || seeds.is_hopeless(is_guarantee)
+            || seeds.is_futile(is_guarantee)
             || stop.is_set())
         {
             seeds.tried += 1;
@@ -373,7 +373,7 @@ mod tests {
     fn confirmations(agree: u64, disagree: u64, is_guarantee: bool) -> usize {
         let confirms = |test: &u64| {
             let (mut draw, mut seeds) = (Draw::of(*test, "test"), SeedComparison::default());
-            while !seeds.is_significant(is_guarantee) && !seeds.is_hopeless(is_guarantee) {
+            while !seeds.is_significant(is_guarantee) && !seeds.is_futile(is_guarantee) {
                 let drawn = draw.between(0, 99);
                 seeds.tried += 1;
                 seeds.agree += u64::from(drawn < agree);

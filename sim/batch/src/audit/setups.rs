@@ -102,13 +102,14 @@ impl AuditSetups {
     /// # Errors
     /// If the generator has made an invalid scenario.
     pub(super) fn of_seed(&self, seed: u64) -> Result<AuditSetup, Error> {
-        let (plan, origin, runs) = if let Some((plan, pass)) = take_turns(&self.user, seed) {
+        let (plan, origin, runs) = if let Some((plan, pass)) = round_robin(&self.user, seed) {
             // The workload of all commands can hide what the scenario was written to show.
             let loaded = (pass % 2 == 1).then(|| load(&setup::with_workload(plan), &plan.path));
             let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
             (plan, SetupOrigin::User, SEARCH_RUNS)
         } else if !seed.is_multiple_of(GENERATED_EVERY)
-            && let Some((plan, pass)) = take_turns(&self.library, seed - seed / GENERATED_EVERY - 1)
+            && let Some((plan, pass)) =
+                round_robin(&self.library, seed - seed / GENERATED_EVERY - 1)
         {
             // The first pass is quick, because most scenarios show their hazard unaided.
             let runs = if pass == 0 { 1 } else { 2 };
@@ -128,7 +129,7 @@ impl AuditSetups {
 }
 
 /// Returns the plan whose turn is `number`, and how many turns it has had before.
-fn take_turns(plans: &[Arc<Plan>], number: u64) -> Option<(&Arc<Plan>, u64)> {
+fn round_robin(plans: &[Arc<Plan>], number: u64) -> Option<(&Arc<Plan>, u64)> {
     let count = plans.len() as u64;
     let pass = number.checked_div(count)?;
     Some((&plans[(number % count) as usize], pass))

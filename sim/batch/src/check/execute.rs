@@ -123,7 +123,9 @@ impl RegressionTask {
             );
         }
         let outcome = tally.outcome();
-        let culprit = tally.culprit().filter(|_| outcome == CheckOutcome::Failed);
+        let violating_seed = tally
+            .violating_seed()
+            .filter(|_| outcome == CheckOutcome::Failed);
         let item = ScenarioTestResult {
             kind: ScenarioTestKind::Expectation,
             scenario: self.plan.path.clone(),
@@ -133,11 +135,11 @@ impl RegressionTask {
             expected: tally.expected(),
             found: tally.found(),
             note: self.server_expectation().map(|entry| entry.reason.clone()),
-            replay: self.replay(outcome, culprit.or(Some(0))),
+            replay: self.replay(outcome, violating_seed.or(Some(0))),
         };
         Ok(RegressionTaskResult {
             item,
-            seed: culprit,
+            seed: violating_seed,
             run: None,
         })
     }

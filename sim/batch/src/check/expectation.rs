@@ -6,7 +6,7 @@ use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
-pub(crate) fn relax_for(mut expectation: Expectation, seeds: u64) -> Expectation {
+pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expectation {
     if seeds < RegressionCheckOptions::SEEDS_PER_SCENARIO {
         expectation.min_max_chain = None;
         if let ExpectedVerdict::Share { least, most } = &mut expectation.verdict {
@@ -25,7 +25,7 @@ pub(crate) struct ExpectationTally<'a> {
     max_chain: u64,
     problems: Vec<String>,
     /// The first seed that violates the expectation on its own.
-    culprit: Option<u64>,
+    violating_seed: Option<u64>,
     first: Option<u64>,
     first_flagged: Option<u64>,
     first_unflagged: Option<u64>,
@@ -46,7 +46,7 @@ impl<'a> ExpectationTally<'a> {
             inconclusive: 0,
             max_chain: 0,
             problems: Vec::new(),
-            culprit: None,
+            violating_seed: None,
             first: None,
             first_flagged: None,
             first_unflagged: None,
@@ -94,7 +94,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     fn add_violation(&mut self, seed: u64, what: String) {
-        self.culprit.get_or_insert(seed);
+        self.violating_seed.get_or_insert(seed);
         if self.problems.len() < Self::NAMED {
             self.problems.push(format!("seed {seed} has {what}"));
         }
@@ -102,7 +102,7 @@ impl<'a> ExpectationTally<'a> {
 
     /// Returns whether the runs so far meet the expectation.
     pub fn passed(&self) -> bool {
-        self.problems.is_empty() && self.verdict_holds() && self.chain_reached()
+        self.problems.is_empty() && self.verdict_holds() && self.has_expected_chain_length()
     }
 
     /// Judges the runs so far.
@@ -123,7 +123,7 @@ impl<'a> ExpectationTally<'a> {
         };
         if is_refuted || !self.problems.is_empty() {
             CheckOutcome::Failed
-        } else if is_open || !self.chain_reached() {
+        } else if is_open || !self.has_expected_chain_length() {
             CheckOutcome::NotJudged
         } else {
             CheckOutcome::Passed
@@ -152,7 +152,7 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
-    fn chain_reached(&self) -> bool {
+    fn has_expected_chain_length(&self) -> bool {
         let least = self.expectation.min_max_chain.map_or(0, u64::from);
         self.max_chain >= least
     }
@@ -205,7 +205,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns the seed that best demonstrates the failure, if there is one.
-    pub(crate) fn culprit(&self) -> Option<u64> {
+    pub(crate) fn violating_seed(&self) -> Option<u64> {
         if self.passed() {
             return None;
         }
@@ -222,7 +222,7 @@ impl<'a> ExpectationTally<'a> {
             self.first_flagged.or(self.first_inconclusive)
         };
         let by_verdict = by_verdict.filter(|_| !self.verdict_holds());
-        self.culprit.or(by_verdict).or(self.first)
+        self.violating_seed.or(by_verdict).or(self.first)
     }
 }
 
@@ -287,7 +287,7 @@ mod tests {
         for (seed, run) in (5..).zip(runs) {
             tally.add(seed, run);
         }
-        (tally.passed(), tally.culprit())
+        (tally.passed(), tally.violating_seed())
     }
 
     #[test]
@@ -311,9 +311,11 @@ mod tests {
         assert_eq!(judged(&all_flagged, &both), (false, Some(5)));
         // With too many flagged runs the culprit is the first flagged one; with too few, the first
         // unflagged one.
-        for (least, most, culprit) in [(500, 500, None), (0, 499, Some(6)), (501, 1_000, Some(5))] {
+        for (least, most, violating_seed) in
+            [(500, 500, None), (0, 499, Some(6)), (501, 1_000, Some(5))]
+        {
             let share = expectation(ExpectedVerdict::Share { least, most });
-            let expected = (culprit.is_none(), culprit);
+            let expected = (violating_seed.is_none(), violating_seed);
             assert_eq!(judged(&share, &both), expected, "{least} {most}");
         }
     }

@@ -23,7 +23,7 @@ use crate::pool::{Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
 
 pub use execute::RegressionTaskResult;
-pub(crate) use expectation::{ExpectationTally, relax_for};
+pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
 pub use file::RegressionFile;
 pub use location::FileLocation;
 pub use selection::SkippedFile;

@@ -65,7 +65,7 @@ struct InputFileErrors {
 
 impl InputFileErrors {
     /// Records a problem once, even if its scenario is read twice.
-    fn note(&mut self, location: FileLocation, error: Error) {
+    fn add(&mut self, location: FileLocation, error: Error) {
         let mistake = InputFileError {
             location,
             message: error.to_string(),
@@ -78,7 +78,7 @@ impl InputFileErrors {
 
     /// Returns the value of `read`, or records its error.
     fn take<T>(&mut self, read: Result<T, (FileLocation, Error)>) -> Option<T> {
-        read.map_err(|(location, error)| self.note(location, error))
+        read.map_err(|(location, error)| self.add(location, error))
             .ok()
     }
 }
@@ -128,7 +128,7 @@ pub fn discover(
 ) -> Result<Vec<RegressionTask>, RegressionCheckError> {
     let mut problems = InputFileErrors::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
-        problems.note(FileLocation::of(folder), failure);
+        problems.add(FileLocation::of(folder), failure);
         Vec::new()
     });
     let mut items = regression_tasks(folder, regressions, &files, &mut problems);
@@ -208,7 +208,7 @@ fn expectation_tasks(
         Ok(plan) => Arc::new(plan),
         Err(errors) => {
             for error in errors {
-                problems.note(FileLocation::of_error(&error), error.into());
+                problems.add(FileLocation::of_error(&error), error.into());
             }
             return Vec::new();
         }

@@ -283,7 +283,8 @@ impl Sink for MetricsSink {
                 let ends =
                     [(to, from), (from, to)].map(|(node, peer)| Some((self.node(node)?, peer)));
                 if let Some(connection) = ends[0].or(ends[1]) {
-                    self.postponed.peer_gone(connection, now, &mut self.series);
+                    self.postponed
+                        .on_connection_closed(connection, now, &mut self.series);
                 }
             }
             Event::Fault {

@@ -36,7 +36,7 @@ impl PostponedCommandTracker {
     }
 
     /// Ends the postponements on a connection that closed.
-    pub(super) fn peer_gone(
+    pub(super) fn on_connection_closed(
         &mut self,
         at: (NodeId, HostId),
         now: Time,
@@ -91,7 +91,7 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));
-        postponed.peer_gone(
+        postponed.on_connection_closed(
             (A, HostId(7)),
             Time(15),
             &mut TimeSeriesAccumulator::default(),

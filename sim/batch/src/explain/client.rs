@@ -48,7 +48,7 @@ impl ClientView<'_> {
     ) -> Obstacle {
         let name = self.name;
         let address = match command.waits {
-            WaitReason::Primary => return self.searching(state, able),
+            WaitReason::Primary => return self.discovery_obstacle(state, able),
             WaitReason::Topology => {
                 return Obstacle::new(ClientDelay, format!("{name} was fetching a slot map"));
             }
@@ -72,7 +72,7 @@ impl ClientView<'_> {
             Some(node) if reads_replicas && state.node(node).primary.is_some() => state
                 .obstacle_at(node, self.requests)
                 .unwrap_or_else(|| self.at_server(state, node, command, length)),
-            Some(_) | None => self.elsewhere(state, able, address, command),
+            Some(_) | None => self.misrouted_obstacle(state, able, address, command),
         }
     }
 
@@ -115,7 +115,7 @@ impl ClientView<'_> {
         Some(Obstacle::new(StaleClient, why))
     }
 
-    fn searching(&self, state: &DeploymentState<'_>, able: &AbleServers<'_>) -> Obstacle {
+    fn discovery_obstacle(&self, state: &DeploymentState<'_>, able: &AbleServers<'_>) -> Obstacle {
         let (name, plan) = (self.name, state.plan);
         if self.policy.sentinel.is_none() {
             return Obstacle::new(StaleClient, format!("{name} was looking for the primary"));
@@ -200,7 +200,7 @@ impl ClientView<'_> {
     }
 
     /// Explains a command that is directed at an address where it cannot be served.
-    fn elsewhere(
+    fn misrouted_obstacle(
         &self,
         state: &DeploymentState<'_>,
         able: &AbleServers<'_>,

@@ -32,7 +32,7 @@ impl ElectionState {
         };
     }
 
-    pub(super) fn note_refusal(&mut self, voter: NodeId, why: VoteRefusal) {
+    pub(super) fn record_refusal(&mut self, voter: NodeId, why: VoteRefusal) {
         if let ElectionState::Started(refusal) = self {
             refusal.get_or_insert((voter, why));
         }
@@ -145,7 +145,7 @@ impl DeploymentState<'_> {
         let voters = self.voters();
         let silent = voters
             .iter()
-            .find_map(|it| Some((*it, self.silence_of(*it)?)));
+            .find_map(|it| Some((*it, self.unresponsive_reason(*it)?)));
         match (node.health, silent) {
             (ClusterHealth::Starting | ClusterHealth::Ok, _) => Obstacle::no_primary(format!(
                 "{name} had just started, and waited for news of a failover"

@@ -173,7 +173,7 @@ impl Obstacle {
     }
 
     /// Puts a `condition` before the reason why that lasts.
-    pub(super) fn prolonging(self, condition: &str) -> Obstacle {
+    pub(super) fn with_condition(self, condition: &str) -> Obstacle {
         let why = format!("{condition}, and {}", self.why);
         Obstacle { why, ..self }
     }

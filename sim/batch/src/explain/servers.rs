@@ -54,7 +54,7 @@ impl DeploymentState<'_> {
     }
 
     /// Returns why a node does not answer anyone, as a clause.
-    pub(super) fn silence_of(&self, id: NodeId) -> Option<String> {
+    pub(super) fn unresponsive_reason(&self, id: NodeId) -> Option<String> {
         let state = match self.node(id).process {
             ProcessState::HostDown | ProcessState::Dead => "down",
             ProcessState::Starting => "starting",
@@ -67,7 +67,7 @@ impl DeploymentState<'_> {
     /// Returns why a node that has the data cannot serve `requests`, if it cannot.
     pub(super) fn obstacle_at(&self, id: NodeId, requests: Requests) -> Option<Obstacle> {
         let (node, name) = (self.node(id), self.name(id));
-        if let Some(silence) = self.silence_of(id) {
+        if let Some(silence) = self.unresponsive_reason(id) {
             return Some(self.awaiting_failover(id, &silence));
         }
         if node.process == ProcessState::Loading {
@@ -76,7 +76,7 @@ impl DeploymentState<'_> {
                 Some(_) if node.primary.is_none() && !self.is_suspected(id) => {
                     Obstacle::no_primary("Sentinel counts a loading primary as alive")
                         .governed_by("master-reboot-down-after-period")
-                        .prolonging(&loading)
+                        .with_condition(&loading)
                 }
                 Some(_) if node.primary.is_none() => self.awaiting_failover(id, &loading),
                 Some(_) | None => Obstacle::no_primary(loading),
@@ -153,7 +153,7 @@ impl DeploymentState<'_> {
         } else {
             return Obstacle::no_primary(condition);
         };
-        stage.prolonging(condition)
+        stage.with_condition(condition)
     }
 
     /// Says why a shard has replicas and no primary.

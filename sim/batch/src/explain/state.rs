@@ -288,7 +288,9 @@ impl<'a> DeploymentState<'a> {
             }
             ClusterEvent::ShardJoined { formed_by } => node.shard = self.plan.shard_of(formed_by),
             ClusterEvent::VoteRefused { to, why, .. } => {
-                self.nodes[usize::from(to.0)].election.note_refusal(id, why);
+                self.nodes[usize::from(to.0)]
+                    .election
+                    .record_refusal(id, why);
             }
             ClusterEvent::CannotFailOver { .. }
             | ClusterEvent::ElectionPlanned { .. }

@@ -10,7 +10,7 @@ use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3Default;
 
 use super::report::{MutantOutcome, MutantResult, ScenarioMutationResults};
-use crate::check::{ExpectationTally, relax_for};
+use crate::check::{ExpectationTally, relax_for_sample_size};
 use crate::error::Error;
 use crate::panics::{catch_panic, try_run};
 use crate::seeds::Seeds;
@@ -44,7 +44,7 @@ impl<'a> UnmutatedRuns<'a> {
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
         let expectation = written.cloned().unwrap_or_else(any_verdict);
-        let mut expectation = relax_for(expectation, seeds.count());
+        let mut expectation = relax_for_sample_size(expectation, seeds.count());
         let mut tally = ExpectationTally::new(&expectation);
         let (mut traces, mut most_events) = (Xxh3Default::new(), 0);
         let mut silent = CheckId::ALL.to_vec();
@@ -113,7 +113,7 @@ impl<'a> UnmutatedRuns<'a> {
             }
         }
         Ok(match (tally.passed(), traces.digest128() != self.traces) {
-            (false, _) => noticed(tally.culprit(), tally.found()),
+            (false, _) => noticed(tally.violating_seed(), tally.found()),
             (true, true) => MutantResult::without_evidence(defect, MutantOutcome::Unseen),
             (true, false) => MutantResult::without_evidence(defect, MutantOutcome::NotReached),
         })

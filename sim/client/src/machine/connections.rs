@@ -251,11 +251,11 @@ impl Client {
             self.on_probe_failed(spec, ctx);
         }
         if self.topology.is_some() && !expected {
-            let trouble = match late {
+            let trigger = match late {
                 Some(_) => RefreshTrigger::Timeout,
                 None => RefreshTrigger::LostConnection,
             };
-            self.on_topology_conn_lost(spec, ctx, slot, false, trouble);
+            self.on_topology_conn_lost(spec, ctx, slot, false, trigger);
         }
         for (place, batch) in affected.drain(..).enumerate() {
             if place < unsent {
@@ -277,7 +277,7 @@ impl Client {
         let conn = self.conns.at(slot);
         let (addr, class) = (conn.addr, conn.class);
         self.conns.release(slot);
-        self.doubt_primary(spec, addr);
+        self.requery_before_reconnect(spec, addr);
         if class == ConnectionPurpose::Events {
             self.on_events_lost(ctx.now);
         }

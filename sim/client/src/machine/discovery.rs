@@ -180,10 +180,12 @@ impl Client {
             return self.on_sentinel_reply(spec, ctx, answer);
         }
         let reported = if let Reply::Info {
-            belief, primary, ..
+            belief: status,
+            primary,
+            ..
         } = reply
         {
-            Some((belief.role, primary))
+            Some((status.role, primary))
         } else {
             None
         };

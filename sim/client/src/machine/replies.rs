@@ -5,7 +5,7 @@ use super::epochs::node_of;
 use super::generate::CommandOrTransaction;
 use super::in_flight::LastReplyKind;
 use super::retries::next_retry;
-use super::subscriptions::{Subscription, lose_unnoticed};
+use super::subscriptions::{Subscription, trace_unnoticed_loss};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
 use crate::policy::{
@@ -254,7 +254,7 @@ impl Client {
                 generation: source.generation,
             });
             if is_ignored {
-                lose_unnoticed(ctx, channel);
+                trace_unnoticed_loss(ctx, channel);
             }
         }
         if alone {
@@ -365,7 +365,7 @@ impl Client {
             (ErrorAction::Reconnect { attempts, backoff }, Some(retry)) if tries < attempts => {
                 let wait = backoff.wait(retry, "error-wait", ctx);
                 self.replace_connection(spec, ctx, source);
-                self.doubt_primary(spec, source.addr);
+                self.requery_before_reconnect(spec, source.addr);
                 self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             }
             (ErrorAction::Rediscover { attempts, backoff }, _) if tries < attempts && !late => {
@@ -375,7 +375,7 @@ impl Client {
             // The connection is replaced even if the command has no retry left.
             (ErrorAction::Leave | ErrorAction::Reconnect { .. }, _) => {
                 self.replace_connection(spec, ctx, source);
-                self.doubt_primary(spec, source.addr);
+                self.requery_before_reconnect(spec, source.addr);
                 self.fail(ctx, batch, CommandOutcome::Error(kind));
             }
             (

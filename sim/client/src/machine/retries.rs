@@ -104,7 +104,7 @@ impl Client {
                 if failures >= attempts {
                     return self.fail(ctx, batch, CommandOutcome::Unreachable);
                 }
-                self.distrust_primary(addr);
+                self.require_primary_query(addr);
                 backoff
             }
             (DisconnectAction::Redial | DisconnectAction::Rediscover { .. }, _) => {

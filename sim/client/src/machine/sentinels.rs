@@ -145,15 +145,15 @@ impl Client {
 
     /// Marks the primary as doubtful after a connection to it has failed, if the policy queries
     /// before every reconnect.
-    pub(super) fn doubt_primary(&mut self, spec: &ClientSpec, addr: Addr) {
-        let asks = (spec.policy.sentinel.as_ref()).is_some_and(|policy| policy.each_connection);
-        if asks {
-            self.distrust_primary(addr);
+    pub(super) fn requery_before_reconnect(&mut self, spec: &ClientSpec, addr: Addr) {
+        let queries = (spec.policy.sentinel.as_ref()).is_some_and(|policy| policy.each_connection);
+        if queries {
+            self.require_primary_query(addr);
         }
     }
 
     /// Makes the next command that has no connection query a Sentinel, if `addr` is the primary.
-    pub(super) fn distrust_primary(&mut self, addr: Addr) {
+    pub(super) fn require_primary_query(&mut self, addr: Addr) {
         if addr == self.primary && self.sentinels.confidence == PrimaryConfidence::Trusted {
             self.sentinels.confidence = PrimaryConfidence::Doubted;
         }

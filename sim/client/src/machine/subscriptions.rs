@@ -27,7 +27,7 @@ fn handling(spec: &ClientSpec) -> SubscribeReplyPolicy {
 }
 
 /// Traces that no node serves a subscription, although the library believes that one does.
-pub(super) fn lose_unnoticed(ctx: &mut Context<'_>, channel: u32) {
+pub(super) fn trace_unnoticed_loss(ctx: &mut Context<'_>, channel: u32) {
     let again = true;
     (ctx.effects).push(Effect::Note(ClientEvent::SubscriptionLost {
         channel,
@@ -88,7 +88,7 @@ impl Client {
         channel: u32,
     ) {
         if handling(spec) != SubscribeReplyPolicy::Checked {
-            return lose_unnoticed(ctx, channel);
+            return trace_unnoticed_loss(ctx, channel);
         }
         let before = self.subscriptions.len();
         (self.subscriptions).retain(|it| (it.channel, it.slot) != (channel, slot));

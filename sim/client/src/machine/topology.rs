@@ -415,14 +415,14 @@ impl Client {
     }
 
     /// Handles a closed connection. The query fails if it was sent there or `waited_for_it`;
-    /// otherwise the loss counts as the trigger `trouble`.
+    /// otherwise the loss counts as `trigger`.
     pub(super) fn on_topology_conn_lost(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         slot: u32,
         waited_for_it: bool,
-        trouble: RefreshTrigger,
+        trigger: RefreshTrigger,
     ) {
         let asked = self
             .topology
@@ -431,7 +431,7 @@ impl Client {
         if asked || waited_for_it {
             self.on_topology_failed(spec, ctx);
         } else {
-            self.on_refresh_trigger(spec, ctx, trouble);
+            self.on_refresh_trigger(spec, ctx, trigger);
         }
     }
 

@@ -50,7 +50,10 @@ pub(super) fn neutral() -> Policy {
 
 /// Returns a library's standalone policy, which supplies its timeouts and its handling of
 /// connections, as a cluster client that differs from [`neutral`] by `change`.
-pub(super) fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
+pub(super) fn in_cluster(
+    standalone_policy: Policy,
+    change: impl FnOnce(&mut ClusterClientPolicy),
+) -> Policy {
     Policy {
         capa: false,
         redirect: RedirectAction::Follow,
@@ -58,7 +61,7 @@ pub(super) fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterClientPo
         reach: RedirectConnectionMode::Warm,
         batch: PipelineResendScope::Each,
         cluster: neutral_with(change).cluster,
-        ..alone
+        ..standalone_policy
     }
 }
 
@@ -162,8 +165,8 @@ pub(super) fn lettuce_6() -> Policy {
 /// range share one list of nodes, so a `MOVED` to a replica promotes it for that range; the model
 /// promotes it for the whole shard.
 pub(super) fn redis_py() -> Policy {
-    let alone = standalone::redis_py();
-    let backoff = alone.dial_backoff;
+    let standalone_policy = standalone::redis_py();
+    let backoff = standalone_policy.dial_backoff;
     // The library sleeps for 250 ms before its usual backoff.
     let after_clusterdown = Backoff {
         low: Duration::millis(250),
@@ -181,7 +184,7 @@ pub(super) fn redis_py() -> Policy {
         },
         on_loading: Some(ErrorAction::Leave),
         on_masterdown: Some(ErrorAction::Surface),
-        ..in_cluster(alone, |cluster| {
+        ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_promotes = true;
             cluster.on_moved = RefreshPolicy::EveryNth(5);
             cluster.on_trouble = RefreshPolicy::Never;
@@ -221,7 +224,7 @@ pub(super) fn valkey_py() -> Policy {
 
 /// Returns ioredis or iovalkey as a cluster client. Its node connections never reconnect by
 /// themselves.
-pub(super) fn ioredis(alone: Policy) -> Policy {
+pub(super) fn ioredis(standalone_policy: Policy) -> Policy {
     let pause = Backoff::constant(Duration::millis(100));
     Policy {
         max_redirects: Some(16),
@@ -232,7 +235,7 @@ pub(super) fn ioredis(alone: Policy) -> Policy {
         timeout_resends: Some(16),
         resend_delay: pause,
         retry_budget: retries_and_redirects(16),
-        ..in_cluster(alone, |cluster| {
+        ..in_cluster(standalone_policy, |cluster| {
             cluster.ask_timeout = Some(Duration::secs(1));
             cluster.own_address = SelfRedirectAction::Reconnect;
             cluster.on_trouble = RefreshPolicy::Never;
@@ -343,11 +346,11 @@ pub(super) fn node_redis_cluster() -> Policy {
 
 /// The library treats a second `MOVED` to the same address as an error; the model follows it.
 pub(super) fn redisson() -> Policy {
-    let alone = redirecting::redisson();
-    let again = alone.on_readonly;
+    let standalone_policy = redirecting::redisson();
+    let again = standalone_policy.on_readonly;
     Policy {
         readonly: true,
-        ..in_cluster(alone, |cluster| {
+        ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.on_trouble = RefreshPolicy::Never;

@@ -237,26 +237,30 @@ fn release_9_17() -> Policy {
     }
 }
 
-fn with_sentinel(alone: Policy) -> Policy {
+fn with_sentinel(standalone_policy: Policy) -> Policy {
     Policy {
         sentinel: Some(SentinelClientPolicy {
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT
         }),
-        ..alone
+        ..standalone_policy
     }
 }
 
 /// Redirects and errors share the library's three retries; the model counts them separately. The
 /// library refreshes a slot map that is used when older than `max_age`; the model refreshes at that
 /// interval.
-fn cluster(alone: Policy, max_age: Duration, subscriptions: SubscribeReplyPolicy) -> Policy {
-    let again = retry(3, alone.resend_delay);
+fn cluster(
+    standalone_policy: Policy,
+    max_age: Duration,
+    subscriptions: SubscribeReplyPolicy,
+) -> Policy {
+    let again = retry(3, standalone_policy.resend_delay);
     let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
     Policy {
         max_redirects: Some(3),
         dial_breaker: Some(breaker(5 * PROCESSORS)),
-        ..in_cluster(alone, |cluster| {
+        ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = lazily;
             cluster.on_ask = lazily;

@@ -103,7 +103,7 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
         dial_timeout: Duration::secs(2),
         command_timeout: Some(Duration::secs(2)),
         notices_close: false,
-        ..surfacing()
+        ..surfacing_policy()
     },
 };
 
@@ -256,7 +256,7 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
         "docs/advanced_features.rst:26-74: reach scope",
         "valkey/connection.py (on_connect): readonly",
     ],
-    build: surfacing,
+    build: surfacing_policy,
 };
 
 pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
@@ -268,7 +268,7 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
             attempts: 10,
             backoff: Backoff::exponential(Duration::millis(10), Duration::secs(1)),
         },
-        ..surfacing()
+        ..surfacing_policy()
     },
     ..VALKEY_PY
 };
@@ -401,7 +401,7 @@ pub(super) fn redisson() -> Policy {
     }
 }
 
-fn surfacing() -> Policy {
+fn surfacing_policy() -> Policy {
     Policy {
         redirect: RedirectAction::Surface,
         dial_timeout: NO_DIAL_TIMEOUT,

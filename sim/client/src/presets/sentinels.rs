@@ -478,8 +478,8 @@ pub(super) const QUERY_BEFORE_CONNECT: SentinelClientPolicy = SentinelClientPoli
 
 /// Adds Sentinel to ioredis or iovalkey, which queue commands while they reconnect, for up to 20
 /// attempts.
-fn waiting(alone: Policy) -> Policy {
-    let backoff = alone.dial_backoff;
+fn waiting(standalone_policy: Policy) -> Policy {
+    let backoff = standalone_policy.dial_backoff;
     Policy {
         on_disconnect: DisconnectAction::Rediscover {
             attempts: 20,
@@ -491,7 +491,7 @@ fn waiting(alone: Policy) -> Policy {
             close_replica: true,
             ..QUERY_BEFORE_CONNECT
         }),
-        ..alone
+        ..standalone_policy
     }
 }
 

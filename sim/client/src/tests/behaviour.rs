@@ -97,14 +97,14 @@ fn p2_ignores_redirects_on_an_abandoned_pool() {
         _ => None,
     });
     let (slot, tag) = tag.expect("sent");
-    let belief = ReplicationStatus::default();
+    let status = ReplicationStatus::default();
     rig.schedule(
         rig.now,
         None,
         Input::Reply(
             slot,
             tag,
-            Reply::Redirect(Redirect::new(RedirectKind::Redirect, OLD, belief)),
+            Reply::Redirect(Redirect::new(RedirectKind::Redirect, OLD, status)),
         ),
     );
     rig.run(ms(200), |_, command, _| served(command));

@@ -246,8 +246,8 @@ impl Harness {
 
     /// Returns the cluster events so far, each with the node that reported it.
     pub fn cluster_events(&self) -> impl Iterator<Item = (NodeId, ClusterEvent)> + '_ {
-        self.events.iter().filter_map(|(node, note)| {
-            let ServerEvent::Cluster(what) = *note else {
+        self.events.iter().filter_map(|(node, event)| {
+            let ServerEvent::Cluster(what) = *event else {
                 return None;
             };
             Some((*node, what))

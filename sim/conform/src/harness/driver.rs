@@ -73,7 +73,7 @@ impl Harness {
 
     /// Sets the clock to `at` and runs everything that is due. `at` must not be later than
     /// [`Harness::next_instant`].
-    pub(crate) fn go_to(&mut self, at: Time) {
+    pub(crate) fn advance_to(&mut self, at: Time) {
         self.now = self.now.max(at);
         self.settle();
     }

@@ -66,7 +66,7 @@ pub struct Harness {
     payloads: MessagePayloadStore,
     /// The nodes' replies to `CLUSTER SLOTS`.
     pub topologies: ClusterSlotsReplies,
-    chance: FixedSeedRng,
+    random: FixedSeedRng,
     bus: bus::HarnessClusterBus,
     /// Held directions, as (opener, accepter, forward).
     held: Vec<(NodeId, NodeId, bool)>,
@@ -167,7 +167,7 @@ impl Harness {
             addresses,
             payloads: MessagePayloadStore::default(),
             topologies: ClusterSlotsReplies::default(),
-            chance: FixedSeedRng(1),
+            random: FixedSeedRng(1),
             bus: bus::HarnessClusterBus::default(),
             held: Vec::new(),
             delays: BTreeMap::new(),
@@ -262,7 +262,7 @@ impl Harness {
             &mut entry.config,
             entry.behaviour,
             &self.addresses,
-            &mut self.chance,
+            &mut self.random,
             &mut effects,
         );
         // This table is a public field of the harness.
@@ -297,7 +297,7 @@ impl Harness {
             Effect::BusDial(peer) => self.dial_bus(node, peer),
             Effect::BusSend(peer, way, message) => self.send_on_bus(node, peer, way, message),
             Effect::BusClose(peer, way) => self.close_bus_link(node, peer, way),
-            Effect::Note(note) => self.events.push((node, note)),
+            Effect::Note(event) => self.events.push((node, event)),
             Effect::Panic => self.kill(node),
             Effect::Exit => {
                 for peer in (0..self.nodes.len() as u16).map(NodeId) {

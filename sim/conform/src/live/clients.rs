@@ -190,7 +190,7 @@ impl LiveClients {
                     }
                 }
                 Effect::WakeAt(at) => self.wake_at(id, at, Input::Wake),
-                Effect::Note(note) => self.trace(id, now, Event::Client(id, note), last),
+                Effect::Note(event) => self.trace(id, now, Event::Client(id, event), last),
             }
         }
     }
@@ -212,7 +212,7 @@ impl LiveClients {
             }
         }
         let policy = &self.context.plan.groups[shared.ports[id.0 as usize].group].policy;
-        shared.ops.note(&self.context, policy, now, &event, last);
+        shared.ops.observe(&self.context, policy, now, &event, last);
         self.context.record(now, event);
     }
 
@@ -349,8 +349,8 @@ impl LiveClients {
         let Some(asked) = asked else {
             return self.unknown(id, format!("received {} without a request", reply.json()));
         };
-        let belief = to.map_or_else(ReplicationStatus::default, |to| {
-            self.context.node(to).belief.get()
+        let status = to.map_or_else(ReplicationStatus::default, |to| {
+            self.context.node(to).status.get()
         });
         let address = |host: &str, port| self.context.plan_address(host, port);
         let table = (asked.command == Command::ClusterSlots)
@@ -360,7 +360,7 @@ impl LiveClients {
             Some(table) => Ok(Reply::Topology(
                 self.shared.borrow_mut().topologies.intern(table),
             )),
-            None => answer(asked.command.kind(), reply, belief, address),
+            None => answer(asked.command.kind(), reply, status, address),
         };
         match known {
             Ok(known) => self.input(id, Input::Reply(slot, asked.tag, known), Some(reply)),
@@ -377,8 +377,8 @@ impl LiveClients {
 
     fn unknown(&self, id: ClientId, what: String) {
         let name = self.context.plan.client_name(id);
-        let note = (self.context.now(), format!("{name}: {what}"));
-        self.context.unknown.borrow_mut().push(note);
+        let entry = (self.context.now(), format!("{name}: {what}"));
+        self.context.unknown.borrow_mut().push(entry);
     }
 }
 

@@ -57,7 +57,7 @@ impl InFlightCommandTable {
     }
 
     /// Handles a client's trace event, and writes an `op` line if a command ends.
-    pub fn note(
+    pub fn observe(
         &mut self,
         context: &LiveRunState,
         policy: &Policy,

@@ -30,7 +30,7 @@ pub struct LiveNode {
     pub server: RefCell<LiveProcess>,
     pub ports: ServerPorts,
     /// Its replication status at the last poll.
-    pub belief: Cell<ReplicationStatus>,
+    pub status: Cell<ReplicationStatus>,
     /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
     /// Its latest state from any source, for triggers.
@@ -68,7 +68,7 @@ impl LatestNodeRole {
     }
 
     /// Returns a node's state at the start of the run.
-    pub(crate) fn at_first(replica: bool) -> LatestNodeRole {
+    pub(crate) fn initial(replica: bool) -> LatestNodeRole {
         let role = if replica {
             Role::Replica
         } else {

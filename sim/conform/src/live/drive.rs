@@ -83,7 +83,7 @@ impl LiveRunResult {
 const MAX_ATTEMPTS: u32 = 5;
 
 /// Runs `plan` on servers of `binary`. `seed` determines the clients' random choices, `n` is the
-/// run number in the recording, and `patience` is the time that the servers have to start and sync.
+/// run number in the recording, and `time_limit` bounds the servers' startup and initial sync.
 ///
 /// # Errors
 /// Fails if a server does not start, exits unexpectedly, hangs or sends invalid RESP. The message
@@ -93,7 +93,7 @@ pub fn drive(
     binary: &ServerBinary,
     seed: u64,
     n: u32,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<LiveRunResult, LiveError> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -104,7 +104,7 @@ pub fn drive(
     loop {
         tries += 1;
         let local = LocalSet::new();
-        let outcome = local.block_on(&runtime, attempt(plan, binary, seed, n, patience));
+        let outcome = local.block_on(&runtime, attempt(plan, binary, seed, n, time_limit));
         match outcome {
             Err(LiveAttemptError::PortTaken(_)) if tries < MAX_ATTEMPTS => {}
             Err(LiveAttemptError::Unready(_)) if tries == 1 => {}
@@ -130,7 +130,7 @@ async fn attempt(
     binary: &ServerBinary,
     seed: u64,
     n: u32,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<LiveRunResult, LiveAttemptError> {
     // Declared first so that it is dropped last: the servers write to it until they die.
     let folder = ServerTempDir::new()?;
@@ -167,9 +167,9 @@ async fn attempt(
             spawn_local(bus::serve(context.clone(), node, bus));
         }
     }
-    startup::wait_until_synced(&context, patience, stagger.rest).await?;
+    startup::wait_until_synced(&context, time_limit, stagger.rest).await?;
     if !context.sentinels.is_empty() {
-        sentinels::start_all(&timeline, sentinel_listeners, patience).await?;
+        sentinels::start_all(&timeline, sentinel_listeners, time_limit).await?;
         tokio::time::sleep(stagger.rest).await;
     }
     startup::record_topology(&context);
@@ -225,9 +225,9 @@ fn nodes(
         nodes.push(LiveNode {
             server: RefCell::new(server),
             ports: *own,
-            belief: Cell::new(ReplicationStatus::default()),
+            status: Cell::new(ReplicationStatus::default()),
             shard: Cell::new(plan.root_of(NodeId(id as u16))),
-            known: Cell::new(LatestNodeRole::at_first(node.replica_of.is_some())),
+            known: Cell::new(LatestNodeRole::initial(node.replica_of.is_some())),
             handing_over: Cell::new(false),
             resumed_at: Cell::new(Time::ZERO),
             shutting_down: Cell::new(false),

@@ -122,7 +122,7 @@ impl LostWriteDetector {
             } else {
                 KeyValues::new()
             };
-            let primary = context.node(node).belief.get().role == Role::Primary;
+            let primary = context.node(node).status.get().role == Role::Primary;
             nodes.push((self.surviving_writes(&values), primary, runs));
         }
         nodes

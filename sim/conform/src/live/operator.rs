@@ -255,17 +255,17 @@ impl LiveOperatorClient {
             reply: reply.json(),
         };
         context.record_line("admin", event);
-        let belief = context.node(node).belief.get();
-        match answer(kind, reply, belief, |host, port| {
+        let status = context.node(node).status.get();
+        match answer(kind, reply, status, |host, port| {
             context.plan_address(host, port)
         }) {
             Ok(reply) => {
-                let note = ServerEvent::Operator {
+                let event = ServerEvent::Operator {
                     command: kind,
                     reply,
                     claim: None,
                 };
-                context.record(at, Event::Node(node, note));
+                context.record(at, Event::Node(node, event));
             }
             Err(unknown) => {
                 let what = format!("{} got the reply {}", kind.name(), unknown.0);

@@ -42,7 +42,7 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
     let mut conn: Option<LiveAdminConnection> = None;
     let mut known = Map::new();
     let mut last: Option<ReplicationStatus> = None;
-    let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
+    let (mut asked_before, mut last_recorded) = (Time::ZERO, Time::ZERO);
     loop {
         record_log(&context, node);
         if !context.is_running(node) {
@@ -78,16 +78,19 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
         if context.plan.cluster.is_some()
             && let Some(formed_by) = joined_shard(&context, node, &fields)
         {
-            let note = ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by });
-            context.record(asked_before.max(noted), Event::Node(node, note));
+            let event = ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by });
+            context.record(asked_before.max(last_recorded), Event::Node(node, event));
         }
         if let Some(now) = info::replication_status(&fields, false) {
             if last != Some(now) {
                 // The change cannot precede the previous poll, change or `SIGCONT`.
                 let resumed_at = context.node(node).resumed_at.get();
-                let between = (asked_before.max(noted).max(resumed_at), context.now());
+                let between = (
+                    asked_before.max(last_recorded).max(resumed_at),
+                    context.now(),
+                );
                 trace_change(&context, node, between, last, now);
-                (last, noted) = (Some(now), between.1);
+                (last, last_recorded) = (Some(now), between.1);
             }
             timeline.failover(node, now.failover, asks);
             timeline.role(node, now.role, asks);
@@ -173,21 +176,21 @@ fn trace_change(
     before: Option<ReplicationStatus>,
     now: ReplicationStatus,
 ) {
-    context.node(node).belief.set(now);
+    context.node(node).status.set(now);
     let (first, at) = between;
     let demoted =
         before.is_some_and(|before| before.role == Role::Primary) && now.role == Role::Replica;
     let role_at = if demoted { first } else { at };
     if before.map_or(FailoverState::NoFailover, |before| before.failover) != now.failover {
-        let note = ServerEvent::Failover {
+        let event = ServerEvent::Failover {
             state: now.failover,
             target: None,
             how: FailoverEnd::Underway,
         };
-        context.record(role_at, Event::Node(node, note));
+        context.record(role_at, Event::Node(node, event));
     }
     if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
-        let note = ServerEvent::Role {
+        let event = ServerEvent::Role {
             role: now.role,
             primary: None,
             link: now.link,
@@ -195,6 +198,6 @@ fn trace_change(
             offset: 0,
             claim: None,
         };
-        context.record(role_at, Event::Node(node, note));
+        context.record(role_at, Event::Node(node, event));
     }
 }

@@ -32,7 +32,7 @@ pub fn with_faults_of_seed(plan: &Arc<Plan>, seed: u64) -> Plan {
 fn fix_faults(
     plan: &Arc<Plan>,
     seed: u64,
-    cannot: &[LiveRunObstacle],
+    obstacles: &[LiveRunObstacle],
 ) -> (Plan, Vec<LiveRunObstacle>) {
     let mut fixed = Plan::clone(plan);
     let mut left_out = Vec::new();
@@ -42,7 +42,7 @@ fn fix_faults(
             continue;
         }
         let name = format!("faults.may[{place}]");
-        if let Some(step) = cannot.iter().find(|step| step.place == name) {
+        if let Some(step) = obstacles.iter().find(|step| step.place == name) {
             left_out.push(LiveRunObstacle {
                 place: format!(
                     "{name}, at {} for {}",

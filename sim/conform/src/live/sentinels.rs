@@ -111,7 +111,7 @@ async fn serve(context: Rc<LiveRunState>, id: SentinelId, listener: ProxyListene
 pub(super) async fn start_all(
     timeline: &Rc<LiveTimelineExecutor>,
     listeners: Vec<ProxyListener>,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<(), LiveAttemptError> {
     let context = &timeline.context;
     let ids = || (0..context.sentinels.len() as u8).map(SentinelId);
@@ -120,7 +120,7 @@ pub(super) async fn start_all(
         tokio::task::spawn_local(serve(context.clone(), id, listener));
         tokio::task::spawn_local(follow_log(timeline.clone(), id));
     }
-    let limit = Instant::now() + patience;
+    let limit = Instant::now() + time_limit;
     for id in ids() {
         let sentinel = context.sentinel(id);
         while !is_ready(context, sentinel).await {
@@ -130,7 +130,7 @@ pub(super) async fn start_all(
                 let why = format!(
                     "Sentinel {} has not discovered all instances after {} s; {words}",
                     sentinel_name(id),
-                    patience.as_secs()
+                    time_limit.as_secs()
                 );
                 return Err(LiveAttemptError::Unready(why));
             }
@@ -210,7 +210,7 @@ fn trace_event(
     let Some(at) = now.0.checked_sub(ago.as_nanos() as u64) else {
         return;
     };
-    let about = about.map_or(InstanceId::Sentinel(id), |name| party(&name));
+    let about = about.map_or(InstanceId::Sentinel(id), |name| instance_named(&name));
     if what == SentinelEvent::ElectedLeader {
         context.leader.set(Some(id));
     }
@@ -227,7 +227,7 @@ fn trace_event(
 }
 
 /// Parses a name from a recording, such as `a` or `s1`.
-fn party(name: &str) -> InstanceId {
+fn instance_named(name: &str) -> InstanceId {
     match name.strip_prefix('s').and_then(|n| n.parse::<u8>().ok()) {
         Some(number) => InstanceId::Sentinel(SentinelId(number.saturating_sub(1))),
         None => {

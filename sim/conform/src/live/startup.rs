@@ -18,10 +18,10 @@ use crate::recording::{ClusterNodesEntry, RecordedEvent};
 /// Waits until all servers respond and all replicas are in sync, then for `rest`.
 pub(super) async fn wait_until_synced(
     context: &Rc<LiveRunState>,
-    patience: Duration,
+    time_limit: Duration,
     rest: Duration,
 ) -> Result<(), LiveAttemptError> {
-    let limit = Instant::now() + patience;
+    let limit = Instant::now() + time_limit;
     let mut lines: Vec<Option<LiveAdminConnection>> = context.ids().map(|_| None).collect();
     let mut wanted = vec![None; lines.len()];
     let mut unready = String::new();
@@ -69,7 +69,7 @@ pub(super) async fn wait_until_synced(
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     let tails = context.log_tails();
-    let why = format!("{unready} within {} s; {tails}", patience.as_secs());
+    let why = format!("{unready} within {} s; {tails}", time_limit.as_secs());
     Err(LiveAttemptError::Unready(why))
 }
 

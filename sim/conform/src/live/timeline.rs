@@ -206,7 +206,7 @@ impl LiveTimelineExecutor {
         let (context, now) = (&self.context, self.context.now());
         context.paths.notify_change();
         let own = context.node(node);
-        own.belief.set(ReplicationStatus::default());
+        own.status.set(ReplicationStatus::default());
         own.known.set(LatestNodeRole::nothing(now));
         own.handing_over.set(false);
         own.shutting_down.set(false);

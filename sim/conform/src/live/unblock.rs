@@ -29,7 +29,7 @@ pub(crate) async fn unblock_pops(context: &LiveRunState) {
 async fn unblock(context: &LiveRunState, node: NodeId) -> std::io::Result<()> {
     let mut conn = context.connect(node).await?;
     let clients = conn.request_text("CLIENT LIST").await?;
-    for id in popping(&clients.unwrap_or_default()) {
+    for id in clients_blocked_in_pop(&clients.unwrap_or_default()) {
         conn.request(&format!("CLIENT UNBLOCK {id} TIMEOUT"))
             .await?;
     }
@@ -37,7 +37,7 @@ async fn unblock(context: &LiveRunState, node: NodeId) -> std::io::Result<()> {
 }
 
 /// Returns the IDs of the clients in `CLIENT LIST` that are blocked in `BLPOP`.
-fn popping(clients: &str) -> impl Iterator<Item = &str> {
+fn clients_blocked_in_pop(clients: &str) -> impl Iterator<Item = &str> {
     clients.lines().filter_map(|client| {
         let field = |name: &str| {
             let mut fields = client.split(' ').filter_map(|field| field.split_once('='));
@@ -57,6 +57,6 @@ mod tests {
         let clients = "id=3 addr=1:2 flags=b cmd=blpop user=default\n\
                        id=4 addr=1:3 flags=N cmd=blpop user=default\n\
                        id=5 addr=1:4 flags=b cmd=xread user=default\n";
-        assert_eq!(popping(clients).collect::<Vec<_>>(), ["3"]);
+        assert_eq!(clients_blocked_in_pop(clients).collect::<Vec<_>>(), ["3"]);
     }
 }

@@ -128,8 +128,8 @@ pub(crate) struct FailoverMilestoneTracker {
 }
 
 impl FailoverMilestoneTracker {
-    pub fn note(&mut self, at: Time, node: NodeId, note: &ServerEvent) {
-        match *note {
+    pub fn observe(&mut self, at: Time, node: NodeId, event: &ServerEvent) {
+        match *event {
             ServerEvent::Failover { state, how, .. } => {
                 self.of(node).1 = state;
                 let what = match state {

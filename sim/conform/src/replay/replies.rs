@@ -78,13 +78,15 @@ pub(crate) fn modelled(
         Reply::Elements(elements) => format!("array of {}", elements.count),
         Reply::Published(_) => MESSAGE.to_owned(),
         Reply::Info {
-            belief, primary, ..
-        } => match belief.role {
+            belief: status,
+            primary,
+            ..
+        } => match status.role {
             Role::Primary => "primary".to_owned(),
             Role::Replica => {
                 let primary = primary.and_then(|addr| reader.addresses.node(addr));
                 let primary = primary.map_or("somebody else", |node| servers.name(node));
-                let link = match belief.link {
+                let link = match status.link {
                     LinkState::Up => "connected",
                     LinkState::Sync => "sync",
                     LinkState::None | LinkState::Down => "not connected",

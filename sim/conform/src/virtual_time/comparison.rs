@@ -103,8 +103,8 @@ impl DistributionComparison {
             let uncorrected = result.map_or(1.0, |result| result.uncorrected);
             comparison.uncorrected = comparison.uncorrected.min(uncorrected);
             comparison.lacks_common_event |= key.unit != ComparedMetricUnit::Nanoseconds
-                && occurring(&real).is_empty()
-                && occurring(&model).len() * COMMON >= model.len();
+                && nonzero_counts(&real).is_empty()
+                && nonzero_counts(&model).len() * COMMON >= model.len();
             comparison.rows.push(MetricComparisonRow {
                 subject: key.subject.clone(),
                 kind: key.kind.clone(),
@@ -188,7 +188,7 @@ fn is_typical(real: &MeasurementWithBounds, model: &[u64]) -> bool {
     as_large.count().min(as_small.count()) >= 2
 }
 
-fn occurring(counts: &[u64]) -> Vec<f64> {
+fn nonzero_counts(counts: &[u64]) -> Vec<f64> {
     let positive = counts.iter().filter(|count| **count > 0);
     positive.map(|count| *count as f64).collect()
 }
@@ -201,7 +201,7 @@ fn describe(unit: ComparedMetricUnit, sample: &[u64]) -> String {
             (millis.collect(), " ms".to_owned())
         }
         ComparedMetricUnit::Events | ComparedMetricUnit::Commands => {
-            let counts = occurring(sample);
+            let counts = nonzero_counts(sample);
             let suffix = format!(" in {}/{} runs", counts.len(), sample.len());
             (counts, suffix)
         }

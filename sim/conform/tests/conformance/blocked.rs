@@ -184,7 +184,7 @@ fn wait_is_answered_by_a_getack() {
     let error = Some(Reply::Error(ErrorKind::WaitOnReplica));
     assert_eq!(harness.ask(replica, wait), error);
     // The texts are those of 8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15.
-    for (version, note) in [
+    for (version, expected) in [
         (
             "7.2.7",
             "since Redis 4.0 if a replica is configured to be writable",
@@ -197,7 +197,11 @@ fn wait_is_answered_by_a_getack() {
         let Some(Reply::Error(error)) = harness.ask(replica, wait) else {
             panic!("{version} waits on a replica");
         };
-        assert!(error.text().contains(note), "{version}: {}", error.text());
+        assert!(
+            error.text().contains(expected),
+            "{version}: {}",
+            error.text()
+        );
     }
 }
 

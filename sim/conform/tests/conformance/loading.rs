@@ -16,10 +16,10 @@ fn loads_for(span: Duration) -> impl Fn(&mut Config) {
 }
 
 fn loads(harness: &Harness) -> Vec<ProcessEvent> {
-    let notes = harness.events.iter();
-    notes
-        .filter_map(|(_, note)| {
-            if let ServerEvent::Process(what) = note {
+    let events = harness.events.iter();
+    events
+        .filter_map(|(_, event)| {
+            if let ServerEvent::Process(what) = event {
                 Some(*what)
             } else {
                 None

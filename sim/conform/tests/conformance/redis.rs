@@ -19,7 +19,7 @@ fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
 
 /// Returns the number of full resyncs so far.
 fn full(harness: &Harness) -> usize {
-    let full = |(_, note): &&(_, ServerEvent)| matches!(note, ServerEvent::Resync { how, .. } if *how != Resync::Partial);
+    let full = |(_, event): &&(_, ServerEvent)| matches!(event, ServerEvent::Resync { how, .. } if *how != Resync::Partial);
     harness.events.iter().filter(full).count()
 }
 

@@ -83,10 +83,10 @@ fn a_process_pings_its_replicas_only_after_ten_seconds() {
         harness.advance(Duration::millis(9_900));
         assert_eq!(harness.server(A).offset(), offset, "{version}");
         assert_eq!(link(&harness, B), LinkState::Up);
-        let full = |(node, note): &(_, ServerEvent)| {
+        let full = |(node, event): &(_, ServerEvent)| {
             *node == B
                 && matches!(
-                    note,
+                    event,
                     ServerEvent::Role {
                         link: LinkState::Sync,
                         ..

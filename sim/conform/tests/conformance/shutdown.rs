@@ -26,8 +26,8 @@ fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
 }
 
 fn ended(harness: &Harness) -> Option<u32> {
-    harness.events.iter().find_map(|(_, note)| {
-        if let ServerEvent::Process(ProcessEvent::ShutsDown { lagging }) = note {
+    harness.events.iter().find_map(|(_, event)| {
+        if let ServerEvent::Process(ProcessEvent::ShutsDown { lagging }) = event {
             Some(*lagging)
         } else {
             None

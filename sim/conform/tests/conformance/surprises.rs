@@ -279,8 +279,8 @@ fn surprise_10_replicas_of_each_other_are_connected() {
         harness.advance(Duration::secs(10));
         for node in [A, B] {
             assert!(!harness.is_primary(node));
-            let belief = harness.server(node).replication_status().to_string();
-            assert!(belief.contains("link up"), "{version}: {belief}");
+            let status = harness.server(node).replication_status().to_string();
+            assert!(status.contains("link up"), "{version}: {status}");
         }
     }
 }

@@ -209,11 +209,11 @@ impl<'a> RegisterSpec<'a> {
 
     /// Returns true if an identical open operation completes earlier. That one can be linearized
     /// first without loss of generality.
-    fn has_earlier_twin(&self, open: &InFlightOperations, done: u128, index: usize) -> bool {
+    fn has_earlier_equivalent(&self, open: &InFlightOperations, done: u128, index: usize) -> bool {
         let one = &self.history[index];
         open.pending(done).any(|(_, other)| {
-            let elder = &self.history[other];
-            elder.action == one.action && (elder.returned, other) < (one.returned, index)
+            let earlier = &self.history[other];
+            earlier.action == one.action && (earlier.returned, other) < (one.returned, index)
         })
     }
 
@@ -301,7 +301,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
             Action::Write(write) => replaceable.then_some(RegisterValue::Text(write)),
             Action::Remove => {
                 let useless = returned == Time::NEVER && self.absent_reads == 0;
-                let first = !self.has_earlier_twin(open, state.done, index);
+                let first = !self.has_earlier_equivalent(open, state.done, index);
                 (replaceable && first && !useless).then_some(RegisterValue::Nothing)
             }
             Action::Increment(observed) => {
@@ -312,7 +312,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
                 };
                 let fits = match observed {
                     Some(observed) => observed == number,
-                    None => !self.has_earlier_twin(open, state.done, index),
+                    None => !self.has_earlier_equivalent(open, state.done, index),
                 };
                 fits.then_some(RegisterValue::Number(number))
             }

@@ -105,7 +105,7 @@ impl BounceCheck {
             to: self.plan.addresses.text(hop.to),
             via: hop.via.slot().map(|_| hop.via.to_string()),
             bounce: hop.bounce,
-            belief: hop.belief.to_string(),
+            belief: hop.status.to_string(),
         }
     }
 }

@@ -16,13 +16,13 @@ pub(crate) struct TrackedRedirect {
     pub(super) to: Addr,
     pub(super) via: RedirectKind,
     pub(super) bounce: bool,
-    pub(super) belief: ReplicationStatus,
+    pub(super) status: ReplicationStatus,
 }
 
 impl TrackedRedirect {
     /// Returns whether two hops differ only in time.
     pub(super) fn same_except_time(&self, other: &TrackedRedirect) -> bool {
-        let what = |hop: &TrackedRedirect| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
+        let what = |hop: &TrackedRedirect| (hop.from, hop.to, hop.via, hop.bounce, hop.status);
         what(self) == what(other)
     }
 }
@@ -101,7 +101,7 @@ impl RedirectChains {
                     to,
                     via,
                     bounce,
-                    belief,
+                    belief: status,
                     ..
                 },
             ) => {
@@ -111,7 +111,7 @@ impl RedirectChains {
                     to,
                     via,
                     bounce,
-                    belief,
+                    status,
                 };
                 self.add(client, command, kind, hop);
             }

@@ -192,12 +192,12 @@ mod tests {
 
     fn repeated(number: u32) -> Event {
         let peer = HostId(2);
-        let note = ServerEvent::Repeated {
+        let event = ServerEvent::Repeated {
             peer,
             write: WriteId(number),
             changed: true,
         };
-        Event::Node(NodeId(1), note)
+        Event::Node(NodeId(1), event)
     }
 
     #[test]

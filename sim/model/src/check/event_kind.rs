@@ -41,17 +41,17 @@ impl EventKind {
     #[inline]
     pub(super) fn of(event: &Event) -> EventKind {
         match event {
-            Event::Net(note) => EventKind::of_net(note),
-            Event::Node(_, note) => EventKind::of_node(note),
-            Event::Client(_, note) => EventKind::of_client(note),
+            Event::Net(event) => EventKind::of_net(event),
+            Event::Node(_, event) => EventKind::of_node(event),
+            Event::Client(_, event) => EventKind::of_client(event),
             Event::Fault { .. } => EventKind::Nodes,
             Event::Sentinel { .. } => EventKind::Control,
         }
     }
 
     #[inline(always)]
-    pub(crate) fn of_net(note: &TcpEvent<Message>) -> EventKind {
-        match note {
+    pub(crate) fn of_net(event: &TcpEvent<Message>) -> EventKind {
+        match event {
             TcpEvent::Delivered { .. } => EventKind::Delivered,
             TcpEvent::Dialled { .. } => EventKind::Dialled,
             TcpEvent::Connected { .. }
@@ -61,8 +61,8 @@ impl EventKind {
     }
 
     #[inline(always)]
-    pub(crate) fn of_node(note: &ServerEvent) -> EventKind {
-        match note {
+    pub(crate) fn of_node(event: &ServerEvent) -> EventKind {
+        match event {
             ServerEvent::Gate {
                 verdict: GateVerdict::Rejected(Gate::ReadOnlyReplica, _),
                 ..
@@ -84,8 +84,8 @@ impl EventKind {
     }
 
     #[inline(always)]
-    pub(crate) fn of_client(note: &ClientEvent) -> EventKind {
-        match note {
+    pub(crate) fn of_client(event: &ClientEvent) -> EventKind {
+        match event {
             ClientEvent::Issued { .. } => EventKind::Issued,
             ClientEvent::Element { .. } => EventKind::Element,
             ClientEvent::Ended { .. } => EventKind::Ended,

@@ -55,8 +55,8 @@ impl ShardFailoverEvents {
         if self.events.iter().any(is_repeat) {
             return;
         }
-        let has = |event: &FailoverEvent, note| matches!(event.kind, Kind::Sentinel(_, its) if its == note);
-        let any_has = |note| self.events.iter().any(|event| has(event, note));
+        let has = |event: &FailoverEvent, wanted| matches!(event.kind, Kind::Sentinel(_, its) if its == wanted);
+        let any_has = |wanted| self.events.iter().any(|event| has(event, wanted));
         if has(&event, SentinelEvent::ObjectivelyDown) {
             self.events.retain(|event| !has(event, SentinelEvent::Down));
         } else if (has(&event, SentinelEvent::Down) || has(&event, SentinelEvent::TryFailover))

@@ -260,12 +260,12 @@ mod tests {
     }
 
     fn published(millis: u64, message: u32) -> (Time, Event) {
-        let note = ServerEvent::Published {
+        let event = ServerEvent::Published {
             peer: rebound_net::HostId(2),
             channel: 3,
             message: MessageId(message),
         };
-        (at(millis), Event::Node(NodeId(0), note))
+        (at(millis), Event::Node(NodeId(0), event))
     }
 
     fn heard(millis: u64, message: u32) -> (Time, Event) {
@@ -277,8 +277,8 @@ mod tests {
     }
 
     fn lost(millis: u64, again: bool) -> (Time, Event) {
-        let note = ClientEvent::SubscriptionLost { channel: 3, again };
-        (at(millis), Event::Client(ClientId(0), note))
+        let event = ClientEvent::SubscriptionLost { channel: 3, again };
+        (at(millis), Event::Client(ClientId(0), event))
     }
 
     /// Returns the findings of a ten-second run.

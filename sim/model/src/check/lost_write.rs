@@ -124,7 +124,7 @@ impl Check for LostWriteCheck {
             .filter(|(_, node)| node.is_primary && node.is_alive)
             .map(|(index, _)| shard_of(index))
             .collect();
-        let keepers: Vec<&NodeAtEnd<'_>> = (ending.nodes.iter().enumerate())
+        let holders: Vec<&NodeAtEnd<'_>> = (ending.nodes.iter().enumerate())
             .filter(|(index, node)| {
                 (node.is_primary && node.is_alive) || !with_primary.contains(&shard_of(*index))
             })
@@ -133,7 +133,7 @@ impl Check for LostWriteCheck {
         let older = self.older.iter_from(0).map(AcknowledgedCommand::from_row);
         for acknowledged in older.chain(self.recent.iter().copied()) {
             let WriteRange { first, count } = acknowledged.writes;
-            let is_lost = |write: &WriteId| !keepers.iter().any(|node| node.data.has(*write));
+            let is_lost = |write: &WriteId| !holders.iter().any(|node| node.data.has(*write));
             let writes = (first.0..first.0 + u32::from(count)).map(WriteId);
             let writes = writes.filter_map(|write| match &self.plan.visit {
                 Some(visit) => visit.stored(write),
@@ -160,7 +160,7 @@ impl Check for LostWriteCheck {
         }
         for (node, inspection) in state.inspections() {
             let is_lost =
-                |write: &&OpaqueWrite| !keepers.iter().any(|node| node.data.has(write.id));
+                |write: &&OpaqueWrite| !holders.iter().any(|node| node.data.has(write.id));
             for write in inspection.writes.iter().filter(is_lost) {
                 let provenance = LostWriteAnalysis {
                     plan: &self.plan,

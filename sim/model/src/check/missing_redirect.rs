@@ -139,14 +139,14 @@ mod tests {
     fn a_clients_write_is_flagged_and_its_script_is_not() {
         let mut checks = checks("PING");
         for command in [CommandKind::Set, CommandKind::Eval, CommandKind::FlushAll] {
-            let note = ServerEvent::Gate {
+            let event = ServerEvent::Gate {
                 peer: rebound_net::HostId(12),
                 number: Some(0),
                 command,
                 verdict: GateVerdict::Rejected(Gate::ReadOnlyReplica, ErrorKind::ReadOnly),
                 belief: rebound_server::valkey::ReplicationStatus::default(),
             };
-            checks.observe(Time(1), &Event::Node(NodeId(3), note));
+            checks.observe(Time(1), &Event::Node(NodeId(3), event));
         }
         assert_eq!(
             findings_at(checks, Time(2)),

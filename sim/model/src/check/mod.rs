@@ -242,7 +242,7 @@ impl Findings {
             let words = all.iter_mut().zip(&by_cause.affected);
             words.for_each(|(word, more)| *word |= more);
         }
-        ones(&all)
+        count_set_bits(&all)
     }
 
     fn causes(&self) -> Causes<CauseCount> {
@@ -252,7 +252,7 @@ impl Findings {
             let of_check: &mut BTreeMap<_, _> = causes.entry(check).or_default();
             let count = CauseCount {
                 findings: by_cause.total,
-                clients: ones(&by_cause.affected),
+                clients: count_set_bits(&by_cause.affected),
             };
             of_check.insert(by_cause.cause.name().to_owned(), count);
         }
@@ -269,7 +269,7 @@ impl Findings {
     }
 }
 
-fn ones(words: &[u64]) -> u64 {
+fn count_set_bits(words: &[u64]) -> u64 {
     words.iter().map(|word| u64::from(word.count_ones())).sum()
 }
 

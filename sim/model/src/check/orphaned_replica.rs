@@ -133,28 +133,28 @@ impl OrphanedReplicaCheck {
             if end.since(since) <= allowed {
                 return None;
             }
-            let fate = if vacated.is_some() {
+            let outcome = if vacated.is_some() {
                 "at an address that it has left"
             } else {
                 "which is not running"
             };
             let why = format!(
-                "{name} still follows {followed}, {fate}. The primary was {} \
+                "{name} still follows {followed}, {outcome}. The primary was {} \
                  from {since} to the end of the run.",
                 names.node(primary)
             );
             (Cause::DeadPrimary, since, why)
         } else {
             let since = link.down_since?;
-            let calm_since = primary_since.max(self.last_fault);
+            let stable_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
             let reason = if let Some(version) = link.rejected {
                 format!(" It cannot load snapshots of RDB version {version}.")
-            } else if link.resyncs[0].is_some_and(|first| first >= calm_since) {
+            } else if link.resyncs[0].is_some_and(|first| first >= stable_since) {
                 format!(
                     " It started at least {RESYNC_LOOP} full resyncs without a fault between them."
                 )
-            } else if end.since(since.max(calm_since)) > allowed + full_resync {
+            } else if end.since(since.max(stable_since)) > allowed + full_resync {
                 String::new()
             } else {
                 return None;

@@ -238,12 +238,12 @@ impl<'a> RedirectChainAnalysis<'a> {
         one: &TrackedRedirect,
         other: &TrackedRedirect,
     ) -> Option<RedirectLoopDiagnosis<'a>> {
-        let in_progress = |hop: &&TrackedRedirect| hop.belief.failover == FailoverState::InProgress;
+        let in_progress = |hop: &&TrackedRedirect| hop.status.failover == FailoverState::InProgress;
         if let Some(old) = [one, other].into_iter().find(in_progress) {
             let new = if old.from == one.from { other } else { one };
             return Some(RedirectLoopDiagnosis::HandOver(old.from, new.from));
         }
-        let is_replica = |hop: &TrackedRedirect| hop.belief.role == Role::Replica;
+        let is_replica = |hop: &TrackedRedirect| hop.status.role == Role::Replica;
         // If the first node was promoted in between, the second one redirected correctly.
         let is_promoted = self.state.role_log.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)

@@ -64,20 +64,20 @@ impl StaleReadCheck {
                 peer,
                 command: CommandKind::Get | CommandKind::MGet,
                 verdict: GateVerdict::Passed,
-                belief,
+                belief: status,
                 ..
             },
         ) = event
             && let Some(client) = self.plan.client_at(peer)
         {
-            self.served_by[client.0 as usize] = Some((node, belief));
+            self.served_by[client.0 as usize] = Some((node, status));
         }
     }
 
     /// Passes an event to the detector, and reports a stale read.
     fn step(&mut self, now: Time, event: &Event, findings: &mut Findings) {
         if let Some(stale) = self.detector.observe(now, event) {
-            let cause = match self.belief(&stale).map(|belief| belief.role) {
+            let cause = match self.server_status(&stale).map(|status| status.role) {
                 Some(Role::Replica) => Cause::FromReplica,
                 Some(Role::Primary) => Cause::FromPrimary,
                 None => Cause::FromNode,
@@ -92,9 +92,9 @@ impl StaleReadCheck {
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
-    fn belief(&self, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
-        let (served_by, belief) = self.served_by[stale.command.0.0 as usize]?;
-        (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(belief)
+    fn server_status(&self, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
+        let (served_by, status) = self.served_by[stale.command.0.0 as usize]?;
+        (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(status)
     }
 
     fn describe(&self, stale: &DetectedStaleRead) -> String {
@@ -104,8 +104,8 @@ impl StaleReadCheck {
             Some(format!("{} #{number} of {client}", kind.name()))
         };
         let server = self.plan.names().listener(stale.from);
-        let believed = self.belief(stale);
-        let believed = believed.map_or(String::new(), |belief| format!(" ({belief})"));
+        let status = self.server_status(stale);
+        let status = status.map_or(String::new(), |status| format!(" ({status})"));
         let value = match stale.value {
             StoredValue::Text(write) => names(write).map(|write| format!("the value of {write}")),
             StoredValue::Absent
@@ -122,7 +122,7 @@ impl StaleReadCheck {
             .map_or(stale.issued, |written| written.ended);
         let age = stale.issued.since(acknowledged);
         format!(
-            "{server}{believed} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."
+            "{server}{status} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."
         )
     }
 }

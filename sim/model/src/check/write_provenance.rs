@@ -113,14 +113,14 @@ impl LostWriteAnalysis<'_> {
                 let forced = by_force.map_or(String::new(), |by| {
                     format!(": {} had forced the failover", self.plan.node_name(by))
                 });
-                let missed = self.missed_it(node);
+                let missed = self.downtime_sentence(node);
                 format!("{name} became a primary at {at} without it{forced}{missed}")
             }
         }
     }
 
     /// Returns a sentence that follows another, if `node` was down when the write was made.
-    fn missed_it(&self, node: NodeId) -> String {
+    fn downtime_sentence(&self, node: NodeId) -> String {
         let mut changes = self.state.role_log.of(node).rev();
         let then = changes.find(|entry| entry.at <= self.at);
         let Some(died) = then.filter(|entry| entry.became == RoleTransition::Dead) else {

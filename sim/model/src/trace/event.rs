@@ -81,9 +81,9 @@ pub enum Event {
 }
 
 hashed!(enum Event {
-    Net(note),
-    Node(node, note),
-    Client(client, note),
+    Net(event),
+    Node(node, event),
+    Client(client, event),
     Sentinel { by, what, about, epoch },
     Fault { kind, from, to; not of = FaultKind::Cut },
 });

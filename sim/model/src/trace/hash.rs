@@ -51,20 +51,20 @@ impl TraceHasher {
 
     /// Equivalent to `absorb` of an [`Event::Net`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::TcpEvent<Message>) {
-        self.absorb_parts(at, &0_u8, &(), note);
+    pub(crate) fn absorb_net(&mut self, at: Time, event: &rebound_net::TcpEvent<Message>) {
+        self.absorb_parts(at, &0_u8, &(), event);
     }
 
     /// Equivalent to `absorb` of an [`Event::Node`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, note: &valkey::ServerEvent) {
-        self.absorb_parts(at, &1_u8, &id, note);
+    pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, event: &valkey::ServerEvent) {
+        self.absorb_parts(at, &1_u8, &id, event);
     }
 
     /// Equivalent to `absorb` of an [`Event::Client`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, note: &client::ClientEvent) {
-        self.absorb_parts(at, &2_u8, &id, note);
+    pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, event: &client::ClientEvent) {
+        self.absorb_parts(at, &2_u8, &id, event);
     }
 
     #[inline(always)]
@@ -167,9 +167,9 @@ mod tests {
             let event = Event::any(&mut |bound| chooser.below(stream, "value", bound));
             whole.absorb(at, &event);
             match &event {
-                Event::Net(note) => parts.absorb_net(at, note),
-                Event::Node(id, note) => parts.absorb_node(at, *id, note),
-                Event::Client(id, note) => parts.absorb_client(at, *id, note),
+                Event::Net(event) => parts.absorb_net(at, event),
+                Event::Node(id, event) => parts.absorb_node(at, *id, event),
+                Event::Client(id, event) => parts.absorb_client(at, *id, event),
                 Event::Sentinel { .. } | Event::Fault { .. } => parts.absorb(at, &event),
             }
         }

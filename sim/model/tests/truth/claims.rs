@@ -55,10 +55,10 @@ impl Claim<'_> {
     }
 
     /// Returns whether `from` redirected to `to` with a matching replication status.
-    pub fn sent(&self, from: &str, to: &str, belief: impl Fn(&str) -> bool) -> bool {
+    pub fn sent(&self, from: &str, to: &str, has_status: impl Fn(&str) -> bool) -> bool {
         let mut chain = self.finding.chain.iter();
         chain.any(|hop| {
-            hop.what.node == from && self.host(&hop.what.to) == to && belief(&hop.what.belief)
+            hop.what.node == from && self.host(&hop.what.to) == to && has_status(&hop.what.belief)
         })
     }
 

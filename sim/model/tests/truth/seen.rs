@@ -288,21 +288,21 @@ impl Seen {
         let mut issued = None;
         let mut ended = None;
         for (at, event) in &self.records {
-            let Event::Client(of, note) = event else {
+            let Event::Client(of, client_event) = event else {
                 continue;
             };
             if *of != client {
                 continue;
             }
-            if let ClientEvent::Issued { command, .. } = note
+            if let ClientEvent::Issued { command, .. } = client_event
                 && *command == number
             {
                 issued = Some(*at);
             }
-            if let ClientEvent::Ended { command, .. } = note
+            if let ClientEvent::Ended { command, .. } = client_event
                 && *command == number
             {
-                ended = Some((*at, note));
+                ended = Some((*at, client_event));
             }
         }
         (issued, ended)

@@ -167,13 +167,13 @@ const SENTENCES: &[Sentence] = &[
         &[CheckId::LostWrite],
         r"({k} of its {n} writes are gone\. )?It was acknowledged by {a}, whose reply reached the client at {t}\.",
         |c| {
-            let (at, note) = c.command()?.1?;
+            let (at, client_event) = c.command()?.1?;
             let ClientEvent::Ended {
                 outcome: CommandOutcome::Served,
                 from,
                 writes,
                 ..
-            } = note
+            } = client_event
             else {
                 return None;
             };

@@ -129,7 +129,7 @@ impl Connection {
         }
         // RACK: a segment is lost once a later transmission is acknowledged, and a round trip and
         // the reordering window of a quarter of one have passed.
-        let patience = round_trip + Duration(round_trip.as_nanos() / 4);
+        let reorder_timeout = round_trip + Duration(round_trip.as_nanos() / 4);
         let acknowledged_at = new.transmitted_at + round_trip;
         let (mut changed, mut until) = (false, Time::ZERO);
         items.for_each(pipe.first, |item| {
@@ -138,7 +138,7 @@ impl Connection {
                 return;
             }
             if !lost.is_stuck() && lost.timer_start() <= new.transmitted_at {
-                let detected_at = acknowledged_at.max(lost.timer_start() + patience);
+                let detected_at = acknowledged_at.max(lost.timer_start() + reorder_timeout);
                 changed |= lost.retransmit(detected_at, timers);
             }
             until = until.max(lost.transmitted_at);

@@ -100,9 +100,9 @@ impl FailoverEvent {
                 let primary = names.listener(primary);
                 format!("{node} was demoted to a replica of {primary} at {at}.")
             }
-            Kind::Sentinel(by, note) => {
-                let (action, by) = (sentinel_action(note, node), names.sentinel(by));
-                format!("Sentinel {action} at {at} ({} on {by}).", note.name())
+            Kind::Sentinel(by, event) => {
+                let (action, by) = (sentinel_action(event, node), names.sentinel(by));
+                format!("Sentinel {action} at {at} ({} on {by}).", event.name())
             }
             Kind::MarkedFailed(by) => format!("{} marked {node} FAIL at {at}.", names.node(by)),
             Kind::ManualFailover => format!("{node} started a manual failover at {at}."),
@@ -123,8 +123,8 @@ impl FailoverEvent {
     clippy::wildcard_enum_match_arm,
     reason = "the sentence quotes the name of any other event"
 )]
-fn sentinel_action(note: SentinelEvent, node: &str) -> String {
-    match note {
+fn sentinel_action(event: SentinelEvent, node: &str) -> String {
+    match event {
         SentinelEvent::Down => format!("considered {node} down, without a quorum,"),
         SentinelEvent::ObjectivelyDown => format!("marked {node} down"),
         SentinelEvent::TryFailover => format!("started a failover of {node}"),

@@ -107,16 +107,16 @@ impl<'a> DisplayNames<'a> {
     }
 
     /// Returns the name of a node or Sentinel.
-    pub fn party(&self, party: InstanceId) -> String {
-        match party {
+    pub fn party(&self, instance: InstanceId) -> String {
+        match instance {
             InstanceId::Node(node) => self.node(node).to_owned(),
             InstanceId::Sentinel(sentinel) => self.sentinel(sentinel),
         }
     }
 
     /// Returns the host of a node or Sentinel.
-    pub fn party_host(&self, party: InstanceId) -> HostId {
-        match party {
+    pub fn party_host(&self, instance: InstanceId) -> HostId {
+        match instance {
             InstanceId::Node(node) => self.plan.node_host(node),
             InstanceId::Sentinel(sentinel) => self.plan.sentinel_host(sentinel),
         }

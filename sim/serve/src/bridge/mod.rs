@@ -149,7 +149,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         let number = self.transcript.latest.number + 1;
         self.transcript.latest = TranscriptPosition { number, at };
         let events = self.reconstruction.events(number);
-        effects.extend(events.map(|(client, note)| (client, Effect::Note(note))));
+        effects.extend(events.map(|(client, event)| (client, Effect::Note(event))));
     }
 
     fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {

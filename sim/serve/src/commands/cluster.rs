@@ -12,7 +12,7 @@ use super::{CommandCall, HandlerResult, Node, native};
 use crate::config::HOST;
 use crate::resp::RespFrame;
 
-fn survey(node: &Node) -> Result<ClusterInfo, ErrorKind> {
+fn cluster_info(node: &Node) -> Result<ClusterInfo, ErrorKind> {
     node.cluster().ok_or(ErrorKind::ClusterDisabled)
 }
 
@@ -29,17 +29,17 @@ pub(super) fn asking(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn myid(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    survey(node)?;
+    cluster_info(node)?;
     Ok(RespFrame::text(cluster_id(node.connection().0)))
 }
 
 pub(super) fn keyslot(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    survey(node)?;
+    cluster_info(node)?;
     Ok(RespFrame::number(HashSlot::of(&call.args[2]).0))
 }
 
 pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let members = survey(node)?.members;
+    let members = cluster_info(node)?.members;
     let Reply::Topology(topology) = node.call(Command::ClusterSlots) else {
         unreachable!("a node of a cluster has slots to tell");
     };
@@ -71,7 +71,7 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let mut shards: BTreeMap<NodeId, Vec<ReportedClusterNode>> = BTreeMap::new();
-    for member in survey(node)?.members {
+    for member in cluster_info(node)?.members {
         shards.entry(member.shard).or_default().push(member);
     }
     let described = |member: &ReportedClusterNode| {
@@ -107,9 +107,9 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 /// `clusterGenNodeDescription`. The bus port and both ping times are always zero.
 pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (survey, (myself, _)) = (survey(node)?, node.connection());
+    let (cluster_info, (myself, _)) = (cluster_info(node)?, node.connection());
     let mut text = String::new();
-    for member in &survey.members {
+    for member in &cluster_info.members {
         let flags = [
             (member.node == myself).then_some("myself"),
             Some(member.replica_of.map_or("master", |_| "slave")),
@@ -133,7 +133,10 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             }
         }));
         if member.node == myself {
-            for (arrow, moving) in [("->-", &survey.migrating), ("-<-", &survey.importing)] {
+            for (arrow, moving) in [
+                ("->-", &cluster_info.migrating),
+                ("-<-", &cluster_info.importing),
+            ] {
                 for (slot, other) in moving {
                     text += &format!(" [{}{arrow}{}]", slot.0, cluster_id(*other));
                 }
@@ -145,8 +148,8 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (survey, (myself, _)) = (survey(node)?, node.connection());
-    let members = || survey.members.iter();
+    let (cluster_info, (myself, _)) = (cluster_info(node)?, node.connection());
+    let members = || cluster_info.members.iter();
     let slots = |counts: fn(&ReportedClusterNode) -> bool| -> u64 {
         let owned = members()
             .filter(|member| counts(member))
@@ -162,10 +165,10 @@ pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
         ("slots_fail", slots(|owner| owner.failed)),
         ("known_nodes", members().count() as u64),
         ("size", owners.count() as u64),
-        ("current_epoch", survey.epoch),
+        ("current_epoch", cluster_info.epoch),
         ("my_epoch", own.map_or(0, |own| own.epoch)),
     ];
-    let is_ok = survey.health == ClusterHealth::Ok;
+    let is_ok = cluster_info.health == ClusterHealth::Ok;
     let mut text = format!("cluster_state:{}\r\n", if is_ok { "ok" } else { "fail" });
     text.extend(figures.map(|(name, figure)| format!("cluster_{name}:{figure}\r\n")));
     Ok(RespFrame::Verbatim(text))

@@ -80,15 +80,15 @@ impl CommandCall<'_> {
 }
 
 pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (survey, (id, _)) = (node.replication(), node.connection());
+    let (replication_info, (id, _)) = (node.replication(), node.connection());
     let port = call.config.port(AddressBook::of(id));
     let in_cluster = u8::from(call.config.plan.cluster.is_some());
-    let (clients, loading) = (survey.clients, u8::from(survey.loading));
+    let (clients, loading) = (replication_info.clients, u8::from(replication_info.loading));
     Ok(call.sections(&[
-        call.server_section(&run_id(id, survey.run_id), port),
+        call.server_section(&run_id(id, replication_info.run_id), port),
         ("Clients", vec![format!("connected_clients:{clients}")]),
         ("Persistence", vec![format!("loading:{loading}")]),
-        ("Replication", replication(call, node, &survey)),
+        ("Replication", replication(call, node, &replication_info)),
         ("Cluster", vec![format!("cluster_enabled:{in_cluster}")]),
     ]))
 }
@@ -98,8 +98,8 @@ pub(super) fn run_id(node: NodeId, process: u32) -> String {
     long_id(u64::from(process) << 16 | u64::from(node.0))
 }
 
-fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec<String> {
-    let (server, config, link) = (node.server(), node.config(), survey.belief.link);
+fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationInfo) -> Vec<String> {
+    let (server, config, link) = (node.server(), node.config(), replication_info.belief.link);
     let mut lines = Vec::new();
     if let Some(primary) = server.primary() {
         let (is_up, syncing) = (link == LinkState::Up, u8::from(link == LinkState::Sync));
@@ -112,7 +112,7 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
             format!("slave_repl_offset:{}", server.offset()),
         ]);
         if !is_up {
-            let seconds = survey.link_down_seconds;
+            let seconds = replication_info.link_down_seconds;
             lines.push(format!("master_link_down_since_seconds:{seconds}"));
         }
         lines.push(format!("slave_priority:{}", config.replica_priority));
@@ -121,8 +121,11 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
     } else {
         lines.push("role:master".to_owned());
     }
-    lines.push(format!("connected_slaves:{}", survey.replicas.len()));
-    for (place, replica) in survey.replicas.iter().enumerate() {
+    lines.push(format!(
+        "connected_slaves:{}",
+        replication_info.replicas.len()
+    ));
+    for (place, replica) in replication_info.replicas.iter().enumerate() {
         let port = call.config.port(replica.address);
         let state = if replica.online {
             "online"
@@ -137,7 +140,10 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
     let (first, second) = server.replids();
     let second = second.map_or(0, ReplId::word);
     lines.extend([
-        format!("master_failover_state:{}", survey.belief.failover.name()),
+        format!(
+            "master_failover_state:{}",
+            replication_info.belief.failover.name()
+        ),
         format!("master_replid:{}", long_id(first.word().into())),
         format!("master_replid2:{}", long_id(second.into())),
         format!("master_repl_offset:{}", server.offset()),
@@ -146,10 +152,13 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
 }
 
 pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let survey = node.replication();
+    let replication_info = node.replication();
     let offset = RespFrame::number(node.server().offset());
     let Some(primary) = node.server().primary() else {
-        let online = survey.replicas.iter().filter(|replica| replica.online);
+        let online = replication_info
+            .replicas
+            .iter()
+            .filter(|replica| replica.online);
         let replicas = online.map(|replica| {
             let port = RespFrame::text(call.config.port(replica.address));
             RespFrame::array([RespFrame::text(HOST), port, RespFrame::text(replica.offset)])
@@ -160,12 +169,12 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             RespFrame::array(replicas),
         ]));
     };
-    let is_up = survey.belief.link == LinkState::Up;
+    let is_up = replication_info.belief.link == LinkState::Up;
     Ok(RespFrame::array([
         RespFrame::text("slave"),
         RespFrame::text(HOST),
         RespFrame::number(call.config.port(primary)),
-        RespFrame::text(survey.link),
+        RespFrame::text(replication_info.link),
         if is_up {
             offset
         } else {

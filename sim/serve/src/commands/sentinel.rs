@@ -73,15 +73,22 @@ pub(crate) fn event(
 }
 
 /// `addReplySentinelValkeyInstance`
-fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &MonitoredInstanceInfo) -> RespFrame {
+fn describe(
+    call: &CommandCall,
+    sentinel_info: &SentinelInfo,
+    entry: &MonitoredInstanceInfo,
+) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
-    let (session, config) = (call.config, survey.config);
+    let (session, config) = (call.config, sentinel_info.config);
     let process = match entry.who {
         InstanceId::Node(node) => entry.run_id.map(|process| run_id(node, process)),
         InstanceId::Sentinel(sentinel) => Some(id(sentinel)),
     };
     let mut fields = vec![
-        ("name", instance(session, entry.who, survey.primary.who).1),
+        (
+            "name",
+            instance(session, entry.who, sentinel_info.primary.who).1,
+        ),
         ("ip", HOST.to_string()),
         ("port", port(session, entry.who).to_string()),
         ("runid", process.unwrap_or_default()),
@@ -94,12 +101,15 @@ fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &MonitoredInstance
         Role::Primary => "master".to_owned(),
         Role::Replica => "slave".to_owned(),
     };
-    if entry.who == survey.primary.who {
+    if entry.who == sentinel_info.primary.who {
         fields.extend([
             ("role-reported", role),
-            ("config-epoch", survey.config_epoch.to_string()),
-            ("num-slaves", survey.replicas.len().to_string()),
-            ("num-other-sentinels", survey.sentinels.len().to_string()),
+            ("config-epoch", sentinel_info.config_epoch.to_string()),
+            ("num-slaves", sentinel_info.replicas.len().to_string()),
+            (
+                "num-other-sentinels",
+                sentinel_info.sentinels.len().to_string(),
+            ),
             ("quorum", config.quorum.to_string()),
             ("failover-timeout", ms(config.failover_timeout)),
             ("parallel-syncs", config.parallel_syncs.to_string()),
@@ -135,41 +145,47 @@ fn check_name(call: &CommandCall) -> Result<(), CommandError> {
     }
 }
 
-pub(super) fn primaries(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    Ok(RespFrame::array([describe(call, survey, &survey.primary)]))
+pub(super) fn primaries(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    Ok(RespFrame::array([describe(
+        call,
+        sentinel_info,
+        &sentinel_info.primary,
+    )]))
 }
 
-pub(super) fn primary(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
+pub(super) fn primary(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
     check_name(call)?;
-    Ok(describe(call, survey, &survey.primary))
+    Ok(describe(call, sentinel_info, &sentinel_info.primary))
 }
 
-pub(super) fn replicas(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    describe_all(call, survey, &survey.replicas)
+pub(super) fn replicas(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    describe_all(call, sentinel_info, &sentinel_info.replicas)
 }
 
-pub(super) fn sentinels(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    describe_all(call, survey, &survey.sentinels)
+pub(super) fn sentinels(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    describe_all(call, sentinel_info, &sentinel_info.sentinels)
 }
 
 fn describe_all(
     call: &CommandCall,
-    survey: &SentinelInfo,
+    sentinel_info: &SentinelInfo,
     entries: &[MonitoredInstanceInfo],
 ) -> HandlerResult {
     check_name(call)?;
-    let described = entries.iter().map(|entry| describe(call, survey, entry));
+    let described = entries
+        .iter()
+        .map(|entry| describe(call, sentinel_info, entry));
     Ok(RespFrame::array(described))
 }
 
-pub(super) fn address(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    let port = port(call.config, InstanceId::Node(survey.address));
+pub(super) fn address(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    let port = port(call.config, InstanceId::Node(sentinel_info.address));
     let address = RespFrame::array([RespFrame::text(HOST), RespFrame::text(port)]);
     Ok(check_name(call).map_or(RespFrame::NullArray, |()| address))
 }
 
-pub(super) fn myid(_: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    Ok(RespFrame::text(id(survey.id)))
+pub(super) fn myid(_: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    Ok(RespFrame::text(id(sentinel_info.id)))
 }
 
 pub(super) fn role(call: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
@@ -179,26 +195,26 @@ pub(super) fn role(call: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
     ]))
 }
 
-pub(super) fn info(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    let status = match survey.primary.flags[..] {
+pub(super) fn info(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
+    let status = match sentinel_info.primary.flags[..] {
         [_, "o_down", ..] => "odown",
         ["s_down", ..] => "sdown",
         _ => "ok",
     };
     let lines = vec![
         "sentinel_masters:1".to_owned(),
-        format!("sentinel_tilt:{}", u8::from(survey.tilt)),
+        format!("sentinel_tilt:{}", u8::from(sentinel_info.tilt)),
         format!(
             "master0:name={},status={status},address={HOST}:{},slaves={},sentinels={}",
             call.config.plan.sentinel_service(),
-            port(call.config, survey.primary.who),
-            survey.replicas.len(),
-            survey.sentinels.len() + 1,
+            port(call.config, sentinel_info.primary.who),
+            sentinel_info.replicas.len(),
+            sentinel_info.sentinels.len() + 1,
         ),
     ];
-    let own = port(call.config, InstanceId::Sentinel(survey.id));
+    let own = port(call.config, InstanceId::Sentinel(sentinel_info.id));
     Ok(call.sections(&[
-        call.server_section(&id(survey.id), own),
+        call.server_section(&id(sentinel_info.id), own),
         ("Sentinel", lines),
     ]))
 }

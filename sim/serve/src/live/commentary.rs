@@ -47,9 +47,9 @@ impl<'a> ServerEventPrinter<'a> {
 
 impl Sink for ServerEventPrinter<'_> {
     fn record(&mut self, record: &Record) {
-        if let Some(tell) = self.line_sink.get() {
+        if let Some(emit_line) = self.line_sink.get() {
             self.run.observe(record);
-            (self.story).render(&self.run, (record, ()), |line, ()| tell(line.clone()));
+            (self.story).render(&self.run, (record, ()), |line, ()| emit_line(line.clone()));
         }
     }
 }

@@ -143,14 +143,14 @@ impl SimServersOnLoopback {
     }
 
     /// Serves until the scenario is over or `ends` returns a reason to stop, then closes all ports
-    /// and connections. `tell` receives a story line for each notable event.
+    /// and connections. `emit_line` receives a story line for each notable event.
     ///
     /// # Errors
     /// If a port cannot be reopened, or polling the sockets fails.
     pub fn serve(
         self,
         ends: &mut dyn FnMut() -> Option<ServeEndReason>,
-        tell: &dyn Fn(StoryLine),
+        emit_line: &dyn Fn(StoryLine),
     ) -> io::Result<ServeOutcome> {
         let SimServersOnLoopback {
             mut config,
@@ -167,7 +167,7 @@ impl SimServersOnLoopback {
         let date = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         config.unix_ms =
             (date.as_nanos().saturating_sub(start_time.nanos().into()) / 1_000_000) as i64;
-        let line_sink = LineSink::new(Some(tell));
+        let line_sink = LineSink::new(Some(emit_line));
         let live = SocketClientIo {
             config: &config,
             options,

@@ -180,10 +180,10 @@ impl RealClientIo for SocketClientIo<'_> {
             self.progress.waiting.remove(&exchange.connection);
         }
         let commentary = &mut self.progress.commentary;
-        if let Some(tell) = self.line_sink.get()
+        if let Some(emit_line) = self.line_sink.get()
             && let Some(line) = commentary.line(self.config, connection, exchange)
         {
-            tell(line);
+            emit_line(line);
         }
     }
 }

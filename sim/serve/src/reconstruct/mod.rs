@@ -29,7 +29,7 @@ use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPo
 /// The default is for the first pass: all connections belong to one client, which has no commands.
 #[derive(Debug, Default)]
 pub(crate) struct ReconstructedCommands {
-    pub guests: Vec<ExternalClientIdentity>,
+    pub identities: Vec<ExternalClientIdentity>,
     pub history: SessionOperationHistory,
     /// The client of each connection.
     owners: Vec<ClientId>,
@@ -70,12 +70,12 @@ impl ReconstructedCommands {
         let exchanges = transcript.exchanges.iter();
         let said = exchanges.filter(|it| it.kind == CommandKind::ReadOnly);
         let readers: BTreeSet<ClientId> = said.map(|it| owners[it.connection as usize]).collect();
-        let guests = (0..).zip(names).map(|(id, name)| ExternalClientIdentity {
+        let identities = (0..).zip(names).map(|(id, name)| ExternalClientIdentity {
             name,
             readonly: readers.contains(&ClientId(id)),
         });
         let mut known = ReconstructedCommands {
-            guests: guests.collect(),
+            identities: identities.collect(),
             history: SessionOperationHistory::of(transcript, &commands),
             owners,
             departures,

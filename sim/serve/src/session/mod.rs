@@ -79,7 +79,7 @@ impl RealClientRecording {
                 last_promotion.describe_missed(&config.plan, left.unwrap_or_default())
             }
         };
-        let guests = reconstruction.guests.clone();
+        let identities = reconstruction.identities.clone();
         let channels = transcript.store.channels();
         let recorded = ClientRecordingReplayer {
             file: file.to_owned(),
@@ -96,7 +96,7 @@ impl RealClientRecording {
             reconstruction,
             cut_short,
         };
-        Some((config.plan_with(&guests, recorded), wire))
+        Some((config.plan_with(&identities, recorded), wire))
     }
 
     /// Accepts the replies that the current model gives to the recorded steps, so that

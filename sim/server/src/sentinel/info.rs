@@ -29,7 +29,7 @@ impl Sentinel {
         ctx: &mut Context<'_>,
     ) {
         let Reply::Info {
-            belief,
+            belief: status,
             primary,
             offset,
             link_down_seconds,
@@ -51,7 +51,7 @@ impl Sentinel {
         }
         let instance = &mut self.instances[index];
         instance.link_down_seconds = link_down_seconds;
-        if belief.role == Role::Replica {
+        if status.role == Role::Replica {
             if instance.follows != primary {
                 instance.follows = primary;
                 instance.follows_since = now;
@@ -59,7 +59,7 @@ impl Sentinel {
             instance.offset = offset.bytes();
             instance.priority = particulars.priority;
         }
-        let failing_over = belief.failover != FailoverState::NoFailover;
+        let failing_over = status.failover != FailoverState::NoFailover;
         if failing_over != instance.failing_over {
             instance.failing_over = failing_over;
             instance.failing_over_since = now;
@@ -71,10 +71,10 @@ impl Sentinel {
         // A link that was never up (-1) does not count, because every run starts with one.
         instance.phases.info_superseded |=
             self.objectively_down || self.failover.is_in_progress() || link_down_seconds > 0;
-        if belief.role != instance.role {
-            instance.role = belief.role;
+        if status.role != instance.role {
+            instance.role = status.role;
             instance.role_since = now;
-            if belief.role == Role::Replica {
+            if status.role == Role::Replica {
                 instance.follows_since = now;
             }
         }
@@ -82,14 +82,14 @@ impl Sentinel {
             // `check_subjectively_down` handles a primary that keeps reporting the replica role.
             return;
         }
-        match belief.role {
+        match status.role {
             Role::Primary if self.failover.waits_for(self.instances[index].id) => {
                 self.handle_promotion(index, ctx);
             }
             Role::Primary => self.convert_to_replica(index, ctx),
             Role::Replica => {
                 self.fix_replica_config(index, ctx);
-                self.track_reconfiguration(index, belief.link, ctx);
+                self.track_reconfiguration(index, status.link, ctx);
             }
         }
     }

@@ -108,7 +108,7 @@ impl VoteRefusal {
 
     /// Returns whether an immediate retry in the next epoch can get the vote
     /// (`clusterNackIsPerRoundReason`, PR 4700).
-    pub(super) fn is_curable(self) -> bool {
+    pub(super) fn is_per_round_reason(self) -> bool {
         match self {
             VoteRefusal::OldEpoch | VoteRefusal::AlreadyVoted | VoteRefusal::OldSlots => true,
             VoteRefusal::NotAReplica

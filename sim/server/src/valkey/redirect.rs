@@ -62,12 +62,12 @@ hashed!(struct Redirect { to, belief, kind, epoch });
 
 impl Redirect {
     /// Creates a redirect without an epoch.
-    pub const fn new(kind: RedirectKind, to: Addr, belief: ReplicationStatus) -> Redirect {
+    pub const fn new(kind: RedirectKind, to: Addr, status: ReplicationStatus) -> Redirect {
         Redirect {
             kind,
             to,
             epoch: None,
-            belief,
+            belief: status,
         }
     }
 }

@@ -104,7 +104,7 @@ pub struct DiagramBuilder {
     story: Story,
     pub(super) entries: Vec<CandidateDiagramRow>,
     /// Every status change of a node, with its time and [`CandidateDiagramRow::order`].
-    pub(super) lives: Vec<(NodeId, (Time, u64), HostStatus)>,
+    pub(super) status_changes: Vec<(NodeId, (Time, u64), HostStatus)>,
     /// The latest status of each node.
     statuses: Vec<HostStatus>,
     /// `None` if every node is shown.
@@ -153,7 +153,7 @@ impl DiagramBuilder {
             filter,
             story: Story::default(),
             entries: Vec::new(),
-            lives: run
+            status_changes: run
                 .nodes()
                 .map(|(id, node)| (id, (Time::ZERO, 0), status_of(node)))
                 .collect(),
@@ -370,7 +370,8 @@ impl DiagramBuilder {
             };
             let now = status_of(self.run.node(node));
             if std::mem::replace(&mut self.statuses[usize::from(node.0)], now) != now {
-                self.lives.push((node, (self.run.at(), self.order), now));
+                self.status_changes
+                    .push((node, (self.run.at(), self.order), now));
             }
         }
     }
@@ -456,9 +457,9 @@ impl Sink for DiagramBuilder {
             words: format!("{} {}", line.who, line.words),
         });
         match record.event {
-            Event::Net(ref note) => self.net(note, text),
-            Event::Node(node, note) => self.on_node(node, note, linked, text),
-            Event::Client(client, note) => self.on_client(client, note, text),
+            Event::Net(ref event) => self.net(event, text),
+            Event::Node(node, event) => self.on_node(node, event, linked, text),
+            Event::Client(client, event) => self.on_client(client, event, text),
             Event::Sentinel {
                 by, what, about, ..
             } => {
@@ -562,8 +563,8 @@ impl DiagramBuilder {
         true
     }
 
-    fn net(&mut self, note: &TcpEvent<Message>, text: Option<EventDescription>) {
-        match *note {
+    fn net(&mut self, event: &TcpEvent<Message>, text: Option<EventDescription>) {
+        match *event {
             TcpEvent::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
                 if let Some(line) = text.filter(|_| shown)
@@ -630,7 +631,7 @@ impl DiagramBuilder {
     fn on_node(
         &mut self,
         node: NodeId,
-        note: ServerEvent,
+        event: ServerEvent,
         linked: bool,
         text: Option<EventDescription>,
     ) {
@@ -639,7 +640,7 @@ impl DiagramBuilder {
         };
         let names = self.run.names().shortened();
         let mut routine = false;
-        let (kind, of, look, label) = match note {
+        let (kind, of, look, label) = match event {
             ServerEvent::Gate {
                 peer,
                 command,
@@ -707,8 +708,8 @@ impl DiagramBuilder {
         }
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientEvent, text: Option<EventDescription>) {
-        match note {
+    fn on_client(&mut self, client: ClientId, event: ClientEvent, text: Option<EventDescription>) {
+        match event {
             ClientEvent::Hop {
                 command,
                 to,

@@ -178,8 +178,8 @@ fn column(
         HostRole::Sentinel(_) => vec![(0, HostStatus::Sentinel)],
         HostRole::Node(node) => {
             let mut lives: Vec<(usize, HostStatus)> = Vec::new();
-            let own = builder.lives.iter();
-            for (at, order, life) in own
+            let own = builder.status_changes.iter();
+            for (at, order, status) in own
                 .filter(|(n, ..)| *n == node)
                 .map(|(_, c, l)| (c.0, c.1, *l))
             {
@@ -195,8 +195,8 @@ fn column(
                 if lives.last().is_some_and(|(last, _)| *last == row) {
                     lives.pop();
                 }
-                if lives.last().is_none_or(|(_, last)| *last != life) {
-                    lives.push((row, life));
+                if lives.last().is_none_or(|(_, last)| *last != status) {
+                    lives.push((row, status));
                 }
             }
             lives

@@ -105,7 +105,7 @@ impl Describe for Reply {
                 ..
             }) => append!(text, "-", kind, " ", to, epoch(sent)),
             Reply::Info {
-                belief,
+                belief: status,
                 primary,
                 offset,
                 link_down_seconds: _,
@@ -113,7 +113,7 @@ impl Describe for Reply {
             } => append!(
                 text,
                 "\"",
-                ReplicationStatusText(belief, primary),
+                ReplicationStatusText(status, primary),
                 ", offset ",
                 offset,
                 "\""
@@ -195,15 +195,15 @@ pub(super) struct ReplicationStatusText(pub ReplicationStatus, pub Option<Addr>)
 
 impl Describe for ReplicationStatusText {
     fn append_to(self, text: &mut DescriptionBuffer<'_>) {
-        let ReplicationStatusText(belief, primary) = self;
-        append!(text, RoleText(belief.role, primary));
-        match belief.failover {
+        let ReplicationStatusText(status, primary) = self;
+        append!(text, RoleText(status.role, primary));
+        match status.failover {
             FailoverState::NoFailover => {}
             FailoverState::WaitForSync | FailoverState::InProgress => {
-                append!(text, ", ", belief.failover.name())
+                append!(text, ", ", status.failover.name())
             }
         }
-        if let Some(link) = belief.link.name() {
+        if let Some(link) = status.link.name() {
             append!(text, ", link ", link);
         }
     }
@@ -278,20 +278,20 @@ pub(super) fn sentinel(
     about: sentinel::InstanceId,
     epoch: u32,
 ) -> String {
-    let (name, party) = (what.name(), names.party(about));
+    let (name, instance) = (what.name(), names.party(about));
     if what.is_process_event() {
         return name.to_owned();
     }
     if what.is_refusal() {
-        return format!("refuses SENTINEL FAILOVER of {party}: {name}");
+        return format!("refuses SENTINEL FAILOVER of {instance}: {name}");
     }
     if what == sentinel::SentinelEvent::NewEpoch {
         return format!("{name} {epoch}");
     }
     if what == sentinel::SentinelEvent::VoteForLeader {
-        return format!("{name} {party} {epoch}");
+        return format!("{name} {instance} {epoch}");
     }
-    format!("{name} {party}")
+    format!("{name} {instance}")
 }
 
 impl Describe for CommandOutcome {

@@ -223,16 +223,16 @@ impl RunState {
         }
         match record.event {
             Event::Net(_) if is_routine_bus_event(&self.plan, &record.event) => {}
-            Event::Net(ref note) => self.net(note),
-            Event::Node(node, note) => self.on_node(node, note),
-            Event::Client(client, note) => self.on_client(client, note),
+            Event::Net(ref event) => self.net(event),
+            Event::Node(node, event) => self.on_node(node, event),
+            Event::Client(client, event) => self.on_client(client, event),
             Event::Fault { kind, of, from, to } => self.fault(kind, of, (from, to)),
             Event::Sentinel { .. } => {}
         }
     }
 
-    fn net(&mut self, note: &TcpEvent<Message>) {
-        match *note {
+    fn net(&mut self, event: &TcpEvent<Message>) {
+        match *event {
             TcpEvent::Dialled { conn, from, to } => {
                 self.links.dial = Some(self.network.dial(conn, from, to));
                 if let Some(client) = self.client_mut_at(from) {
@@ -340,9 +340,9 @@ impl RunState {
         }
     }
 
-    fn on_node(&mut self, node: NodeId, note: ServerEvent) {
+    fn on_node(&mut self, node: NodeId, event: ServerEvent) {
         let own = &mut self.nodes[usize::from(node.0)];
-        let changed = match note {
+        let changed = match event {
             ServerEvent::Gate {
                 peer,
                 number,
@@ -424,10 +424,10 @@ impl RunState {
         self.mark_client_changed(peer);
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientEvent) {
+    fn on_client(&mut self, client: ClientId, event: ClientEvent) {
         let at = self.at;
         let own = &mut self.clients[client.0 as usize];
-        match note {
+        match event {
             ClientEvent::Issued { command, kind, .. } => own.on_issue(command, kind, at),
             ClientEvent::Hop {
                 command,

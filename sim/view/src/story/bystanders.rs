@@ -110,12 +110,15 @@ impl EventGrouper {
         if is_routine_bus_event(run.plan(), &record.event) {
             return EventGroupingDecision::Hidden;
         }
-        let (subject, object) = parties(run, &record.event);
-        let party = |host| match host {
+        let (subject, object) = subject_and_object(run, &record.event);
+        let group_of = |host| match host {
             _ if self.is_outside(run, host) => EventGroupHosts::Others,
             host => EventGroupHosts::One(host),
         };
-        let mut sides = (party(subject), object.map_or(EventGroupHosts::Any, party));
+        let mut sides = (
+            group_of(subject),
+            object.map_or(EventGroupHosts::Any, group_of),
+        );
         let has_outsider = sides.0 == EventGroupHosts::Others || sides.1 == EventGroupHosts::Others;
         let mut both = [Some(subject), object].into_iter().flatten();
         let has_client = both.any(|host| run.client_at(host).is_some());
@@ -201,7 +204,7 @@ impl EventGrouper {
 }
 
 /// Returns the subject and the object of an event. A bus port counts as its node.
-fn parties(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
+fn subject_and_object(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
     let plan = run.plan();
     let (subject, mut object) = hosts(run, event);
     if let Event::Node(node, ServerEvent::Cluster(event)) = *event {
@@ -241,14 +244,14 @@ impl EventGroup {
     }
 }
 
-fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, party: EventGroupHosts) -> String {
+fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, group: EventGroupHosts) -> String {
     if hosts.len() <= NAMED_HOSTS {
         let names: Vec<&str> = hosts.iter().map(|host| run.host_name(*host)).collect();
         return names.join(" and ");
     }
     let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
     let nodes = hosts.iter().filter(is_node).count();
-    let noun = if party == EventGroupHosts::Others && nodes < run.plan().nodes.len() {
+    let noun = if group == EventGroupHosts::Others && nodes < run.plan().nodes.len() {
         "other node"
     } else {
         "node"

@@ -31,9 +31,9 @@ impl EventSentenceWriter<'_> {
     /// Appends the sentence that follows the subject's name.
     pub(super) fn append_to(&self, record: &Record, text: &mut DescriptionBuffer<'_>) {
         match record.event {
-            Event::Net(ref note) => self.append_net(record.at, note, text),
-            Event::Node(node, ref note) => self.append_node(node, note, text),
-            Event::Client(_, note) => append!(text, note),
+            Event::Net(ref event) => self.append_net(record.at, event, text),
+            Event::Node(node, ref event) => self.append_node(node, event, text),
+            Event::Client(_, event) => append!(text, event),
             Event::Sentinel {
                 what, about, epoch, ..
             } => append!(text, format::sentinel(self.names, what, about, epoch)),
@@ -48,9 +48,9 @@ impl EventSentenceWriter<'_> {
         }
     }
 
-    fn append_net(&self, at: Time, note: &TcpEvent<Message>, text: &mut DescriptionBuffer<'_>) {
+    fn append_net(&self, at: Time, event: &TcpEvent<Message>, text: &mut DescriptionBuffer<'_>) {
         let host = |host| self.run.host_name(host);
-        match *note {
+        match *event {
             TcpEvent::Dialled { from, to, .. } => {
                 append!(text, "dials ", host(to), self.stall_remark(from, at))
             }
@@ -83,18 +83,18 @@ impl EventSentenceWriter<'_> {
         }
     }
 
-    fn append_node(&self, node: NodeId, note: &ServerEvent, text: &mut DescriptionBuffer<'_>) {
+    fn append_node(&self, node: NodeId, event: &ServerEvent, text: &mut DescriptionBuffer<'_>) {
         let (names, host) = (self.names, |host| self.run.host_name(host));
-        match *note {
+        match *event {
             ServerEvent::Gate {
                 peer,
                 command,
                 verdict,
-                belief,
+                belief: status,
                 ..
             } => {
                 self.attempt(command.name(), host(peer), text);
-                self.gate(node, command, verdict, belief, text);
+                self.gate(node, command, verdict, status, text);
             }
             ServerEvent::Released { commands, .. } => {
                 let commands = format::count(u64::from(commands), "postponed command");
@@ -230,21 +230,21 @@ impl EventSentenceWriter<'_> {
         id: NodeId,
         kind: CommandKind,
         verdict: GateVerdict,
-        belief: ReplicationStatus,
+        status: ReplicationStatus,
         text: &mut DescriptionBuffer<'_>,
     ) {
         let (node, name) = (self.run.node(id), self.names.node(id));
-        let is = ReplicationStatusText(belief, node.is.primary);
+        let is = ReplicationStatusText(status, node.is.primary);
         match verdict {
             GateVerdict::Passed => append!(text, ": it passes all gates"),
             GateVerdict::Redirected(gate, to) => {
                 append!(text, ": gate ", gate.name(), " redirects it to ", to);
                 append!(text, ", because ", name, " is ", is, " and ");
-                return why_redirected(gate, kind, belief, node, text);
+                return why_redirected(gate, kind, status, node, text);
             }
             GateVerdict::Postponed(gate) => {
                 append!(text, ": gate ", gate.name(), " postpones it");
-                append!(text, ", because ", why_postponed(gate, belief, node));
+                append!(text, ", because ", why_postponed(gate, status, node));
             }
             GateVerdict::Rejected(gate, error) => {
                 append!(text, ": gate ", gate.name(), " rejects it with ");
@@ -329,7 +329,7 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
 fn why_redirected(
     gate: Gate,
     kind: CommandKind,
-    belief: ReplicationStatus,
+    status: ReplicationStatus,
     node: &TrackedNodeState,
     text: &mut DescriptionBuffer<'_>,
 ) {
@@ -340,20 +340,20 @@ fn why_redirected(
     if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
         append!(text, " and not READONLY");
     }
-    if belief.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {
+    if status.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {
         append!(text, "; the pause is checked only later");
     }
 }
 
-fn why_postponed(gate: Gate, belief: ReplicationStatus, node: &TrackedNodeState) -> &'static str {
+fn why_postponed(gate: Gate, status: ReplicationStatus, node: &TrackedNodeState) -> &'static str {
     match gate {
-        Gate::StandaloneRedirect => match belief.failover {
+        Gate::StandaloneRedirect => match status.failover {
             FailoverState::InProgress => "its failover is in progress",
             FailoverState::NoFailover | FailoverState::WaitForSync => {
                 "its primary has announced a failover to it"
             }
         },
-        Gate::ClientPause => match belief.failover {
+        Gate::ClientPause => match status.failover {
             FailoverState::NoFailover if node.manual_failover() => {
                 "writes are paused for the manual failover"
             }

@@ -62,7 +62,7 @@ fn story_of(events: &[Event]) -> Vec<String> {
     story_with("8.0.0-rc1", &StoryFilter::story(vec![APP]), events)
 }
 
-fn belief(role: Role, failover: FailoverState, link: LinkState) -> ReplicationStatus {
+fn status(role: Role, failover: FailoverState, link: LinkState) -> ReplicationStatus {
     ReplicationStatus {
         role,
         failover,
@@ -72,14 +72,14 @@ fn belief(role: Role, failover: FailoverState, link: LinkState) -> ReplicationSt
 
 /// The state of `old` in the middle of its hand-over.
 fn handing_over() -> ReplicationStatus {
-    belief(Role::Replica, FailoverState::InProgress, LinkState::Down)
+    status(Role::Replica, FailoverState::InProgress, LinkState::Down)
 }
 
 fn gate(
     node: NodeId,
     (number, command): (u32, CommandKind),
     verdict: GateVerdict,
-    belief: ReplicationStatus,
+    status: ReplicationStatus,
 ) -> Event {
     Event::Node(
         node,
@@ -88,7 +88,7 @@ fn gate(
             number: Some(number),
             command,
             verdict,
-            belief,
+            belief: status,
         },
     )
 }
@@ -288,7 +288,7 @@ fn long_runs_of_redirects_become_a_line() {
 
 #[test]
 fn commands_that_are_served_at_once_are_counted() {
-    let primary = belief(Role::Primary, FailoverState::NoFailover, LinkState::None);
+    let primary = status(Role::Primary, FailoverState::NoFailover, LinkState::None);
     let mut events = Vec::new();
     for number in 0..5 {
         events.extend([
@@ -460,7 +460,7 @@ fn operator_commands_are_shown_with_their_replies() {
 
 #[test]
 fn a_reconnect_names_the_stalled_command() {
-    let primary = belief(Role::Primary, FailoverState::NoFailover, LinkState::None);
+    let primary = status(Role::Primary, FailoverState::NoFailover, LinkState::None);
     let at = |ms: u64, event| Record {
         at: Time(ms * 1_000_000),
         event,
@@ -506,7 +506,7 @@ fn a_reconnect_names_the_stalled_command() {
 /// Gate decisions name the right command of a pipeline, and the transaction of a queued command.
 #[test]
 fn a_gate_knows_which_command_it_looks_at() {
-    let waiting = belief(Role::Primary, FailoverState::WaitForSync, LinkState::None);
+    let waiting = status(Role::Primary, FailoverState::WaitForSync, LinkState::None);
     let postponed = GateVerdict::Postponed(Gate::ClientPause);
     let events = [
         issued(0, CommandKind::Set),
@@ -528,7 +528,7 @@ fn a_gate_knows_which_command_it_looks_at() {
 
 #[test]
 fn postponed_commands_are_followed() {
-    let waiting = belief(Role::Primary, FailoverState::WaitForSync, LinkState::None);
+    let waiting = status(Role::Primary, FailoverState::WaitForSync, LinkState::None);
     let postponed = |gate| GateVerdict::Postponed(gate);
     let events = [
         issued(0, CommandKind::Set),

@@ -106,7 +106,7 @@ impl TrackedSentinelState {
         let agreed = |wanted| {
             let those = self.down.iter().filter(|(_, agreed)| *agreed == wanted);
             those
-                .map(|(party, _)| names.party(*party))
+                .map(|(instance, _)| names.party(*instance))
                 .collect::<Vec<_>>()
         };
         let (alone, with_others) = (agreed(false), agreed(true));

@@ -83,9 +83,10 @@ impl<'a> CachedRealServerRuns<'a> {
     ) -> Result<CachedRealServerRuns<'a>, Failure> {
         let (binary, mut plan) = (&servers.binaries[server], plan.clone());
         let (behaviour, left_out) = servers.assign(server, &mut plan)?;
-        let cannot = |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
+        let incomparable =
+            |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
         let real = LazySeedRuns {
-            plan: ModelVsRealPlan::new(&plan, &binary.label).map_err(cannot)?,
+            plan: ModelVsRealPlan::new(&plan, &binary.label).map_err(incomparable)?,
             behaviour,
             seeds,
             jobs,

@@ -120,7 +120,7 @@ impl Corpus {
             .chain(companions);
         let mut added: Vec<FaultInjection> = added.take(swarm.budget()).collect();
         while added.len() < swarm.budget() {
-            let (other, scene) = self.elsewhere(&path, draw)?;
+            let (other, scene) = self.pick_scene(&path, draw)?;
             added.push(swarm.aimed(self.entries[*other].next(swarm, draw)?, scene, draw));
         }
         Some(FaultSearchTrial {
@@ -139,7 +139,7 @@ impl Corpus {
     }
 
     /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
-    fn elsewhere<'p>(
+    fn pick_scene<'p>(
         &self,
         path: &'p CorpusTrial,
         draw: &mut Draw,

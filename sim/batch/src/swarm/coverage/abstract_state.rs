@@ -114,12 +114,12 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     /// Applies a node's trace note.
-    pub(super) fn node(&mut self, at: Time, id: NodeId, note: &ServerEvent) {
+    pub(super) fn node(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
         let index = usize::from(id.0);
         let part = &mut self.parts[index];
         let node_at = |addr| self.plan.addresses.node(addr);
         let mut trigger = None;
-        match *note {
+        match *event {
             ServerEvent::Role {
                 role,
                 primary,
@@ -265,7 +265,7 @@ impl<'p> AbstractStateTracker<'p> {
         }
         let scene = StableRoleInterval {
             from: at,
-            occasion: occasion.unwrap_or(StepTiming::At(just_after(at))),
+            occasion: occasion.unwrap_or(StepTiming::At(next_microsecond(at))),
             ..self.scene.clone()
         };
         self.route.push((state, scene));
@@ -274,7 +274,7 @@ impl<'p> AbstractStateTracker<'p> {
     /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
     fn fires(&mut self, trigger: Trigger, at: Time) -> StepTiming {
         let not_before = match self.fired.iter_mut().find(|(one, _)| *one == trigger) {
-            Some((_, last)) => just_after(std::mem::replace(last, at)).min(at),
+            Some((_, last)) => next_microsecond(std::mem::replace(last, at)).min(at),
             None => {
                 self.fired.push((trigger, at));
                 Time::ZERO
@@ -298,8 +298,8 @@ impl<'p> AbstractStateTracker<'p> {
             return CoveragePhase::Election;
         }
         let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);
-        let at_first = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
-        match now.count().cmp(&at_first.count()) {
+        let initial_primaries = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
+        match now.count().cmp(&initial_primaries.count()) {
             std::cmp::Ordering::Less => CoveragePhase::TooFewPrimaries,
             std::cmp::Ordering::Equal => CoveragePhase::Usual,
             std::cmp::Ordering::Greater => CoveragePhase::TooManyPrimaries,
@@ -308,7 +308,7 @@ impl<'p> AbstractStateTracker<'p> {
 }
 
 /// Returns the next whole microsecond. A timeline item runs before other events at its instant.
-fn just_after(time: Time) -> Time {
+fn next_microsecond(time: Time) -> Time {
     match time.nanos() {
         0 => time,
         nanos => Time::ZERO + rebound_engine::Duration::micros(nanos / 1_000 + 1),

@@ -42,7 +42,7 @@ impl CoverageReachabilityFacts {
 
     /// Returns the possible phases.
     pub(crate) fn phases(&self) -> impl Iterator<Item = CoveragePhase> {
-        let can_be = |phase: &&CoveragePhase| match phase {
+        let is_possible = |phase: &&CoveragePhase| match phase {
             CoveragePhase::Usual | CoveragePhase::TooFewPrimaries => true,
             CoveragePhase::TooManyPrimaries => self.several_nodes,
             CoveragePhase::WaitingForSync | CoveragePhase::InProgress => {
@@ -50,18 +50,21 @@ impl CoverageReachabilityFacts {
             }
             CoveragePhase::Election => self.cluster || self.sentinels,
         };
-        CoveragePhase::VARIANTS.iter().filter(can_be).copied()
+        CoveragePhase::VARIANTS.iter().filter(is_possible).copied()
     }
 
     /// Returns the possible kinds of message in flight.
     pub(crate) fn in_flight(&self) -> impl Iterator<Item = InFlightMessageKind> {
-        let can_be = |in_flight: &&InFlightMessageKind| match in_flight {
+        let is_possible = |in_flight: &&InFlightMessageKind| match in_flight {
             InFlightMessageKind::Nothing => true,
             InFlightMessageKind::Snapshot | InFlightMessageKind::SyncReply => self.several_nodes,
             InFlightMessageKind::HandOver => self.several_nodes && !self.cluster,
             InFlightMessageKind::Vote => self.cluster,
         };
-        InFlightMessageKind::VARIANTS.iter().filter(can_be).copied()
+        InFlightMessageKind::VARIANTS
+            .iter()
+            .filter(is_possible)
+            .copied()
     }
 
     /// Returns the reachable coverage points.
@@ -73,7 +76,7 @@ impl CoverageReachabilityFacts {
         let moments: Vec<_> = moments.collect();
         self.event_kinds().flat_map(move |event_kind| {
             let moments = moments.clone().into_iter();
-            let moments = moments.filter(move |(phase, _)| self.can_be(event_kind, *phase));
+            let moments = moments.filter(move |(phase, _)| self.is_possible(event_kind, *phase));
             moments.map(move |(phase, in_flight)| event_kind.point(phase, in_flight))
         })
     }
@@ -98,7 +101,7 @@ impl CoverageReachabilityFacts {
 
     /// Returns whether `event_kind` can occur in `phase`. Nothing occurs at a primary while there is
     /// none.
-    pub(crate) fn can_be(&self, event_kind: CoverageEventKind, phase: CoveragePhase) -> bool {
+    pub(crate) fn is_possible(&self, event_kind: CoverageEventKind, phase: CoveragePhase) -> bool {
         let at_primary = matches!(
             event_kind,
             CoverageEventKind::Decided(Role::Primary, ..)

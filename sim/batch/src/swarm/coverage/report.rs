@@ -53,7 +53,7 @@ impl CoveragePointSet {
             let row = rows.entry(describe_event(event_kind)).or_default();
             for phase in domain
                 .phases()
-                .filter(|phase| domain.can_be(event_kind, *phase))
+                .filter(|phase| domain.is_possible(event_kind, *phase))
             {
                 let visits = |in_flight| self.contains(event_kind.point(phase, in_flight));
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);

@@ -60,8 +60,8 @@ impl<'p> CoverageSink<'p> {
         self.visit(CoverageEventKind::Changed);
     }
 
-    fn net(&mut self, at: Time, note: &TcpEvent<Message>) {
-        match note {
+    fn net(&mut self, at: Time, event: &TcpEvent<Message>) {
+        match event {
             TcpEvent::Delivered {
                 conn, to, message, ..
             } => {
@@ -111,13 +111,13 @@ impl Sink for CoverageSink<'_> {
         self.now = at;
         match &record.event {
             Event::Client(..) => return,
-            Event::Net(note) => return self.net(at, note),
+            Event::Net(event) => return self.net(at, event),
             Event::Node(
                 _,
                 ServerEvent::Gate {
                     command,
                     verdict,
-                    belief,
+                    belief: status,
                     ..
                 },
             ) => {
@@ -130,12 +130,12 @@ impl Sink for CoverageSink<'_> {
                     GateVerdict::Rejected(gate, _) => Some((*gate, CommandRefusalKind::Rejects)),
                 };
                 return self.visit(CoverageEventKind::Decided(
-                    belief.role,
+                    status.role,
                     end,
                     purpose(*command),
                 ));
             }
-            Event::Node(node, note) => self.servers.node(at, *node, note),
+            Event::Node(node, event) => self.servers.node(at, *node, event),
             Event::Sentinel {
                 by, what, about, ..
             } => self.servers.sentinel(at, *by, *what, *about),

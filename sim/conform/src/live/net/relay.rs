@@ -23,7 +23,7 @@ pub struct DelayedBytes<T> {
     lost: bool,
     /// Empty for the end of the connection.
     pub bytes: Vec<u8>,
-    pub note: T,
+    pub annotation: T,
 }
 
 /// The emulated path of the connections that one host opens to another.
@@ -86,14 +86,14 @@ impl EmulatedPathDirection<'_> {
     }
 
     /// Stamps `bytes` with the current time and the current state of the path.
-    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> DelayedBytes<T> {
+    pub fn send<T>(&self, bytes: Vec<u8>, annotation: T) -> DelayedBytes<T> {
         let EmulatedNetworkPath { plan, paths, ends } = self.route;
         DelayedBytes {
             sent: Instant::now(),
             delay: paths.delay(plan, ends, self.way),
             lost: self.is_cut(),
             bytes,
-            note,
+            annotation,
         }
     }
 
@@ -135,13 +135,13 @@ impl EmulatedPathDirection<'_> {
     }
 }
 
-/// Reads `from` until it closes, and queues each chunk, followed by an empty one. `note` annotates
-/// each chunk and may delay it. `first` holds bytes that were already read.
+/// Reads `from` until it closes, and queues each chunk, followed by an empty one. `annotate`
+/// labels each chunk and may delay it. `first` holds bytes that were already read.
 pub async fn collect<T: Default>(
     lane: EmulatedPathDirection<'_>,
     (first, from): (Vec<u8>, &TcpStream),
     to: UnboundedSender<DelayedBytes<T>>,
-    mut note: impl AsyncFnMut(&[u8]) -> T,
+    mut annotate: impl AsyncFnMut(&[u8]) -> T,
 ) {
     let mut bytes = first;
     let mut buffer = vec![0; 64 * 1024];
@@ -153,8 +153,8 @@ pub async fn collect<T: Default>(
             bytes.extend_from_slice(&buffer[..length]);
         }
         let bytes = std::mem::take(&mut bytes);
-        let note = note(&bytes).await;
-        if to.send(lane.send(bytes, note)).is_err() {
+        let annotation = annotate(&bytes).await;
+        if to.send(lane.send(bytes, annotation)).is_err() {
             return;
         }
     }

@@ -233,7 +233,7 @@ async fn forward_lane(
         }
         // A dead process's socket still accepts data for a moment.
         if context.is_running(target) {
-            after_forwarding(timeline, link, chunk.note);
+            after_forwarding(timeline, link, chunk.annotation);
         }
         Ok(())
     });

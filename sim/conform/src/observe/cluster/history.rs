@@ -189,8 +189,9 @@ impl ClusterHistory {
         let mut last: BTreeMap<String, ClusterMilestoneKind> = BTreeMap::new();
         let mut owners = BTreeMap::new();
         let nodes = &self.nodes;
-        let at_first = nodes.iter().filter(|(_, primary)| primary.is_some());
-        let mut replicas: BTreeSet<String> = at_first.map(|(node, _)| node.clone()).collect();
+        let initial_replicas = nodes.iter().filter(|(_, primary)| primary.is_some());
+        let mut replicas: BTreeSet<String> =
+            initial_replicas.map(|(node, _)| node.clone()).collect();
         self.milestones.retain(|milestone| {
             let by = milestone.node.clone();
             match &milestone.what {

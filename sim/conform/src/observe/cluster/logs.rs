@@ -171,7 +171,7 @@ impl ClusterHistory {
         for line in recording {
             let at = line.t - since;
             let node = name_of(&line.who);
-            let mut happens = |what| {
+            let mut record = |what| {
                 history.milestones.push(ClusterNodeEvent {
                     at,
                     node: node.clone(),
@@ -185,14 +185,14 @@ impl ClusterHistory {
                     let text = &text.replace("master", "primary");
                     let starts = |start: &str| text.starts_with(start);
                     if let Some((_, what)) = PLAIN_LINES.into_iter().find(|(s, _)| starts(s)) {
-                        happens(what);
+                        record(what);
                         continue;
                     }
                     let Some((_, parse)) = LOG_PARSERS.iter().find(|(s, _)| starts(s)) else {
                         continue;
                     };
                     match parse(&ClusterLogLine { text, ids: &ids }) {
-                        Some(what) => happens(what),
+                        Some(what) => record(what),
                         None => unparsed.push((line.t, format!("{}: {text}", line.who))),
                     }
                 }
@@ -200,7 +200,7 @@ impl ClusterHistory {
                     for (peer, ClusterNodesEntry(flags, _, _, _, own_slots)) in d {
                         let peer = name_of(peer);
                         if at > 0.0 {
-                            happens(if flags.contains("fail") {
+                            record(if flags.contains("fail") {
                                 ClusterMilestoneKind::Suspects(peer.clone())
                             } else {
                                 ClusterMilestoneKind::TakesBack(peer.clone())
@@ -210,7 +210,7 @@ impl ClusterHistory {
                         if own_slots.is_empty() {
                             had.remove(&pair);
                         } else if had.insert(pair) && at > 0.0 {
-                            happens(ClusterMilestoneKind::Learns(peer));
+                            record(ClusterMilestoneKind::Learns(peer));
                         }
                     }
                 }

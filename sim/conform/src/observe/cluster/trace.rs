@@ -83,8 +83,8 @@ impl ClusterHistory {
             let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match record.event {
-                Event::Node(node, note) => {
-                    let what = history.read_server_event(plan, &mut traced, at, node, note);
+                Event::Node(node, event) => {
+                    let what = history.read_server_event(plan, &mut traced, at, node, event);
                     history.milestones.extend(what.map(|what| ClusterNodeEvent {
                         at,
                         node: name_of(node),
@@ -161,10 +161,10 @@ impl ClusterHistory {
         traced: &mut TracedNodeStates,
         at: Millis,
         node: NodeId,
-        note: ServerEvent,
+        event: ServerEvent,
     ) -> Option<ClusterMilestoneKind> {
         let name_of = |node: NodeId| plan.node_name(node).to_lowercase();
-        match note {
+        match event {
             ServerEvent::Cluster(event) => {
                 if matches!(event, ClusterEvent::ShardJoined { .. }) {
                     traced.joined.insert(node);

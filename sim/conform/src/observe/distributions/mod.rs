@@ -136,15 +136,15 @@ impl PhaseOrCountMetricKey {
                 |run: &PhaseTimesAndCounts| run.values[brief].get(self).copied().unwrap_or(0);
             let values =
                 |runs: &[PhaseTimesAndCounts]| -> Vec<u64> { runs.iter().map(value).collect() };
-            let blurred = real.iter().map(|run| self.bounds(value(run), run.late));
-            let blurred: Vec<MeasurementWithBounds> = blurred.collect();
+            let ranges = real.iter().map(|run| self.bounds(value(run), run.late));
+            let ranges: Vec<MeasurementWithBounds> = ranges.collect();
             let (real, model) = (values(real), values(model));
             let all = || real.iter().chain(&model).copied();
             let (least, most) = (all().min().unwrap_or(0), all().max().unwrap_or(0));
             let varies = most > self.bounds(least, latest).most;
             MetricComparison {
                 metric: self,
-                probability: varies.then(|| probability(&blurred, &model)),
+                probability: varies.then(|| probability(&ranges, &model)),
                 real,
                 model,
             }

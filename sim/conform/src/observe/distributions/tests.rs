@@ -27,7 +27,7 @@ fn scenario(restart_after: &str) -> Arc<Plan> {
 /// A sink that delays each record by a random time, as polling does.
 struct Late<'a> {
     seen: ObservedRun,
-    chance: &'a mut dyn FnMut(u64) -> u64,
+    random: &'a mut dyn FnMut(u64) -> u64,
     at: Time,
 }
 
@@ -35,7 +35,7 @@ impl Sink for Late<'_> {
     fn record(&mut self, record: &Record) {
         let mut record = *record;
         if let Event::Node(..) = record.event {
-            record.at += Duration::micros((self.chance)(15_000));
+            record.at += Duration::micros((self.random)(15_000));
         }
         record.at = record.at.max(self.at);
         self.at = record.at;
@@ -49,11 +49,11 @@ fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<PhaseTimesAndCount
     let (plan, begins) = after_warm_up(plan);
     let plan = &Arc::new(plan);
     let mut runner = ScenarioRunner::new(plan.clone(), behaviour);
-    let mut chance = chance(seeds.start);
+    let mut random = random(seeds.start);
     let one = |seed| {
         let mut late = Late {
             seen: ObservedRun::new(plan, begins),
-            chance: &mut chance,
+            random: &mut random,
             at: Time::ZERO,
         };
         runner.run(seed, &mut late);
@@ -62,7 +62,7 @@ fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<PhaseTimesAndCount
     seeds.map(one).collect()
 }
 
-fn chance(seed: u64) -> impl FnMut(u64) -> u64 {
+fn random(seed: u64) -> impl FnMut(u64) -> u64 {
     let mut chooser = RandomChooser::default();
     let stream = chooser.stream("sample".to_owned());
     chooser.reset(seed);
@@ -132,9 +132,9 @@ const fn exactly(measured: u64) -> MeasurementWithBounds {
 
 /// Returns random durations in this range of milliseconds.
 fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
-    let mut chance = chance(seed);
+    let mut random = random(seed);
     let draw =
-        || Duration::millis(from).as_nanos() + chance(Duration::millis(to - from).as_nanos());
+        || Duration::millis(from).as_nanos() + random(Duration::millis(to - from).as_nanos());
     std::iter::repeat_with(draw).take(count).collect()
 }
 

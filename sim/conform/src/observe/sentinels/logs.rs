@@ -92,7 +92,7 @@ impl SentinelLogNameMap {
     pub(crate) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {
         let mut words = text.split(' ');
         let first = words.next()?;
-        let what = SentinelEvent::events().find(|note| note.name() == first)?;
+        let what = SentinelEvent::events().find(|event| event.name() == first)?;
         let words: Vec<&str> = words.collect();
         let at = |index: usize| {
             let port = words.get(index)?.parse().ok()?;

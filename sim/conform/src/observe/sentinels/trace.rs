@@ -30,7 +30,7 @@ impl SentinelHistory {
     /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
     pub(crate) fn from_trace(plan: &Plan, begins: Time, records: &[Record]) -> SentinelHistory {
         let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
-        let name_of = |party: InstanceId| match party {
+        let name_of = |instance: InstanceId| match instance {
             InstanceId::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
             InstanceId::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
         };

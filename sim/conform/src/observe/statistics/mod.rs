@@ -31,13 +31,13 @@ pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
     Some([*sorted.first()?, sorted[sorted.len() / 2], *sorted.last()?])
 }
 
-/// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
-pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], blur: f64) -> f64 {
+/// Returns the p-value of Kuiper's test. Each `real` value may be off by `tolerance`.
+pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], tolerance: f64) -> f64 {
     let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
     let real = real.iter().map(|value| MeasurementWithBounds {
-        least: whole(value - blur),
+        least: whole(value - tolerance),
         measured: whole(*value),
-        most: whole(value + blur),
+        most: whole(value + tolerance),
     });
     let model: Vec<u64> = model.iter().copied().map(whole).collect();
     probability(&real.collect::<Vec<_>>(), &model)

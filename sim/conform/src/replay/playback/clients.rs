@@ -142,7 +142,7 @@ impl<'a> ClientReplayer<'a> {
     }
 
     /// Runs the tasks that are due.
-    pub(super) fn proceed(&mut self, harness: &mut Harness) {
+    pub(super) fn run_due(&mut self, harness: &mut Harness) {
         while let Some((at, task)) = self.tasks.first().copied() {
             if at > harness.now {
                 return;

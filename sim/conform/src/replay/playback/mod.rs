@@ -138,16 +138,16 @@ pub fn play(
     while !script.is_over() {
         let next = harness.next_instant().min(next_poll);
         let next = next.min(script.next_due()).min(clients.next_due());
-        harness.go_to(next);
+        harness.advance_to(next);
         if next_poll <= harness.now {
             harness.run_idle_turns();
             next_poll = harness.now + POLL;
         }
         tracker.sample(&mut harness);
-        while script.proceed(&mut harness) {
+        while script.run_due(&mut harness) {
             tracker.sample(&mut harness);
         }
-        clients.proceed(&mut harness);
+        clients.run_due(&mut harness);
         harness.settle();
         tracker.sample(&mut harness);
         let readable = harness.take_readable();
@@ -175,11 +175,11 @@ pub fn play(
 
 /// Returns the state that `INFO` would report, or `None` for a dead process.
 fn state(harness: &Harness, node: NodeId) -> Option<InfoReplicationState> {
-    let belief = harness.server(node).replication_status();
+    let status = harness.server(node).replication_status();
     harness.is_running(node).then_some(InfoReplicationState {
-        role: belief.role,
-        failover: belief.failover,
-        linked: belief.link == LinkState::Up,
+        role: status.role,
+        failover: status.failover,
+        linked: status.link == LinkState::Up,
     })
 }
 
@@ -191,10 +191,10 @@ struct ReplayServerStateTracker {
 
 impl ReplayServerStateTracker {
     fn sample(&mut self, harness: &mut Harness) {
-        for (node, note) in std::mem::take(&mut harness.events) {
-            self.passing.note(harness.now, node, &note);
+        for (node, event) in std::mem::take(&mut harness.events) {
+            self.passing.observe(harness.now, node, &event);
             // One event loop iteration may pass through a state, and a poll in it would show that.
-            if let ServerEvent::Failover { state, .. } = note
+            if let ServerEvent::Failover { state, .. } = event
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
                 && last.failover != state
             {

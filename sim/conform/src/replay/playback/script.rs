@@ -84,7 +84,7 @@ impl<'a> ScriptReplayer<'a> {
     }
 
     /// Takes the next step if it is due, and returns whether it did.
-    pub(super) fn proceed(&mut self, harness: &mut Harness) -> bool {
+    pub(super) fn run_due(&mut self, harness: &mut Harness) -> bool {
         if self.is_finished {
             return false;
         }

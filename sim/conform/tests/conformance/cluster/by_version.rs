@@ -29,7 +29,7 @@ pub(super) fn until_seen(
 pub(super) fn forget(harness: &mut Harness) {
     harness
         .events
-        .retain(|(_, note)| !matches!(note, ServerEvent::Cluster(_)));
+        .retain(|(_, event)| !matches!(event, ServerEvent::Cluster(_)));
 }
 
 /// Returns a node's planned elections as (delay in milliseconds, rank, rank of its primary).

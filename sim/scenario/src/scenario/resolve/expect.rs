@@ -129,7 +129,7 @@ fn behaviours(
     }
     let Some(written) = &expected.behaviours else {
         if earlier.iter().any(|e| e.behaviours.contains(&default)) {
-            return Err(twice(format!("{path}.behaviours"), default));
+            return Err(duplicate_error(format!("{path}.behaviours"), default));
         }
         return Ok(vec![default]);
     };
@@ -144,14 +144,14 @@ fn behaviours(
         let at = format!("{path}.behaviours[{index}]");
         let behaviour = names::behaviour(&at, name)?;
         if found.contains(&behaviour) || earlier.iter().any(|e| e.behaviours.contains(&behaviour)) {
-            return Err(twice(at, behaviour));
+            return Err(duplicate_error(at, behaviour));
         }
         found.push(behaviour);
     }
     Ok(found)
 }
 
-fn twice(path: String, behaviour: &Behaviour) -> FieldError {
+fn duplicate_error(path: String, behaviour: &Behaviour) -> FieldError {
     FieldError::new(
         path,
         format!(

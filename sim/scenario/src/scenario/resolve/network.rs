@@ -26,7 +26,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
             Some(latency) => distribution("network.latency", latency)?,
             None => shape("network.latency", &DEFAULT_LATENCY)?,
         },
-        loss: odds("network.loss_ppm", written.loss_ppm)?,
+        loss: resolve_probability("network.loss_ppm", written.loss_ppm)?,
     };
     let mut profiles = vec![default];
     let mut paths = vec![NetworkPathPlan {
@@ -82,7 +82,7 @@ fn profile(
         profile.latency = distribution(&format!("{path}.latency"), latency)?;
     }
     if let Some(ppm) = loss_ppm {
-        profile.loss = odds(&format!("{path}.loss_ppm"), ppm)?;
+        profile.loss = resolve_probability(&format!("{path}.loss_ppm"), ppm)?;
     }
     if let Some(index) = profiles.iter().position(|known| *known == profile) {
         return Ok(index);
@@ -91,7 +91,7 @@ fn profile(
     Ok(profiles.len() - 1)
 }
 
-fn odds(path: &str, ppm: u32) -> Result<Probability> {
+fn resolve_probability(path: &str, ppm: u32) -> Result<Probability> {
     check::loss_ppm(path, ppm)?;
     Ok(Probability::per_million(ppm))
 }

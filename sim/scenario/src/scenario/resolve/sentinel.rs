@@ -128,7 +128,7 @@ pub(super) fn command(
             SentinelCommand::Failover(FailoverMode::Coordinated)
         }
         ["SENTINEL", "MONITOR", name, ..] if name == monitored => {
-            monitor(&written[3..], addresses).map_err(error)?
+            parse_monitor_arguments(&written[3..], addresses).map_err(error)?
         }
         ["SENTINEL", "SET", name, ..] if name == monitored => {
             let (pairs @ [_, ..], []) = written[3..].as_chunks::<2>() else {
@@ -178,7 +178,7 @@ pub(super) fn command(
 }
 
 /// Parses the arguments of `SENTINEL MONITOR` after the name.
-fn monitor(
+fn parse_monitor_arguments(
     arguments: &[&str],
     addresses: &mut AddressBook,
 ) -> std::result::Result<SentinelCommand, String> {
@@ -213,7 +213,7 @@ pub(super) fn check_coordinated(path: &str, sentinels: &SentinelPlan) -> Result<
 }
 
 /// Resolves a `says` trigger, for one Sentinel or for any.
-pub(super) fn says(
+pub(super) fn resolve_log_trigger(
     path: &str,
     when: &TriggerSpec,
     event: &str,
@@ -239,8 +239,8 @@ pub(super) fn says(
         one => one,
     };
     let known: Vec<&str> = SentinelEvent::events().map(SentinelEvent::name).collect();
-    match SentinelEvent::events().find(|note| note.name() == event) {
-        Some(note) => Ok(Trigger::Says(sentinel, note)),
+    match SentinelEvent::events().find(|candidate| candidate.name() == event) {
+        Some(candidate) => Ok(Trigger::Says(sentinel, candidate)),
         None => Err(FieldError::new(
             format!("{path}.says"),
             no_such("Sentinel event", "events", event, &known),

@@ -248,8 +248,8 @@ fn fault(
     may: &RandomFaultSpec,
     context: &mut ActionResolveContext<'_>,
 ) -> Result<RandomFaultPlan> {
-    let chance = may.chance_ppm.unwrap_or(1_000_000);
-    check::between(format!("{path}.chance_ppm"), chance, 0, 1_000_000)?;
+    let ppm = may.chance_ppm.unwrap_or(1_000_000);
+    check::between(format!("{path}.chance_ppm"), ppm, 0, 1_000_000)?;
     let (first, last) = may.between;
     check::ordered(format!("{path}.between"), first, last)?;
     check_start(
@@ -275,7 +275,7 @@ fn fault(
         );
     }
     Ok(RandomFaultPlan {
-        odds: Probability::per_million(chance),
+        odds: Probability::per_million(ppm),
         between: (Time::ZERO + first, Time::ZERO + last),
         lasts: may.lasts.unwrap_or_default(),
         action,
@@ -579,7 +579,7 @@ fn direction(heading: PathDirection) -> Direction {
 
 fn trigger(path: &str, when: &TriggerSpec, names: &ScenarioNameTable<'_>) -> Result<Trigger> {
     if let Some(event) = &when.says {
-        return sentinel::says(path, when, event, names);
+        return sentinel::resolve_log_trigger(path, when, event, names);
     }
     let node = names.node(format!("{path}.node"), &when.node)?;
     let mut found = [

@@ -78,7 +78,7 @@ impl Server {
     }
 
     pub(super) fn replication_info(&self, turn: &EventLoopTurn<'_>) -> ReplicationInfo {
-        let belief = self.replication_status();
+        let status = self.replication_status();
         let replicas = self.replicas.iter().filter_map(|replica| {
             Some(ReplicaInfo {
                 address: replica.address?,
@@ -94,9 +94,9 @@ impl Server {
             .filter(|client| client.is_open());
         ReplicationInfo {
             run_id: self.run_id.0,
-            belief,
+            belief: status,
             // `roleCommand` (8.0.1, replication.c)
-            link: match (belief.link, self.link.repl_state) {
+            link: match (status.link, self.link.repl_state) {
                 (LinkState::None, _) => "none",
                 (LinkState::Up, _) => "connected",
                 (LinkState::Sync, _) => "sync",

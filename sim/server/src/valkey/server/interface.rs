@@ -122,9 +122,9 @@ pub enum Effect {
 
 /// The source of a server's random choices.
 pub trait RandomSource {
-    /// Returns a number in `0..n`. `topic` names the choice in schedules, and `calm` selects its
+    /// Returns a number in `0..n`. `topic` names the choice in schedules, and `default` selects its
     /// default value.
-    fn below(&mut self, topic: &'static str, n: u64, calm: DefaultChoice) -> u64;
+    fn below(&mut self, topic: &'static str, n: u64, default: DefaultChoice) -> u64;
 }
 
 /// The environment in which a server runs one turn of its event loop.

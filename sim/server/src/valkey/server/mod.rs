@@ -615,11 +615,11 @@ impl Server {
     }
 
     pub(super) fn trace_role(&self, turn: &mut EventLoopTurn<'_>) {
-        let belief = self.replication_status();
+        let status = self.replication_status();
         turn.effects.push(Effect::Note(ServerEvent::Role {
-            role: belief.role,
+            role: status.role,
             primary: self.primary,
-            link: belief.link,
+            link: status.link,
             replid: self.replid,
             offset: self.offset,
             claim: self.claim(),

@@ -36,7 +36,7 @@ impl MessagePayloadStore {
         config: &'a mut Config,
         behaviour: &'static Behaviour,
         addresses: &'a AddressBook,
-        chance: &'a mut dyn RandomSource,
+        random: &'a mut dyn RandomSource,
         effects: &'a mut Vec<Effect>,
     ) -> EventLoopTurn<'a> {
         EventLoopTurn {
@@ -50,7 +50,7 @@ impl MessagePayloadStore {
             packets: &mut self.packets,
             topologies: &mut self.topologies,
             particulars: &mut self.particulars,
-            chance,
+            chance: random,
             module: None,
             effects,
         }

@@ -54,12 +54,12 @@ impl Cluster {
         if update_state || self.state != ClusterHealth::Ok {
             self.update_state(turn);
         }
-        if self.announces
+        if self.role_broadcast_pending
             && self
                 .others()
                 .all(|peer| !self.knows(peer) || self.is_connected(peer))
         {
-            self.announces = false;
+            self.role_broadcast_pending = false;
             self.broadcast_pong(PongRecipients::All, turn);
         }
     }

@@ -27,7 +27,7 @@ pub(super) struct ReplicaElectionState {
     /// `failover_auth_epoch`
     epoch: u64,
     /// `cant_failover_reason`: the last reason traced.
-    cannot: Option<CannotFailOver>,
+    cant_failover_reason: Option<CannotFailOver>,
 }
 
 impl ReplicaElectionState {
@@ -58,7 +58,7 @@ impl Cluster {
         let has_nothing_to_win =
             self.node(primary).slots == 0 && !turn.behaviour.cluster.empty_shards_fail_over;
         if has_nothing_to_win || (!manual && (!self.node(primary).is_failed() || no_failover)) {
-            self.election.cannot = None;
+            self.election.cant_failover_reason = None;
             return;
         }
         if !manual && !self.data_is_recent(turn) {
@@ -106,7 +106,7 @@ impl Cluster {
 
     /// `clusterLogCantFailover` (8.0.1, cluster_legacy.c) traces the reason whenever it changes.
     fn cannot_fail_over(&mut self, why: CannotFailOver, turn: &mut EventLoopTurn<'_>) {
-        if self.election.cannot.replace(why) != Some(why) {
+        if self.election.cant_failover_reason.replace(why) != Some(why) {
             self.trace(ClusterEvent::CannotFailOver { why }, turn);
         }
     }
@@ -146,12 +146,12 @@ impl Cluster {
         } else {
             self.rank(turn)
         };
-        let chance = wait.jitter(self.me, self.nodes.len(), turn.chance);
+        let jitter = wait.jitter(self.me, self.nodes.len(), turn.chance);
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {
             let late = wait.without_data(self.server_view.replica_offset);
-            wait.unit() + chance + late + wait.of(rank)
+            wait.unit() + jitter + late + wait.of(rank)
         };
         self.election = ReplicaElectionState {
             at: Some(turn.now + delay),
@@ -287,7 +287,7 @@ impl Cluster {
             && !self.node(sender).is_failed()
             && match rules.counted_refusals {
                 VoteRefusalCountRule::All => true,
-                VoteRefusalCountRule::Curable => why.is_curable(),
+                VoteRefusalCountRule::Curable => why.is_per_round_reason(),
             };
         if !counts {
             return;

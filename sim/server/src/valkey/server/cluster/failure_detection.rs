@@ -63,8 +63,9 @@ impl Cluster {
                 // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
                 // 500 ms.
                 let pong_time = Time::ZERO + Duration::secs(u64::from(entry.pong_received));
-                let believed = rules.gossip_about_lost || node.health == NodeFailureFlag::Reachable;
-                if believed
+                let is_trusted =
+                    rules.gossip_about_lost || node.health == NodeFailureFlag::Reachable;
+                if is_trusted
                     && node.ping_sent.is_none()
                     && node.count_reports(timeout, now) == 0
                     && pong_time <= now + Duration::millis(500)
@@ -117,7 +118,7 @@ impl Cluster {
         let node = self.node_mut(peer);
         node.health = NodeFailureFlag::Failing;
         node.failed_at = turn.now;
-        self.census.invalidate();
+        self.replica_counts.invalidate();
         if self.myself().replicaof == Some(peer) {
             let me = self.me;
             self.node_mut(me).primary_failed = rules.best_replica_at_once;
@@ -147,7 +148,7 @@ impl Cluster {
         let node = self.node_mut(peer);
         if !node.votes() || turn.now.since(node.failed_at) > undo_time {
             node.health = NodeFailureFlag::Reachable;
-            self.census.invalidate();
+            self.replica_counts.invalidate();
             if self.myself().replicaof == Some(peer) {
                 // 9.1.2 clears the flag on the primary's entry instead (cluster_legacy.c:2621, 2636).
                 let me = self.me;

@@ -50,7 +50,7 @@ impl Cluster {
         let nodes = (0..).map(NodeId).zip(&self.nodes);
         self.table.clear();
         (self.table).extend(nodes.filter_map(|(id, node)| (!node.is_unknown()).then_some(id)));
-        self.census.invalidate();
+        self.replica_counts.invalidate();
     }
 
     /// `dictGetRandomKey` of the node table.

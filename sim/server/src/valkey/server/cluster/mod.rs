@@ -136,7 +136,7 @@ pub(super) struct Cluster {
     summaries: Vec<CompactClusterNode>,
     /// The nodes in the table, in order.
     table: Vec<NodeId>,
-    census: CachedReplicaCounts,
+    replica_counts: CachedReplicaCounts,
     owners: SlotTable,
     /// `migrating_slots_to`
     migrating: Vec<(HashSlot, NodeId)>,
@@ -157,7 +157,7 @@ pub(super) struct Cluster {
     /// The next turn follows at once, because a message was sent and work remains.
     awake: bool,
     /// The node has yet to broadcast its role after `CLUSTER REPLICATE`.
-    announces: bool,
+    role_broadcast_pending: bool,
     actions: Vec<ClusterToServerAction>,
     server_view: ReplStateForCluster,
     /// Runs of `clusterCron`.

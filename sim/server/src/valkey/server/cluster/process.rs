@@ -274,7 +274,7 @@ impl Cluster {
         turn: &mut EventLoopTurn<'_>,
     ) {
         let rules = &turn.behaviour.cluster;
-        let believed = match rules.stale_packets {
+        let is_trusted = match rules.stale_packets {
             StalePacketRule::Believed => self.node(old).config_epoch <= epoch,
             StalePacketRule::DroppedByPrimary | StalePacketRule::DroppedByEither => {
                 !self.node(new).is_primary()
@@ -282,7 +282,7 @@ impl Cluster {
         };
         // `clusterProcessPacket` (8.0.1, cluster_legacy.c:3328) does not exempt the receiver, so
         // a primary that has since bumped its epoch falls back to the packet's older one.
-        if !believed || (new == self.me && !self.myself().is_primary()) {
+        if !is_trusted || (new == self.me && !self.myself().is_primary()) {
             return;
         }
         self.set_node_as_primary(new);

@@ -66,13 +66,13 @@ impl ElectionDelayTerms {
         self,
         me: NodeId,
         nodes: usize,
-        chance: &mut dyn RandomSource,
+        random: &mut dyn RandomSource,
     ) -> Duration {
         match self.unit {
             0 => Duration::ZERO,
             unit => {
                 let default = DefaultChoice::Always(unit * u64::from(me.0) / nodes.max(16) as u64);
-                Duration::millis(chance.below("election-wait", unit, default))
+                Duration::millis(random.below("election-wait", unit, default))
             }
         }
     }

@@ -37,7 +37,7 @@ impl Cluster {
         if before == primary {
             return;
         }
-        self.census.invalidate();
+        self.replica_counts.invalidate();
         if let Some(before) = before
             && self.replicas(before).next().is_none()
         {
@@ -86,7 +86,7 @@ impl Cluster {
                 self.node_mut(primary).migrate_to = true;
             }
         }
-        self.census.invalidate();
+        self.replica_counts.invalidate();
     }
 
     /// Returns the replicas of `primary`, in ID order.
@@ -95,8 +95,8 @@ impl Cluster {
         all.filter(move |node| self.node(*node).replicaof == Some(primary))
     }
 
-    fn take_census(&mut self) {
-        let working = &mut self.census.working;
+    fn count_replicas(&mut self) {
+        let working = &mut self.replica_counts.working;
         working.clear();
         working.resize(self.nodes.len(), 0);
         let replicas = self.nodes.iter().filter(|node| !node.is_failed());
@@ -111,13 +111,13 @@ impl Cluster {
                 most = most.max(self.working_replicas(id));
             }
         }
-        self.census.has_orphans = has_orphans;
-        self.census.most = most;
-        self.census.is_current = true;
+        self.replica_counts.has_orphans = has_orphans;
+        self.replica_counts.most = most;
+        self.replica_counts.is_current = true;
     }
 
     fn working_replicas(&self, primary: NodeId) -> u16 {
-        self.census.working[usize::from(primary.0)]
+        self.replica_counts.working[usize::from(primary.0)]
     }
 
     /// Returns whether a working primary is a migration target without working replicas.
@@ -136,8 +136,8 @@ impl Cluster {
         let Some(my_primary) = self.myself().replicaof else {
             return;
         };
-        if !self.census.is_current {
-            self.take_census();
+        if !self.replica_counts.is_current {
+            self.count_replicas();
         }
         let own = self.working_replicas(my_primary);
         if !turn.config.cluster_allow_replica_migration
@@ -146,8 +146,8 @@ impl Cluster {
         {
             return;
         }
-        let most = self.census.most;
-        if !self.census.has_orphans || own < most || self.state != ClusterHealth::Ok {
+        let most = self.replica_counts.most;
+        if !self.replica_counts.has_orphans || own < most || self.state != ClusterHealth::Ok {
             return;
         }
         let reachable = |node: &NodeId| self.node(*node).health == NodeFailureFlag::Reachable;

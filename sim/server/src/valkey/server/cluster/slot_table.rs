@@ -31,12 +31,12 @@ pub(super) struct SlotAssignment {
 
 impl Default for SlotTable {
     fn default() -> Self {
-        let nobodys = OwnedSlotRange {
+        let unowned = OwnedSlotRange {
             first: SlotRange::ALL.first,
             owner: None,
         };
         SlotTable {
-            runs: vec![nobodys],
+            runs: vec![unowned],
         }
     }
 }
@@ -167,7 +167,7 @@ impl Cluster {
         let had_none = about.slots == 0;
         about.slots += slots.count();
         about.slots_id = None;
-        self.census.invalidate();
+        self.replica_counts.invalidate();
         if had_none {
             self.on_first_slot(node);
         }
@@ -183,7 +183,7 @@ impl Cluster {
                 self.summaries[usize::from(node.0)] = CompactClusterNode::STALE;
             }
         }
-        self.census.invalidate();
+        self.replica_counts.invalidate();
         self.owners.set(slots, None);
         self.unsubscribe_from_slots(slots);
     }

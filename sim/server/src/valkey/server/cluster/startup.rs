@@ -67,7 +67,7 @@ impl Cluster {
             nodes: Vec::new(),
             summaries: Vec::new(),
             table: Vec::new(),
-            census: CachedReplicaCounts::default(),
+            replica_counts: CachedReplicaCounts::default(),
             owners: SlotTable::default(),
             migrating: Vec::new(),
             importing: Vec::new(),
@@ -80,7 +80,7 @@ impl Cluster {
             todo: ClusterTodoFlags::default(),
             written: false,
             awake: false,
-            announces: false,
+            role_broadcast_pending: false,
             actions: Vec::new(),
             server_view: ReplStateForCluster::default(),
             iteration: 0,
@@ -166,7 +166,7 @@ impl Cluster {
             todo,
             written,
             awake,
-            announces,
+            role_broadcast_pending,
             actions,
             server_view,
             iteration,
@@ -181,7 +181,7 @@ impl Cluster {
             nodes: _,
             summaries: _,
             table: _,
-            census: _,
+            replica_counts: _,
             owners: _,
             migrating: _,
             importing: _,
@@ -198,7 +198,7 @@ impl Cluster {
         *todo = ClusterTodoFlags::default();
         *written = false;
         *awake = false;
-        *announces = false;
+        *role_broadcast_pending = false;
         actions.clear();
         *server_view = ReplStateForCluster::default();
         *iteration = 0;
@@ -243,7 +243,7 @@ impl Cluster {
                 };
                 self.writable_from = Some(now);
                 self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
-                self.announces = !self.myself().is_primary();
+                self.role_broadcast_pending = !self.myself().is_primary();
                 if in_turn {
                     self.randomize_ping_ages(turn);
                 }

@@ -43,7 +43,7 @@ struct TestNode {
     config: Config,
     now: Time,
     payloads: MessagePayloadStore,
-    chance: TestRandom,
+    random: TestRandom,
     effects: Vec<Effect>,
 }
 
@@ -76,7 +76,7 @@ impl TestNode {
             },
             now: Time::ZERO + Duration::secs(100),
             payloads: MessagePayloadStore::default(),
-            chance: TestRandom::new(),
+            random: TestRandom::new(),
             effects: Vec::new(),
         }
     }
@@ -88,7 +88,7 @@ impl TestNode {
             &mut self.config,
             self.behaviour,
             &addresses,
-            &mut self.chance,
+            &mut self.random,
             &mut self.effects,
         );
         act(&mut self.cluster, &mut turn)
@@ -232,7 +232,7 @@ fn a_replica_takes_back_the_report_it_made_as_a_primary_from_8_1_on() {
 /// PR 2512: D can reach A, but this node cannot.
 #[test]
 fn gossiped_pongs_of_an_unreachable_node_count_up_to_8_1() {
-    for (version, believed) in [
+    for (version, is_trusted) in [
         ("8.0.1", true),
         ("8.1", true),
         ("9.0", false),
@@ -243,7 +243,7 @@ fn gossiped_pongs_of_an_unreachable_node_count_up_to_8_1() {
         node.cluster.node_mut(A).health = NodeFailureFlag::PossiblyFailing;
         node.receive_gossip(D, A, NodeFailureFlag::Reachable);
         let heard = node.cluster.node(A).pong_received > before;
-        assert_eq!(heard, believed, "{version}");
+        assert_eq!(heard, is_trusted, "{version}");
     }
 }
 
