@@ -1,4 +1,4 @@
-//! `rebound conform` in virtual time. These tests need Valkey 9.1.0, 8.1.1 and Redis 7.0.15.
+//! `rebound conform` in virtual time. These tests need Valkey 9.1.0, 9.0.3, 8.1.1 and Redis 7.0.15.
 
 use serde_json::{Value, json};
 
@@ -104,4 +104,33 @@ fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
     assert_eq!(report["differ"], 0, "{report:#}");
     let left_out = report["runs"][0]["left_out"].to_string();
     assert!(left_out.contains("do.restart.behaviour"), "{left_out}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_restart_changes_to_the_binary_of_another_node() {
+    // After the restart, `b` cannot load the snapshots of `a`.
+    let scenario = json!({
+        "name": "s",
+        "behaviour": "8.1",
+        "config": {"repl-diskless-sync-delay": "0s", "persistence": "none"},
+        "nodes": [
+            {"name": "a"},
+            {"name": "b", "replica_of": "a"},
+            {"name": "c", "replica_of": "a", "behaviour": "9.0"},
+        ],
+        "timeline": [
+            {"at": "1s", "do": {"crash": {"node": "a"}}},
+            {"at": "2s", "do": {"restart": {"node": "a", "behaviour": "9.0"}}},
+        ],
+        "phases": {"faults_until": "3s", "load_until": "6s"},
+    });
+    let workspace = Workspace::new();
+    workspace.write("s.json", &scenario.to_string());
+    let line = format!("conform s.json --server {}", server("8.1.1").display());
+    let report = workspace.json(&line, &server("9.0.3"));
+    assert_eq!(report["runs"][0]["agreement"]["label"], "8.1.1");
+    let rows = &report["runs"][0]["distributions"]["rows"];
+    let link_down = find(rows, "kind", "ends as replica, link down");
+    assert_eq!(link_down["differs"], false, "{report:#}");
 }

@@ -1,20 +1,47 @@
 //! The `--server` binaries that `rebound conform` runs under the simulator's virtual clock.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use rebound_conform::live::ServerBinary;
 use rebound_host::ServerBinarySelection;
-use rebound_sim::scenario::{Plan, TimelineAction};
+use rebound_sim::scenario::{Plan, SENTINEL, TimelineAction};
 use rebound_sim::valkey::Behaviour;
 
 use crate::commands::conform::list::LiveUnsupportedFeature;
 use crate::exit::Failure;
 use crate::output::print_message;
 
-/// The index of a default binary, and of the binary of each node that has another.
-type BinaryAssignment = (usize, Vec<(String, usize)>);
+/// The binaries of one comparison, as indices of the values of `--server`.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct BinaryAssignment {
+    default: usize,
+    /// The binaries on which named processes start.
+    overrides: Vec<(String, usize)>,
+    /// The binaries to which restarts change.
+    restarts: BTreeSet<usize>,
+}
+
+impl BinaryAssignment {
+    fn uniform(default: usize) -> BinaryAssignment {
+        BinaryAssignment {
+            default,
+            ..BinaryAssignment::default()
+        }
+    }
+
+    /// Names the default binary for every process without an override. Once restarts have a choice
+    /// of binaries, such a process would start on the one nearest to the scenario's version.
+    fn pin_default(&mut self, plan: &Plan) {
+        let nodes = plan.nodes.iter().map(|node| node.name.as_str());
+        for name in nodes.chain(plan.sentinel.as_ref().map(|_| SENTINEL)) {
+            if self.overrides.iter().all(|(other, _)| other != name) {
+                self.overrides.push((name.to_owned(), self.default));
+            }
+        }
+    }
+}
 
 /// The values of `--server`, all of which can run in virtual time.
 pub struct VirtualTimeServerBinaries {
@@ -41,7 +68,7 @@ impl VirtualTimeServerBinaries {
             probed: RefCell::default(),
         };
         for server in 0..paths.len() {
-            servers.behaviour((server, Vec::new()))?;
+            servers.behaviour(BinaryAssignment::uniform(server))?;
         }
         Ok(servers)
     }
@@ -51,11 +78,12 @@ impl VirtualTimeServerBinaries {
         if let Some(behaviour) = probed.get(&assignment) {
             return Ok(behaviour);
         }
-        let mut selection = ServerBinarySelection::new(&self.programs[assignment.0]);
-        let overrides = assignment.1.iter();
-        let overrides =
-            overrides.map(|(node, server)| (node.clone(), self.programs[*server].clone()));
+        let program = |server: &usize| self.programs[*server].clone();
+        let mut selection = ServerBinarySelection::new(program(&assignment.default));
+        let overrides = assignment.overrides.iter();
+        let overrides = overrides.map(|(name, server)| (name.clone(), program(server)));
         selection.overrides = overrides.collect();
+        selection.alternatives = assignment.restarts.iter().map(program).collect();
         if probed.is_empty() {
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
         }
@@ -74,7 +102,7 @@ impl VirtualTimeServerBinaries {
         server: usize,
         plan: &mut Plan,
     ) -> Result<(&'static Behaviour, Vec<LiveUnsupportedFeature>), Failure> {
-        let (mut overrides, mut left_out) = (Vec::new(), Vec::new());
+        let (mut assignment, mut left_out) = (BinaryAssignment::uniform(server), Vec::new());
         // The binary's own version decides whether it can sync, even if `--behaviour` names another.
         let binary = &self.binaries[server];
         let default = Behaviour::of_server(&binary.version).unwrap_or(binary.behaviour);
@@ -82,10 +110,7 @@ impl VirtualTimeServerBinaries {
             let Some(own) = plan.nodes[index].behaviour else {
                 continue;
             };
-            let is_own = |binary: &ServerBinary| {
-                Behaviour::of_server(&binary.version).is_some_and(|of| of.name == own.name)
-            };
-            let why = match self.binaries.iter().position(is_own) {
+            let why = match self.find_version(own, 0..self.binaries.len()) {
                 None => format!("no --server has version {}", own.name),
                 Some(_) if !can_sync(plan, index, default) => {
                     format!(
@@ -94,7 +119,9 @@ impl VirtualTimeServerBinaries {
                     )
                 }
                 Some(other) => {
-                    overrides.push((plan.nodes[index].name.clone(), other));
+                    assignment
+                        .overrides
+                        .push((plan.nodes[index].name.clone(), other));
                     continue;
                 }
             };
@@ -102,35 +129,58 @@ impl VirtualTimeServerBinaries {
             let place = format!("nodes[{index}].behaviour");
             left_out.push(LiveUnsupportedFeature { place, why });
         }
-        let others = overrides.iter().map(|(_, other)| &self.binaries[*other]);
-        let running: Vec<_> = others.chain([binary]).collect();
-        left_out.extend(remove_missing_upgrades(plan, &running));
-        Ok((self.behaviour((server, overrides))?, left_out))
+        left_out.extend(self.assign_restarts(plan, &mut assignment));
+        Ok((self.behaviour(assignment)?, left_out))
     }
-}
 
-/// Removes from the timeline's restarts each version that none of the `running` binaries has, and
-/// returns their places. Otherwise only the model's side would change its version.
-fn remove_missing_upgrades(
-    plan: &mut Plan,
-    running: &[&ServerBinary],
-) -> Vec<LiveUnsupportedFeature> {
-    let is_running = |name: &str| {
-        (running.iter())
-            .any(|binary| Behaviour::of_server(&binary.version).is_some_and(|of| of.name == name))
-    };
-    let mut left_out = Vec::new();
-    for (index, step) in plan.timeline.iter_mut().enumerate() {
-        if let TimelineAction::RestartWith(_, changes) = &mut step.action
-            && let Some(version) = (changes.version).take_if(|to| !is_running(to.behaviour.name))
-        {
-            left_out.push(LiveUnsupportedFeature {
-                place: format!("timeline[{index}].do.restart.behaviour"),
-                why: format!("no server in this comparison has version {}", version.name),
-            });
+    /// Gives each restart that names a version a binary of that version on which a node starts.
+    /// If there is none, the version is removed from `plan` and reported as ignored, because only
+    /// the model's side would change.
+    fn assign_restarts(
+        &self,
+        plan: &mut Plan,
+        assignment: &mut BinaryAssignment,
+    ) -> Vec<LiveUnsupportedFeature> {
+        let others = assignment.overrides.iter().map(|(_, server)| *server);
+        let running: Vec<usize> = [assignment.default].into_iter().chain(others).collect();
+        let mut left_out = Vec::new();
+        for (index, step) in plan.timeline.iter_mut().enumerate() {
+            let TimelineAction::RestartWith(_, changes) = &mut step.action else {
+                continue;
+            };
+            let Some(version) = &changes.version else {
+                continue;
+            };
+            if let Some(server) = self.find_version(version.behaviour, running.iter().copied()) {
+                assignment.restarts.insert(server);
+            } else {
+                left_out.push(LiveUnsupportedFeature {
+                    place: format!("timeline[{index}].do.restart.behaviour"),
+                    why: format!("no server in this comparison has version {}", version.name),
+                });
+                changes.version = None;
+            }
         }
+        if running.iter().all(|server| *server == assignment.default) {
+            // No restart changes the binary, so the servers need no other probe.
+            assignment.restarts.clear();
+        } else if !assignment.restarts.is_empty() {
+            assignment.pin_default(plan);
+        }
+        left_out
     }
-    left_out
+
+    /// Returns the first of `servers` whose binary has the version of `behaviour`.
+    fn find_version(
+        &self,
+        behaviour: &Behaviour,
+        mut servers: impl Iterator<Item = usize>,
+    ) -> Option<usize> {
+        servers.find(|server| {
+            Behaviour::of_server(&self.binaries[*server].version)
+                .is_some_and(|own| own.name == behaviour.name)
+        })
+    }
 }
 
 /// Returns whether the node at `index` can sync from its primary, and its replicas from it.
