@@ -69,24 +69,25 @@ pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), 
         }
         return Ok(());
     }
-    check_modelled(&plan.overrides)?;
-    check_model_can_run(plan, behaviour, "run this scenario with --server PATH")
+    check_model_can_run(plan, behaviour, None)
 }
 
-/// Checks that the model has all that `plan` needs, apart from its overrides ([`check_modelled`]).
-/// `remedy` says how to run it on real servers.
+/// Checks that the model has all that `plan` and its overrides need. A refusal advises `--server`,
+/// unless a command without that option gives its own `advice`.
 pub fn check_model_can_run(
     plan: &Plan,
     behaviour: &'static Behaviour,
-    remedy: &str,
+    advice: Option<&str>,
 ) -> Result<(), Failure> {
+    check_modelled(&plan.overrides, advice)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
     plan.check_shutdown_options(behaviour).map_err(refuse)?;
     let Some(place) = plan.needs_real_servers() else {
         return Ok(());
     };
+    let advice = advice.unwrap_or("run this scenario with --server PATH");
     Err(refuse(format!(
-        "{place}: the model has no logs, files, wall clock or raw commands; {remedy}"
+        "{place}: the model has no logs, files, wall clock or raw commands; {advice}"
     )))
 }
 

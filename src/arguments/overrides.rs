@@ -18,12 +18,14 @@ pub struct OverrideArguments {
 /// Checks that the model has the setting of each override.
 ///
 /// # Errors
-/// A message that names the first one that it lacks.
-pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
-    (overrides
-        .iter()
-        .try_for_each(ScenarioOverride::check_modelled))
-    .map_err(|why| Failure::usage(format!("--set: {why}")))
+/// A message that names the first one that it lacks, followed by `advice` or else by the advice to
+/// use `--server`.
+pub fn check_modelled(overrides: &[ScenarioOverride], advice: Option<&str>) -> Result<(), Failure> {
+    let refusal = overrides.iter().find_map(|it| match advice {
+        Some(advice) => it.why_not_modelled().map(|why| format!("{why}; {advice}")),
+        None => it.check_modelled().err(),
+    });
+    refusal.map_or(Ok(()), |why| Err(Failure::usage(format!("--set: {why}"))))
 }
 
 impl OverrideArguments {
@@ -44,7 +46,7 @@ impl OverrideArguments {
     /// Like [`parse`](Self::parse), but also refuses a setting that the model lacks.
     pub fn parse_modelled(&self) -> Result<Vec<ScenarioOverride>, Failure> {
         let overrides = self.parse()?;
-        check_modelled(&overrides).map(|()| overrides)
+        check_modelled(&overrides, None).map(|()| overrides)
     }
 
     /// Returns `plan` with the overrides.

@@ -10,8 +10,8 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
 
 use crate::arguments::{
-    BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_modelled,
-    check_parser, load_plan, parse_seed_range,
+    BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_parser,
+    load_plan, parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
@@ -41,10 +41,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let named = arguments.behaviour.find()?;
     let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
     let behaviour = named.unwrap_or(plan.behaviour);
-    let remedy = "bisect runs only the model, but `rebound compare` can run several real builds";
-    check_modelled(&plan.overrides)
-        .map_err(|Failure { message, .. }| Failure::usage(format!("{message}; {remedy}")))?;
-    check_model_can_run(&plan, behaviour, remedy)?;
+    let advice = "bisect runs only the model, but `rebound compare` can run several real builds";
+    check_model_can_run(&plan, behaviour, Some(advice))?;
     let version = named.map(|it| format!(" --behaviours {}", shell_word(it.name)));
     let suggest = format!(
         "rebound compare {} --suggest{}",

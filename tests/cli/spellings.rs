@@ -90,7 +90,6 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         "compare own/s --seeds 1",
         "explore own/s",
         "mutate own/s",
-        "bisect own/s",
         "report own/s",
         "report own",
         "check --scenarios own",
@@ -105,7 +104,9 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         assert_eq!(ended.code, 2);
     }
     let ended = lab.shell("rebound bisect own/s --set repl-timout=5");
-    assert!(ended.stderr.contains("bisect runs only the model"));
+    let expected = "(nearest: \"repl-timeout\"); bisect runs only the model";
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
+    assert!(!ended.stderr.contains("--server"), "{}", ended.stderr);
     assert_eq!(ended.code, 2);
 }
 

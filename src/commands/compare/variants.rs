@@ -98,7 +98,7 @@ fn variants(
     let blame = |message: &str| Failure::usage(message.replace("--set", "--vary"));
     let changes = parse_values(vary).map_err(|why| Failure::usage(format!("--vary: {why}")))?;
     if chosen.is_none_or(|it| it.binaries().is_none()) {
-        check_modelled(&changes).map_err(|failure| blame(&failure.message))?;
+        check_modelled(&changes, None).map_err(|failure| blame(&failure.message))?;
     }
     let varied = changes.iter().map(|change| {
         let changed = plan.with_overrides(std::slice::from_ref(change));

@@ -166,8 +166,17 @@ impl ScenarioOverride {
     /// # Errors
     /// A sentence with the nearest key that the model has.
     pub fn check_modelled(&self) -> Result<(), String> {
+        self.why_not_modelled().map_or(Ok(()), |why| {
+            Err(format!(
+                "{why}; with --server PATH it is passed to real servers"
+            ))
+        })
+    }
+
+    /// Returns the error of [`check_modelled`](Self::check_modelled) without its advice.
+    pub fn why_not_modelled(&self) -> Option<String> {
         if !matches!(self.field(), OverrideField::RealServer) {
-            return Ok(());
+            return None;
         }
         let known = [
             field_names::<Config>(),
@@ -179,9 +188,8 @@ impl ScenarioOverride {
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
         let near = nearest(&self.key, &known);
         let near = near.map_or(String::new(), |it| format!(" (nearest: {})", quoted(it)));
-        Err(format!(
-            "the model has no setting or client parameter {}{near}; with --server PATH it is \
-             passed to real servers",
+        Some(format!(
+            "the model has no setting or client parameter {}{near}",
             quoted(&self.key)
         ))
     }
