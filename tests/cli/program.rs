@@ -15,6 +15,14 @@ pub const SLOW: &str = "scenarios/handover-slow.json";
 /// A scenario in which clients bounce under every server that redirects.
 pub const CANARY: &str = "scenarios/canary.json";
 
+/// Returns whether a scenario sets its network's latency and the pace of every client group.
+fn is_lightened(text: &str) -> bool {
+    let scenario: Value = serde_json::from_str(text).expect("a scenario");
+    let groups = scenario["clients"].as_array().expect("client groups");
+    scenario["network"]["latency"].is_string()
+        && (groups.iter()).all(|group| group["workload"]["pace"].is_object())
+}
+
 /// The temporary working directory of one test.
 pub struct Lab {
     folder: tempfile::TempDir,
@@ -37,6 +45,7 @@ impl Lab {
                     &format!(r#""warm", "workload": {{{pace}}}}}"#),
                 )
                 .replace(r#"-go"}"#, &format!(r#"-go", "workload": {{{pace}}}}}"#));
+            assert!(is_lightened(&text), "the layout of {name} has changed");
             lab.write(name, &text);
         }
         lab
