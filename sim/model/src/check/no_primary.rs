@@ -77,15 +77,16 @@ impl Check for NoPrimaryCheck {
         for (position, outage) in own.iter().enumerate() {
             let cause = self.cause(outage, state);
             findings.add(cause, || {
-                let suffers = |idle: &&PrimaryOutage| source(idle) == Some(position);
-                let suffered: Vec<&PrimaryOutage> = idle.iter().copied().filter(suffers).collect();
-                self.found(cause, outage, &suffered, state)
+                let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
+                let affected: Vec<&PrimaryOutage> =
+                    idle.iter().copied().filter(is_affected).collect();
+                self.found(cause, outage, &affected, state)
             });
         }
-        let mut alone = idle.iter().copied().filter(|idle| source(idle).is_none());
-        if let Some(first) = alone.next() {
+        let mut unattributed = idle.iter().copied().filter(|idle| source(idle).is_none());
+        if let Some(first) = unattributed.next() {
             findings.add(Cause::ClusterDown, || {
-                let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(alone).collect();
+                let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(unattributed).collect();
                 self.all_idle(&all)
             });
         }
@@ -133,13 +134,13 @@ impl NoPrimaryCheck {
         }
     }
 
-    /// Builds the finding for a shard without a primary. `suffered` lists the other shards that
+    /// Builds the finding for a shard without a primary. `affected` lists the other shards that
     /// answered `CLUSTERDOWN` meanwhile.
     fn found(
         &self,
         cause: Cause,
         outage: &PrimaryOutage,
-        suffered: &[&PrimaryOutage],
+        affected: &[&PrimaryOutage],
         state: &CheckState,
     ) -> RawFinding {
         let PrimaryOutage {
@@ -168,10 +169,10 @@ impl NoPrimaryCheck {
             }
             .describe();
         }
-        if !suffered.is_empty() {
+        if !affected.is_empty() {
+            let (names, pronoun) = self.idle_nodes(affected);
             why += &format!(
-                " Meanwhile {} also served no commands, because they considered the cluster down.",
-                self.idle_names(suffered)
+                " Meanwhile {names} also served no commands, because {pronoun} considered the cluster down."
             );
         }
         let resigned = state.role_log.primary_lost_at(since);
@@ -185,9 +186,9 @@ impl NoPrimaryCheck {
     /// one.
     fn all_idle(&self, outages: &[&PrimaryOutage]) -> RawFinding {
         let since = outages[0].since;
+        let (names, pronoun) = self.idle_nodes(outages);
         let why = format!(
-            "{} served no commands for up to {}, from {since} on, because they considered the cluster down.",
-            self.idle_names(outages),
+            "{names} served no commands for up to {}, from {since} on, because {pronoun} considered the cluster down.",
             outages
                 .iter()
                 .map(|outage| outage.until.since(outage.since))
@@ -199,11 +200,15 @@ impl NoPrimaryCheck {
             .during(since, outages[0].until)
     }
 
-    fn idle_names(&self, outages: &[&PrimaryOutage]) -> String {
+    /// Returns the names of the idle primaries, and the pronoun for them.
+    fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
         let nodes = outages.iter().filter_map(|outage| outage.idle);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
         names.dedup();
-        join_nodes(&names)
+        (
+            join_nodes(&names),
+            if names.len() == 1 { "it" } else { "they" },
+        )
     }
 
     /// Describes the length of an outage and the events at its two ends.
@@ -229,5 +234,29 @@ impl NoPrimaryCheck {
         });
         let to = to.unwrap_or_default();
         format!("for {lasted}: from {since}{from}, until {until}{to}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::testing::plan;
+
+    #[test]
+    fn the_pronoun_agrees_with_the_number_of_idle_primaries() {
+        let check = NoPrimaryCheck::new(&plan("{}"));
+        let outage = |node| PrimaryOutage {
+            shard: usize::from(node),
+            since: Time::ZERO,
+            until: Time(1),
+            lasts: false,
+            idle: Some(NodeId(node)),
+        };
+        let (first, second) = (outage(0), outage(1));
+        assert_eq!(
+            check.idle_nodes(&[&first, &first]),
+            ("old".to_owned(), "it")
+        );
+        assert_eq!(check.idle_nodes(&[&first, &second]).1, "they");
     }
 }

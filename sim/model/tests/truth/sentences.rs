@@ -490,12 +490,12 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"Meanwhile {*all} also served no commands, because they considered the cluster down\.",
+        r"Meanwhile {*all} also served no commands, because (?:it|they) considered the cluster down\.",
         |c| c.idle("all"),
     ),
     (
         &[CheckId::NoPrimary],
-        r"{*all} served no commands for up to {d}, from {t} on, because they considered the cluster down\.",
+        r"{*all} served no commands for up to {d}, from {t} on, because (?:it|they) considered the cluster down\.",
         |c| c.idle("all"),
     ),
     (
