@@ -31,18 +31,17 @@ impl StuckClientCheck {
         let issued_at = Time(now.0 - took.0);
         let waited = now.since(issued_at.max(self.healed_at));
         if waited > self.within {
-            let (within, healed_at) = (self.within, self.healed_at);
             findings.affected(Cause::EndedLate, command.0);
             findings.add(Cause::EndedLate, || {
-                    let why = if issued_at < healed_at {
-format!(
-                            "It took {took}, and {waited} of that after the fault phase ended, at {healed_at}; {within} is allowed."
-                        )
-} else {
-format!("It took {took}; {within} is allowed.")
-};
-                    RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
-                });
+                let late = if issued_at < self.healed_at {
+                    let healed_at = self.healed_at;
+                    format!(", and {waited} of that after the fault phase ended, at {healed_at}")
+                } else {
+                    String::new()
+                };
+                let why = format!("It took {took}{late}; {} is allowed.", self.within);
+                RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
+            });
         }
     }
 }
