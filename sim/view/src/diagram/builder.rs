@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::columns::ColumnSubject;
 use super::summaries::DiagramEventGroups;
 use super::{ArrowOutcome, ArrowStyle, HostStatus, NoteStyle, SequenceDiagram, kinds, labels};
 use crate::focus::ClusterFocus;
@@ -65,7 +66,7 @@ pub(super) enum DiagramEntryContent {
     Arrow(UnplacedArrow),
     Note {
         at: Time,
-        host: HostRole,
+        host: ColumnSubject,
         label: String,
         detail: String,
         look: NoteStyle,
@@ -74,8 +75,8 @@ pub(super) enum DiagramEntryContent {
 
 /// An arrow whose columns are not assigned yet.
 pub(super) struct UnplacedArrow {
-    pub from: HostRole,
-    pub to: HostRole,
+    pub from: ColumnSubject,
+    pub to: ColumnSubject,
     pub sent: Time,
     /// The tie-breaker of the departure; see [`CandidateDiagramRow::order`].
     pub sent_order: u64,
@@ -226,7 +227,7 @@ impl DiagramBuilder {
                 routine: false,
                 what: DiagramEntryContent::Note {
                     at,
-                    host,
+                    host: ColumnSubject::Host(host),
                     label,
                     detail: finding.why.clone(),
                     look: NoteStyle::Finding,
@@ -281,7 +282,7 @@ impl DiagramBuilder {
     fn move_before_effects(&mut self, index: usize, node: NodeId) {
         let is_effect = |entry: &&CandidateDiagramRow| match &entry.what {
             DiagramEntryContent::Note { at, host, .. } => {
-                *at == self.run.at() && *host == HostRole::Node(node)
+                *at == self.run.at() && *host == ColumnSubject::Host(HostRole::Node(node))
             }
             DiagramEntryContent::Arrow(_) => false,
         };

@@ -2,20 +2,30 @@
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::row_folding::CondensedDiagramItem;
-use super::summaries::OTHER_NODES;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::valkey::NodeId;
 
-/// Returns the hosts that appear in `items`, from left to right. Clients stand between two nodes,
+/// The hosts that a column stands for.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum ColumnSubject {
+    Host(HostRole),
+    /// All nodes outside the focus.
+    OtherNodes,
+}
+
+/// Returns the columns that appear in `items`, from left to right. Clients stand between two nodes,
 /// so that bounces show as a zigzag, and left of three or more. Sentinels come last.
-pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedDiagramItem]) -> Vec<HostRole> {
+pub(super) fn columns(
+    builder: &DiagramBuilder,
+    items: &[CondensedDiagramItem],
+) -> Vec<ColumnSubject> {
     let names = builder.run.names();
-    let mut shown: Vec<HostRole> = Vec::new();
-    let mut show = |role: HostRole| {
-        if !shown.contains(&role) {
-            shown.push(role);
+    let mut shown: Vec<ColumnSubject> = Vec::new();
+    let mut show = |subject: ColumnSubject| {
+        if !shown.contains(&subject) {
+            shown.push(subject);
         }
     };
     for item in items {
@@ -35,29 +45,36 @@ pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedDiagramItem]) 
     let few = names.nodes() <= 2;
     let nodes: Vec<_> = every
         .filter(|node| {
-            shown.contains(&HostRole::Node(*node))
+            shown.contains(&ColumnSubject::Host(HostRole::Node(*node)))
                 || (few && wanted.is_none_or(|wanted| wanted.contains(node)))
         })
-        .map(HostRole::Node)
-        .chain(shown.contains(&OTHER_NODES).then_some(OTHER_NODES))
+        .map(|node| ColumnSubject::Host(HostRole::Node(node)))
+        .chain(
+            shown
+                .iter()
+                .copied()
+                .find(|it| *it == ColumnSubject::OtherNodes),
+        )
         .collect();
     let mut clients: Vec<ClientId> = Vec::new();
     let mut sentinels: Vec<SentinelId> = Vec::new();
-    for role in shown {
-        match role {
-            HostRole::Client(client) => clients.push(client),
-            HostRole::Sentinel(sentinel) => sentinels.push(sentinel),
-            HostRole::Node(_) | HostRole::Operator => {}
+    for subject in shown {
+        match subject {
+            ColumnSubject::Host(HostRole::Client(client)) => clients.push(client),
+            ColumnSubject::Host(HostRole::Sentinel(sentinel)) => sentinels.push(sentinel),
+            ColumnSubject::Host(HostRole::Node(_) | HostRole::Operator)
+            | ColumnSubject::OtherNodes => {}
         }
     }
     clients.sort_unstable();
     sentinels.sort_unstable();
     let clients = clients.into_iter().map(HostRole::Client);
+    let sentinels = sentinels.into_iter().map(HostRole::Sentinel);
     let before = if nodes.len() == 2 { 1 } else { 0 };
     let (left, right) = nodes.split_at(before);
     let mut columns = left.to_vec();
-    columns.extend(clients);
+    columns.extend(clients.map(ColumnSubject::Host));
     columns.extend(right);
-    columns.extend(sentinels.into_iter().map(HostRole::Sentinel));
+    columns.extend(sentinels.map(ColumnSubject::Host));
     columns
 }

@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent, UnplacedArrow};
+use super::columns::ColumnSubject;
 use super::{ArrowOutcome, ArrowStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientId, CommandOutcome};
-use rebound_sim::scenario::HostRole;
 
 /// A message that takes at least this long is shown even if it is routine, with separate rows for
 /// its departure and arrival.
@@ -34,7 +34,7 @@ pub(super) struct FoldedEntryGroup {
     pub at: Time,
     pub order: u64,
     pub until: Time,
-    pub hosts: Vec<HostRole>,
+    pub hosts: Vec<ColumnSubject>,
     pub label: String,
     pub bounces: bool,
     /// Indices of the first few entries, kept so that a fold of one can be undone.

@@ -1,9 +1,8 @@
 //! Layout of a sequence diagram's entries as rows and columns.
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
-use super::columns::columns;
+use super::columns::{ColumnSubject, columns};
 use super::row_folding::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
-use super::summaries::OTHER_NODES;
 use super::{
     Arrow, ArrowOutcome, DiagramLifeline, DiagramRow, DiagramRowContent, FoldedDiagramRows,
     HostStatus, Note, SequenceDiagram,
@@ -26,7 +25,7 @@ pub(super) fn build(
 ) -> SequenceDiagram {
     let items = condense(builder);
     let hosts = columns(builder, &items);
-    let column_of = |host: HostRole| hosts.iter().position(|h| *h == host);
+    let column_of = |host: ColumnSubject| hosts.iter().position(|h| *h == host);
     let mut arrows = Vec::new();
     let mut drafts = Vec::new();
     for item in items {
@@ -137,7 +136,7 @@ fn join(drafts: &mut Vec<UnsortedDiagramRow>) {
 
 fn folded(
     fold: FoldedEntryGroup,
-    column_of: &impl Fn(HostRole) -> Option<usize>,
+    column_of: &impl Fn(ColumnSubject) -> Option<usize>,
 ) -> UnsortedDiagramRow {
     let mut columns: Vec<_> = fold
         .hosts
@@ -159,14 +158,17 @@ fn folded(
 
 fn column(
     builder: &DiagramBuilder,
-    host: HostRole,
+    subject: ColumnSubject,
     drafts: &[UnsortedDiagramRow],
 ) -> DiagramLifeline {
-    if host == OTHER_NODES {
-        // This column stands for all omitted nodes, so it has no primary or replica band.
-        let (name, lives) = ("others".to_owned(), vec![(0, HostStatus::Client)]);
-        return DiagramLifeline { name, lives };
-    }
+    let host = match subject {
+        ColumnSubject::Host(host) => host,
+        // The nodes differ in status, so the lifeline is plain, like that of a client.
+        ColumnSubject::OtherNodes => {
+            let (name, lives) = ("others".to_owned(), vec![(0, HostStatus::Client)]);
+            return DiagramLifeline { name, lives };
+        }
+    };
     let name = match host {
         HostRole::Node(node) => builder.run.names().shortened().node(node).to_owned(),
         HostRole::Client(client) => builder.run.names().client(client),

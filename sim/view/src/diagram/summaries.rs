@@ -2,19 +2,16 @@
 
 use super::NoteStyle;
 use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent};
+use super::columns::ColumnSubject;
 use crate::focus::ClusterFocus;
 use crate::story::{EventGroupId, EventGrouper, EventGroupingDecision};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::trace::{Event, FaultKind, Record};
-use rebound_sim::valkey::NodeId;
 
 /// The most nodes with a column of their own.
 const MAX_NODE_COLUMNS: usize = 6;
-
-/// The column of all nodes outside the focus.
-pub(super) const OTHER_NODES: HostRole = HostRole::Node(NodeId(u16::MAX));
 
 /// The groups of a diagram.
 pub(super) struct DiagramEventGroups {
@@ -40,13 +37,13 @@ impl DiagramBuilder {
     }
 
     /// Returns the column in which a host is drawn.
-    pub(super) fn column_of(&self, host: HostRole) -> HostRole {
+    pub(super) fn column_of(&self, host: HostRole) -> ColumnSubject {
         let is_outside =
             |focus: &ClusterFocus| matches!(host, HostRole::Node(node) if !focus.contains(node));
         if self.focus().is_some_and(is_outside) {
-            OTHER_NODES
+            ColumnSubject::OtherNodes
         } else {
-            host
+            ColumnSubject::Host(host)
         }
     }
 
@@ -77,7 +74,7 @@ impl DiagramBuilder {
             routine: false,
             what: DiagramEntryContent::Note {
                 at,
-                host: HostRole::Operator,
+                host: ColumnSubject::Host(HostRole::Operator),
                 detail: label.clone(),
                 label,
                 look,
