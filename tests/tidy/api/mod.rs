@@ -96,11 +96,12 @@ fn breaks(
     current: &BTreeSet<String>,
     catalogues: &[&str],
 ) -> Vec<String> {
+    let current: &BTreeSet<String> = &current.iter().map(|line| anonymize(line)).collect();
     let aliases = Aliases::of(current);
     let mut breaks = Vec::new();
     let mut promised = BTreeSet::new();
     for line in released {
-        let renamed = aliases.canonicalize(line);
+        let renamed = aliases.canonicalize(&anonymize(line));
         let (subject, keyword, details) = parts(&renamed);
         let holds = match keyword {
             "is" => subject == details,
@@ -164,15 +165,40 @@ fn released_member(promised: &BTreeSet<String>, subject: &str, keyword: &str) ->
     next.is_some_and(|line| line.starts_with(&start))
 }
 
-/// Renamed types without a public path, and renamed generic parameters. Released signatures show
-/// these names, but no program can write them.
-const UNNAMEABLE: [(&str, &str); 5] = [
-    ("MOST", "MAX"),
-    ("Mark", "TimelineFindingMarker"),
-    ("MemberState", "ClusterStateReport"),
-    ("Often", "CommandOutcomeStats"),
-    ("Progress", "CommandEventKind"),
-];
+/// Numbers the generic parameters of `line`, and its types without a public path, in the order of
+/// their first appearance. No program can write these names, so renaming them breaks nothing.
+fn anonymize(line: &str) -> String {
+    let mut names: Vec<&str> = Vec::new();
+    let mut anonymous = String::new();
+    let mut rest = line;
+    while let Some(start) = rest.find(is_in_path) {
+        let (before, from_path) = rest.split_at(start);
+        let end = from_path.find(|c| !is_in_path(c));
+        let (path, after) = from_path.split_at(end.unwrap_or(from_path.len()));
+        anonymous.push_str(before);
+        // A colon after a name starts its bounds.
+        let (name, colon) = path.split_at(path.trim_end_matches(':').len());
+        // `Item = u8` names an associated type.
+        let is_unnameable = name.starts_with(char::is_uppercase)
+            && !name.contains(':')
+            && name != "Self"
+            && (names.contains(&name) || !after.starts_with(" = "));
+        if is_unnameable {
+            let known = names.iter().position(|other| *other == name);
+            let number = known.unwrap_or(names.len());
+            names.extend(known.is_none().then_some(name));
+            anonymous.push_str(&format!("${number}{colon}"));
+        } else {
+            anonymous.push_str(path);
+        }
+        rest = after;
+    }
+    anonymous + rest
+}
+
+fn is_in_path(c: char) -> bool {
+    c.is_alphanumeric() || c == '_' || c == ':'
+}
 
 /// The canonical path of each type that has several public paths.
 struct Aliases<'a>(BTreeMap<&'a str, &'a str>);
@@ -182,12 +208,12 @@ impl<'a> Aliases<'a> {
         let lines = listing.iter().map(|line| parts(line));
         let aliases = lines.filter(|(_, keyword, _)| *keyword == "is");
         let aliases = aliases.map(|(path, _, target)| (path, target));
-        Aliases(aliases.chain(UNNAMEABLE).collect())
+        Aliases(aliases.collect())
     }
 
     /// Rewrites every path in `line`, so that a type compares equal after it has moved.
     fn canonicalize(&self, line: &str) -> String {
-        let ends_path = |c: char| !(c.is_alphanumeric() || c == '_' || c == ':');
+        let ends_path = |c: char| !is_in_path(c);
         let mut renamed = String::new();
         for piece in line.split_inclusive(ends_path) {
             let prefixes = piece.match_indices(|c| c == ':' || ends_path(c));

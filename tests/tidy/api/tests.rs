@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use crate::api::rustdoc::Crates;
-use crate::api::{breaks, catalogues, listing, stable_lines};
+use crate::api::{anonymize, breaks, catalogues, listing, stable_lines};
 
 const RELEASE: &str = "
     pub mod plan {
@@ -103,6 +103,7 @@ fn compatible_changes_pass() {
     let new_types = "#[non_exhaustive] pub enum New { A { a: u8 } } pub struct Opaque(u8); pub use";
     let current = edited([
         ("run(plan:", "run(renamed:"),
+        ("impl<T> Plan<T>", "impl<Input> Plan<Input>"),
         ("pub fn run", "#[doc(hidden)] pub fn run"),
         ("Runner(u8);", "Runner { a: u8, b: u8 }"),
         ("note(&mut self);", "note(&mut self) {} fn new(&self) {}"),
@@ -137,6 +138,14 @@ fn a_catalogue_gains_no_fields_and_must_be_an_enum() {
     for (found, expected) in found.iter().zip(expected) {
         assert!(found.contains(expected), "{found}");
     }
+}
+
+#[test]
+fn only_names_that_no_program_can_write_are_numbered() {
+    assert_eq!(
+        anonymize("a::B::f fn <T, U: a::C<Item = T>>(&Self, U, Private) -> <T>::Output"),
+        "a::B::f fn <$0, $1: a::C<Item = $0>>(&Self, $1, $2) -> <$0>::Output"
+    );
 }
 
 #[test]
