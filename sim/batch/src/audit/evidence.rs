@@ -62,8 +62,8 @@ impl SeedComparison {
 
     /// Returns whether further seeds are unlikely to make the difference significant.
     fn is_futile(self, is_guarantee: bool) -> bool {
-        let patience = if is_guarantee { 6 } else { 3 };
-        self.tried >= MAX_SEEDS.min(patience * (self.agree + 1))
+        let seeds_per_hit = if is_guarantee { 6 } else { 3 };
+        self.tried >= MAX_SEEDS.min(seeds_per_hit * (self.agree + 1))
             || self.agree < Self::PENALTY * self.disagree
     }
 }
@@ -214,7 +214,8 @@ impl BuildPair {
     }
 
     /// Compares the builds on the seeds after the suspect's, until the answer is clear. Adds those
-    /// that show the symptom to `showing`.
+    /// that show the symptom to `showing`. The suspect's own seed was selected for its difference,
+    /// so counting it would bias the test.
     fn confirm(
         &self,
         other: &'static Behaviour,

@@ -182,6 +182,7 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
 
     /// Saves the checkpoint, and returns the report.
     fn finish(mut self, succeeded: bool) -> (AuditReport, Result<(), Error>) {
+        // The checkpoint is saved first, because it must not have the unfinished seeds.
         self.checkpointer.save(self.observer);
         let mut state = self.checkpointer.state.clone();
         // Without a range of seeds, the time limit is the budget.

@@ -65,8 +65,10 @@ impl AuditContext<'_> {
         let mut tally = search.tally;
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
-        let is_broken =
-            differences.any(|(way, it)| *way == AuditDirection::Worse && it.is_guarantee());
+        let is_broken = differences
+            .any(|(direction, it)| *direction == AuditDirection::Worse && it.is_guarantee());
+        // Regressions sort before improvements, and serious symptoms first, so they get the few
+        // confirmations.
         for (index, ((direction, symptom), suspect)) in search.suspects.iter().enumerate() {
             // A seed that has a difference in both directions shows only that it is noisy.
             let opposite = (direction.opposite(), symptom.clone());
@@ -112,6 +114,7 @@ impl<'a> SetupSearch<'a> {
     fn new(options: &'a AuditOptions, setup: AuditSetup, seed: u64) -> SetupSearch<'a> {
         // Many injections reach rare states, and few leave a difference easy to see.
         let budget = Draw::of(seed, "audit").between(1, FaultSearchOptions::BUDGET.into());
+        // Each seed of the audit has its own range of search seeds. The modulo prevents overflow.
         let first = seed % (u64::MAX / MAX_RUNS as u64) * MAX_RUNS as u64;
         let fuzzer = Fuzzer::new(
             &setup.plan,
@@ -143,6 +146,7 @@ impl<'a> SetupSearch<'a> {
             done += 1;
             let before = reached;
             reached = self.tally.reached_lines.intersection(&changed).count();
+            // The first run has no injections, so the lines that it reaches earn no further runs.
             if reached > before && done > 1 {
                 limit += GUIDED_RUNS;
             } else if reached == 0 && !changed.is_empty() {
@@ -163,6 +167,7 @@ impl<'a> SetupSearch<'a> {
                 self.tally.add_coverage(executed.visited.servers);
                 (executed.trial, executed.plan, Ok(executed.report))
             }
+            // A server that cannot continue is a symptom if the other build can.
             Err(Error::Input(why)) => {
                 let plan = load(&self.fuzzer.scenario(&trial), &self.setup.plan.path)?;
                 (trial, plan, Err(why))

@@ -86,6 +86,7 @@ impl AuditSetups {
     pub(super) fn digest(&self) -> String {
         let mut hasher = Xxh3Default::new();
         let plans = if self.user.is_empty() {
+            // One sample stands for the generator, whose setups depend on the release.
             hasher.update(setup::generated(0, self.release).to_string().as_bytes());
             &self.library
         } else {
@@ -108,6 +109,7 @@ impl AuditSetups {
             let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
             (plan, SetupOrigin::User, SEARCH_RUNS)
         } else if !seed.is_multiple_of(GENERATED_EVERY)
+            // The number counts the earlier seeds that took a library scenario.
             && let Some((plan, pass)) =
                 round_robin(&self.library, seed - seed / GENERATED_EVERY - 1)
         {
@@ -159,6 +161,7 @@ fn valkey_release(build: &ServerBuild) -> ValkeyRelease {
     if build.product == "valkey" {
         own
     } else {
+        // A later Redis has a higher number than Valkey releases whose features it lacks.
         own.min(FORK)
     }
 }

@@ -190,6 +190,7 @@ impl AuditTally {
             let evidence = symptom.evidence.iter();
             evidence.map(|(direction, evidence)| (*direction, key.clone(), evidence.confirmed))
         });
+        // Zero stands for any finished seed, since all of them precede the remaining ones.
         keys.map(|key| (key, 0)).collect()
     }
 }

@@ -262,6 +262,7 @@ impl RunOutcome {
             Symptom::RunError => false,
             Symptom::LostWrites => own >= 2 * other_amount + LOST_WRITES_MARGIN,
             Symptom::FailedStep => {
+                // If each build fails a step that the other completes, neither is worse.
                 failed_step(ours, theirs).is_some() && failed_step(theirs, ours).is_none()
             }
             Symptom::FullResyncs => own > other_amount,

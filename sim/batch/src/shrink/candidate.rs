@@ -43,7 +43,7 @@ impl ShrinkTrialResult {
 pub(super) struct ShrinkGoal {
     pub same: FindingSignature,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
-    /// finding without any is then rejected.
+    /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
 }
 
@@ -125,6 +125,7 @@ impl ShrinkCandidate {
         let Some(mut plan) = self.plan() else {
             return ShrinkTrialResult::rejected(WORLD_COST / 10);
         };
+        // The simulator then stops a candidate that grows too large, and reports its budget.
         plan.limits.max_events = plan.limits.max_events.min(most.events);
         let behaviour = plan.behaviour;
         // Each cluster node has a table of 16,384 slots.

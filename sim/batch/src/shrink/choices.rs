@@ -14,11 +14,11 @@ use super::edits::{ChoicesToReset, ShrinkEdit, simpler};
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn kinds(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let names = || best.choices.choices.keys();
-    let whats = by_count(names().map(|name| &name.what));
+    let kinds = by_count(names().map(|name| &name.what));
     let subjects = by_count(names().map(|name| &name.subject));
-    let whats = whats.into_iter().map(ChoicesToReset::Kind);
+    let kinds = kinds.into_iter().map(ChoicesToReset::Kind);
     let subjects = subjects.into_iter().map(ChoicesToReset::Subject);
-    whats.chain(subjects).map(ShrinkEdit::Reset).collect()
+    kinds.chain(subjects).map(ShrinkEdit::Reset).collect()
 }
 
 fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {

@@ -130,6 +130,7 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let Some((mut affected, _)) = affected_client(search) else {
         return Vec::new();
     };
+    // `groups` needs a time to offer a single command. The loop below replaces it.
     affected.issued = Some(Time::ZERO);
     let Some((mut one, commands)) = affected.groups(scenario).into_iter().next() else {
         return Vec::new();
@@ -300,6 +301,7 @@ impl ClientNamedInFinding {
             let mut then = group.clone();
             then["arrive"] = json!(issued);
             if let Some((_, kind)) = &self.command {
+                // A finding names a transaction by its `EXEC`, and a mix by its `MULTI`.
                 let kind = if kind == "exec" { "multi" } else { kind };
                 let mut one = limited(&then, 1);
                 one["workload"]["mix"] = json!({kind: 1});
@@ -327,6 +329,7 @@ impl ClientNamedInFinding {
             part: None,
             number,
         };
+        // Commands are numbered from zero, and choices from one.
         let number = self.command.as_ref().map_or(0, |(number, _)| *number + 1);
         let Some(answer) = choices.choices.get(&key(&self.name, number)) else {
             return Arc::default();

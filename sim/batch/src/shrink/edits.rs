@@ -111,6 +111,7 @@ pub(super) fn words(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
             continue;
         };
         let words: Vec<&str> = command.split_whitespace().collect();
+        // Some arguments can only go together, such as `TO host port`. The name always stays.
         for together in [3, 2, 1] {
             for first in 1..words.len().saturating_sub(together - 1) {
                 let left = [&words[..first], &words[first + together..]].concat();
@@ -316,8 +317,9 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
             .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
             .collect()
     };
-    let happens = (instants.iter()).filter(|(path, _)| member(&path[0]) != Some("phases"));
-    let first = happens.map(|(_, time)| *time).min().unwrap_or_default();
+    // The shift brings the first step or arrival close to zero. The phases move along.
+    let starts = (instants.iter()).filter(|(path, _)| member(&path[0]) != Some("phases"));
+    let first = starts.map(|(_, time)| *time).min().unwrap_or_default();
     let mut edits = by(first, &instants);
     let parts = [1_000, 100, 10].into_iter();
     edits.extend(parts.filter_map(|part| {

@@ -112,6 +112,8 @@ pub fn shrink(
     let finding = select_finding(&report, options.check)?;
     let wanted = FindingSignature::of(finding);
     let scenario = strip_scenario(case);
+    // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
+    // schedule has the faults that its seed draws.
     let seeded = case.given_choices().is_none();
     let fixed = seeded
         .then(|| coarse::fix_random_faults(&scenario, plan, case.seed))
@@ -215,6 +217,7 @@ fn strip_scenario(case: &RunSpec) -> Value {
 /// Applies all passes until none makes progress, starting from `scenarios`.
 fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), ShrinkInterruption> {
     reduce_coarsely(search, scenarios)?;
+    // `|` does not short-circuit, so every pass has its turn in each round.
     while fewer_commands(search)? | reset_choices(search)? | simplify_scenario(search)? {}
     Ok(())
 }

@@ -14,7 +14,8 @@ use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, break_if};
 
-/// The event budget for all trials: a few seconds on two cores.
+/// The event budget for all trials: a few seconds on two cores. Unlike a time limit, it stops
+/// the search at the same candidate on every machine.
 const EVENT_BUDGET: u64 = 25_000_000;
 
 /// The reason that the search ended before reaching a minimum.
@@ -106,6 +107,7 @@ impl<'o> Shrinker<'o> {
         if self.cost > EVENT_BUDGET {
             return Err(ShrinkInterruption::Early);
         }
+        // An edit that changes nothing would reproduce the finding, and count as progress.
         self.rejected.extend(self.best.key());
         let (wanted, best, rejected) = (&self.wanted, &self.best, &self.rejected);
         let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
@@ -163,9 +165,11 @@ type TriedCandidate = (ShrinkCandidate, Option<u128>, ShrinkTrialResult);
 
 impl JobResultCollector<TriedCandidate> for ShrinkTrialCollector<'_> {
     fn done(&mut self, index: usize, (candidate, key, trial): TriedCandidate) {
+        // Other threads may have run later edits. One thread would not have, so they do not count.
         if self.found.is_some() || self.ended {
             return;
         }
+        // A candidate that was rejected before is not run, and costs nothing.
         self.progress.trials += u64::from(trial.cost > 0);
         self.cost += trial.cost;
         match trial.reproduced {

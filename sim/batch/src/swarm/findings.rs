@@ -131,10 +131,10 @@ fn needs(trial: &FaultSearchTrial) -> FaultKindSet {
     (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
-/// Returns whether the trigger set `way` makes `needs` redundant. The empty set explains only
+/// Returns whether the trigger set `set` makes `needs` redundant. The empty set explains only
 /// itself: the base scenario may have a finding on rare seeds, and faults may cause it on others.
-fn explains(way: &FaultKindSet, needs: &FaultKindSet) -> bool {
-    way == needs || (!way.is_empty() && way.is_subset(needs))
+fn explains(set: &FaultKindSet, needs: &FaultKindSet) -> bool {
+    set == needs || (!set.is_empty() && set.is_subset(needs))
 }
 
 /// The findings of a search so far.
@@ -145,18 +145,18 @@ struct FindingFaultSets {
     first_seed: u64,
     runs: u64,
     /// For each trigger set, the seed of the search that found it, and its minimal trial.
-    ways: BTreeMap<FaultKindSet, (u64, FaultSearchTrial)>,
+    sets: BTreeMap<FaultKindSet, (u64, FaultSearchTrial)>,
 }
 
 impl FindingFaultSets {
     /// Returns whether no known trigger set explains `needs`.
     fn lacks(&self, needs: &FaultKindSet) -> bool {
-        !self.ways.keys().any(|way| explains(way, needs))
+        !self.sets.keys().any(|set| explains(set, needs))
     }
 
     /// Returns whether the base scenario has had the finding.
     fn has_empty_set(&self) -> bool {
-        self.ways.contains_key(&FaultKindSet::new())
+        self.sets.contains_key(&FaultKindSet::new())
     }
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
@@ -169,16 +169,18 @@ impl FindingFaultSets {
     ) -> Option<FaultSearchTrial> {
         // The base scenario may have the finding in every run, so such a finding is only sampled.
         let is_unexplained =
-            !self.has_empty_set() && self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
+            !self.has_empty_set() && self.sets.len() < FEW_SETS && self.lacks(&needs(trial));
+        // Sampling is by seed, because `runs` stands still while a round runs in parallel.
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / common) {
             return None;
         }
+        // Minimising a trial that contains a known set could just find that set again.
         let mut rest = trial.clone();
-        for way in self.ways.keys() {
-            if explains(way, &needs(&rest)) {
+        for set in self.sets.keys() {
+            if explains(set, &needs(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
                 let mut names = rest.added.iter().map(|injection| injection.feature.name());
-                let last = names.rfind(|name| way.contains(name))?;
+                let last = names.rfind(|name| set.contains(name))?;
                 rest.added
                     .retain(|injection| injection.feature.name() != last);
             }
@@ -235,6 +237,7 @@ impl FaultSearchFindings {
                 None => Some(executed.trial.clone()),
                 Some(known) => known
                     .without_known_sets(seed, &executed.trial, common)
+                    // If this seed has the finding without injections, they explain nothing.
                     .filter(|_| !(known.has_empty_set() && reproduces(&plain, &same))),
             };
             let rest = rest.filter(|rest| reproduces(rest, &same));
@@ -250,14 +253,15 @@ impl FaultSearchFindings {
             let known = self.0.entry(same).or_insert_with(|| FindingFaultSets {
                 first_seed: seed,
                 runs: 0,
-                ways: BTreeMap::new(),
+                sets: BTreeMap::new(),
             });
             known.runs += 1;
             let Some(trial) = least else { continue };
             let needs = needs(&trial);
+            // An earlier seed of the same round may have added a set that explains this one.
             if known.lacks(&needs) {
-                known.ways.retain(|way, _| !explains(&needs, way));
-                known.ways.insert(needs, (seed, trial));
+                known.sets.retain(|set, _| !explains(&needs, set));
+                known.sets.insert(needs, (seed, trial));
             }
         }
     }
@@ -271,7 +275,7 @@ impl FaultSearchFindings {
         all.sort_by_key(|(_, known)| known.first_seed);
         let finds = all.into_iter().map(|(same, known)| {
             let ways = known
-                .ways
+                .sets
                 .iter()
                 .map(|(needs, (seed, trial))| MinimalFaultSet {
                     needs: needs.iter().map(|name| (*name).to_owned()).collect(),
@@ -280,7 +284,7 @@ impl FaultSearchFindings {
                     scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
                 });
             let mut ways: Vec<MinimalFaultSet> = ways.collect();
-            ways.sort_by_key(|way| way.needs.len());
+            ways.sort_by_key(|set| set.needs.len());
             FaultSearchFinding {
                 same: same.clone(),
                 runs: known.runs,

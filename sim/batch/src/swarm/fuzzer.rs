@@ -56,8 +56,8 @@ pub(super) fn signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
 pub(crate) struct Fuzzer {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
-    guide: FaultSearchStrategy,
-    swarm: FaultInjectionGenerator,
+    strategy: FaultSearchStrategy,
+    generator: FaultInjectionGenerator,
     /// `true` on real servers. In the model, an injected pause may outlast the fault phase.
     needs_quiet_period: bool,
     /// The remaining seeds.
@@ -74,15 +74,15 @@ impl Fuzzer {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
-        guide: FaultSearchStrategy,
+        strategy: FaultSearchStrategy,
         budget: u32,
         seeds: Range<u64>,
     ) -> Fuzzer {
         Fuzzer {
             plan: Arc::clone(plan),
             behaviour,
-            guide,
-            swarm: match behaviour.binaries() {
+            strategy,
+            generator: match behaviour.binaries() {
                 Some(_) => FaultInjectionGenerator::for_real_servers(plan, budget),
                 None => FaultInjectionGenerator::new(plan, budget),
             },
@@ -113,18 +113,22 @@ impl Fuzzer {
 
     fn trial(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
-        let added = match self.guide {
-            FaultSearchStrategy::Nothing => self.swarm.blind(FaultTimingStrategy::Anywhere, draw),
-            FaultSearchStrategy::Moments => self.swarm.blind(FaultTimingStrategy::Moments, draw),
+        let added = match self.strategy {
+            FaultSearchStrategy::Nothing => {
+                self.generator.blind(FaultTimingStrategy::Anywhere, draw)
+            }
+            FaultSearchStrategy::Moments => {
+                self.generator.blind(FaultTimingStrategy::Moments, draw)
+            }
             // Without fresh plain runs, every trial would start like the first seed.
             FaultSearchStrategy::Coverage if self.corpus.is_empty() || draw.once_in(16) => {
                 Vec::new()
             }
             // Unguided runs cover the differences that abstract states ignore.
             FaultSearchStrategy::Coverage if draw.once_in(8) => {
-                self.swarm.blind(FaultTimingStrategy::Anywhere, draw)
+                self.generator.blind(FaultTimingStrategy::Anywhere, draw)
             }
-            FaultSearchStrategy::Coverage => match self.corpus.follow(&self.swarm, draw) {
+            FaultSearchStrategy::Coverage => match self.corpus.follow(&self.generator, draw) {
                 // An injection that waits for a trigger also hits under another seed.
                 Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
                 Some(trial) => return trial,
@@ -136,7 +140,7 @@ impl Fuzzer {
     }
 
     pub(crate) fn scenario(&self, trial: &FaultSearchTrial) -> Value {
-        self.swarm.scenario(&trial.added)
+        self.generator.scenario(&trial.added)
     }
 
     /// An injection that makes the scenario invalid is a bug in the generator.
@@ -147,6 +151,7 @@ impl Fuzzer {
 
     /// Wraps `sink` to watch the injected steps of `plan`, if the search needs a quiet period.
     fn watch_pauses<'p, S>(&self, plan: &'p Plan, sink: S) -> LatePauseDetector<'p, S> {
+        // Injected steps follow the scenario's own. An index past the end watches none.
         let first_step = if self.needs_quiet_period {
             self.plan.timeline.len()
         } else {

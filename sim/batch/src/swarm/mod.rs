@@ -153,6 +153,7 @@ pub fn swarm_until_failure(
         for ((seed, _), (examined, executed)) in
             round.iter().zip(std::mem::take(&mut collector.round))
         {
+            // The rest of the round is dropped, so that the end does not depend on its size.
             if !collector.is_covered(options) {
                 finds.add(*seed, examined);
                 collector.take(*seed, executed, &mut fuzzer);

@@ -43,6 +43,7 @@ type NamedScript = (&'static str, fn(&mut SetupScript<'_>));
 
 /// Returns the setup with this `number`, for servers of `release` or later.
 pub fn generated(number: u64, release: ValkeyRelease) -> Value {
+    // Each part has its own stream, so that a further draw in one leaves the others unchanged.
     let draw = |part| Draw::of(number, part);
     let topology = &mut draw("topology");
     let (kind, deployment) = match number % 3 {

@@ -118,6 +118,7 @@ impl FaultInjection {
                 ),
             };
             item["do"] = step.what.clone();
+            // A random step often cannot take effect, which must not make the run inconclusive.
             item["may_fail"] = Value::Bool(true);
             if let Some(lasts) = step.lasts {
                 // A timed fault must end before the healing phase.

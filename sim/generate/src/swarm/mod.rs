@@ -1,7 +1,8 @@
 //! Random faults and operator commands for the fault search.
 //!
-//! A run adds a few [`FaultInjection`]s, each of one [`SwarmFaultKind`]. They are aimed at a [`StableRoleInterval`] of an
-//! earlier run, or placed without feedback ([`FaultTimingStrategy`]).
+//! A run adds a few [`FaultInjection`]s, each of one [`SwarmFaultKind`]. They are aimed at a
+//! *scene* ([`StableRoleInterval`]) of an earlier run, or placed without feedback
+//! ([`FaultTimingStrategy`]).
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
@@ -69,7 +70,7 @@ impl FaultInjectionGenerator {
             StepTiming::At(at) => Some((at + item.after).nanos()),
             StepTiming::When { .. } | StepTiming::Then(_) => None,
         });
-        let mut swarm = FaultInjectionGenerator {
+        let mut generator = FaultInjectionGenerator {
             plan: Arc::clone(plan),
             written,
             steps: steps.collect(),
@@ -79,22 +80,22 @@ impl FaultInjectionGenerator {
             budget: budget as usize,
             real_servers: false,
         };
-        if !swarm.has_room_for_newcomers() {
-            swarm
+        if !generator.has_room_for_newcomers() {
+            generator
                 .features
                 .retain(|one| *one != SwarmFaultKind::Newcomers);
         }
-        swarm
+        generator
     }
 
     /// Like [`new`](Self::new), with the injections that only real servers can run.
     pub fn for_real_servers(plan: &Arc<Plan>, budget: u32) -> FaultInjectionGenerator {
-        let mut swarm = FaultInjectionGenerator::new(plan, budget);
+        let mut generator = FaultInjectionGenerator::new(plan, budget);
         let more = SwarmFaultKind::all().filter(|one| one.needs_real_servers());
-        swarm.features.extend(more);
-        swarm.features.retain(|one| one.fits(plan, true));
-        swarm.real_servers = true;
-        swarm
+        generator.features.extend(more);
+        generator.features.retain(|one| one.fits(plan, true));
+        generator.real_servers = true;
+        generator
     }
 
     /// Returns whether the scenario stays within its limits of clients, keys and memory with the

@@ -69,9 +69,9 @@ impl StableRoleInterval {
         let first = first.unwrap_or_else(|| self.any(|_| true, draw).unwrap_or(NodeId(0)));
         let linked =
             |node| self.primary_of(node) == Some(first) || self.primary_of(first) == Some(node);
-        let stranger = draw.once_in(4);
+        let ignores_links = draw.once_in(4);
         let second = (second.filter(|node| *node != first))
-            .or_else(|| self.any(|node| node != first && !stranger && linked(node), draw))
+            .or_else(|| self.any(|node| node != first && !ignores_links && linked(node), draw))
             .or_else(|| self.any(|node| node != first, draw))
             .unwrap_or(first);
         match side {

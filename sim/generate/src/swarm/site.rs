@@ -236,6 +236,7 @@ impl FaultTargetContext<'_> {
         let is_replicated = self.scene.root_primary(self.other) == Some(self.node);
         let (from, to) = match draw.between(0, 7) {
             0 if !self.plan.groups.is_empty() => ("clients", node),
+            // A single node has no counterpart.
             _ if node == other => ("all", node),
             1 => ("all", node),
             2 => ("nodes", "nodes"),
@@ -276,6 +277,7 @@ impl FaultTargetContext<'_> {
             let few = 12 * u64::from(workload.pipeline);
             group["count"] = json!(1);
             group["workload"]["commands"] = json!(workload.commands.unwrap_or(few).min(few));
+            // A Sentinel client finds its node through the Sentinels.
             if groups[index].policy.sentinel.is_none() && !draw.once_in(4) {
                 group["start"] = json!(self.name(self.node));
             }
@@ -299,6 +301,7 @@ impl FaultTargetContext<'_> {
             return self.run(new, &format!("CLUSTER FAILOVER{how}"));
         }
         let mut command = "FAILOVER".to_owned();
+        // Valkey accepts `FORCE` only with both a target and a timeout.
         if force || !draw.once_in(3) {
             command += &format!(" TO {}", self.address(new));
         }

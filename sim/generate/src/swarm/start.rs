@@ -27,18 +27,21 @@ pub(super) struct FaultStartCondition {
     pub(super) at: u64,
     /// A timeline item that waits for the trigger, and the delay after it. Unlike a fixed time, it
     /// still hits when other injections, another seed or real servers move the failover.
-    occasion: Option<(Value, u64)>,
+    trigger_item: Option<(Value, u64)>,
 }
 
 impl FaultStartCondition {
     pub(super) fn at(at: u64) -> FaultStartCondition {
-        FaultStartCondition { at, occasion: None }
+        FaultStartCondition {
+            at,
+            trigger_item: None,
+        }
     }
 
     pub(super) fn after(&self, later: u64) -> FaultStartCondition {
         FaultStartCondition {
             at: self.at + later,
-            occasion: (self.occasion.clone()).map(|(item, after)| (item, after + later)),
+            trigger_item: (self.trigger_item.clone()).map(|(item, after)| (item, after + later)),
         }
     }
 
@@ -79,7 +82,7 @@ impl FaultStartCondition {
         let after = at_once_or_soon(draw);
         FaultStartCondition {
             at: expected + after,
-            occasion: Some((item, after)),
+            trigger_item: Some((item, after)),
         }
     }
 
@@ -113,7 +116,7 @@ impl FaultStartCondition {
                 }
                 FaultStartCondition {
                     at: from + after,
-                    occasion: Some((item, after)),
+                    trigger_item: Some((item, after)),
                 }
             }
         }
@@ -122,7 +125,7 @@ impl FaultStartCondition {
     /// Returns a timeline item without its action, delayed by `later` but before `end`, and its
     /// time if that is fixed.
     pub(super) fn item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
-        let Some((item, after)) = &self.occasion else {
+        let Some((item, after)) = &self.trigger_item else {
             let at = (self.at + later).min(end - 1);
             return (json!({"at": format_duration(at)}), Some(at));
         };

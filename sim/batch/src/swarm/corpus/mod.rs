@@ -5,6 +5,8 @@
 //! tried there (Ecoffet et al., "First return, then explore", Nature 590, 2021). So a state that
 //! lasts 200 µs gets as many tries as one that lasts ten seconds, and one that needs three
 //! injections in a row has to be reached by luck only once.
+//!
+//! A *scene* is the interval in which one run stays in one abstract state.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -86,6 +88,7 @@ impl Corpus {
                 // Its later scenes would depend on injections that are not repeated.
                 Some(entry) if entry.depth == depth && depth < path.trial.added.len() => {}
                 Some(entry) => (entry.path, entry.scene, entry.depth) = (path, scene, depth),
+                // New indices were assigned in the order of the scenes, so this entry gets `index`.
                 None => self.entries.push(CorpusEntry {
                     path,
                     scene,
@@ -103,28 +106,30 @@ impl Corpus {
     /// can be injected. The remaining budget goes to other states of the same run.
     pub(super) fn follow(
         &mut self,
-        swarm: &FaultInjectionGenerator,
+        generator: &FaultInjectionGenerator,
         draw: &mut Draw,
     ) -> Option<FaultSearchTrial> {
-        let index = self.choose(swarm.budget(), draw)?;
+        let index = self.choose(generator.budget(), draw)?;
         let entry = &mut self.entries[index];
         entry.tries += 1;
         let path = Arc::clone(&entry.path);
         let scene = &path.scenes[entry.scene].1;
-        let injection = swarm.aimed(entry.next(swarm, draw)?, scene, draw);
-        let companions = swarm.companion_injections(&injection, scene, !entry.in_failover, draw);
+        let injection = generator.aimed(entry.next(generator, draw)?, scene, draw);
+        let companions =
+            generator.companion_injections(&injection, scene, !entry.in_failover, draw);
         let added = path
             .up_to(entry.scene)
             .cloned()
             .chain([injection])
             .chain(companions);
-        let mut added: Vec<FaultInjection> = added.take(swarm.budget()).collect();
-        while added.len() < swarm.budget() {
+        let mut added: Vec<FaultInjection> = added.take(generator.budget()).collect();
+        while added.len() < generator.budget() {
             let (other, scene) = self.pick_scene(&path, draw)?;
-            added.push(swarm.aimed(self.entries[*other].next(swarm, draw)?, scene, draw));
+            added.push(generator.aimed(self.entries[*other].next(generator, draw)?, scene, draw));
         }
         Some(FaultSearchTrial {
             added,
+            // Another seed would change the timing, and might not reach the state.
             seed: path.trial.seed,
             entry: Some(index),
         })
@@ -181,19 +186,20 @@ impl CorpusEntry {
         let scene = &self.path.scenes[self.scene].1;
         let is_long = scene.until.since(scene.from) >= Duration::millis(500);
         let worth = if self.in_failover || is_long { 10 } else { 1 };
+        // The weight never drops to zero, so an exhausted state can still be picked.
         worth * (1 + 1_000_000 * (1 + self.gains) / (2 + self.tries))
     }
 
     /// Picks an injection that has not been tried here.
     fn next(
         &mut self,
-        swarm: &FaultInjectionGenerator,
+        generator: &FaultInjectionGenerator,
         draw: &mut Draw,
     ) -> Option<(SwarmFaultKind, FaultTargetSelector)> {
         if self.untried.is_empty() {
             let at_both =
                 |feature: &SwarmFaultKind| FaultTargetSelector::BOTH.map(|side| (*feature, side));
-            self.untried = swarm.features().iter().flat_map(at_both).collect();
+            self.untried = generator.features().iter().flat_map(at_both).collect();
         }
         let last = self.untried.len().checked_sub(1)?;
         let drawn = draw.between(0, last as u64);

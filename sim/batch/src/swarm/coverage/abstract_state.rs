@@ -34,7 +34,7 @@ enum ReplicaElectionProgress {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct AbstractDeploymentState {
     /// Sorted, so that states which differ only by a permutation of nodes are equal.
-    parts: Vec<AbstractNodeState>,
+    nodes: Vec<AbstractNodeState>,
     in_flight: InFlightMessageKind,
     /// The latest decision of a Sentinel.
     decided: Option<SentinelEvent>,
@@ -53,9 +53,9 @@ impl AbstractDeploymentState {
             CoveragePhase::Usual
             | CoveragePhase::TooFewPrimaries
             | CoveragePhase::TooManyPrimaries => self
-                .parts
+                .nodes
                 .iter()
-                .any(|part| part.candidacy == ReplicaElectionProgress::Waits),
+                .any(|node| node.candidacy == ReplicaElectionProgress::Waits),
         }
     }
 }
@@ -69,7 +69,7 @@ const MAX_SCENES: usize = 100;
 /// The tracker of a run's abstract state.
 pub(super) struct AbstractStateTracker<'p> {
     plan: &'p Plan,
-    parts: Vec<AbstractNodeState>,
+    nodes: Vec<AbstractNodeState>,
     /// The template for the next scene.
     scene: StableRoleInterval,
     /// A bit for each Sentinel that is attempting a failover.
@@ -85,7 +85,7 @@ pub(super) struct AbstractStateTracker<'p> {
 
 impl<'p> AbstractStateTracker<'p> {
     pub(super) fn new(plan: &'p Plan) -> AbstractStateTracker<'p> {
-        let parts = plan.nodes.iter().map(|node| match node.replica_of {
+        let nodes = plan.nodes.iter().map(|node| match node.replica_of {
             None => AbstractNodeState::default(),
             Some(_) => AbstractNodeState {
                 role: Role::Replica,
@@ -95,7 +95,7 @@ impl<'p> AbstractStateTracker<'p> {
         });
         let mut servers = AbstractStateTracker {
             plan,
-            parts: parts.collect(),
+            nodes: nodes.collect(),
             scene: StableRoleInterval::opening(plan),
             trying: 0,
             decided: None,
@@ -110,13 +110,13 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     pub(super) fn role(&self, node: NodeId) -> Role {
-        self.parts[usize::from(node.0)].role
+        self.nodes[usize::from(node.0)].role
     }
 
-    /// Applies a node's trace note.
+    /// Applies a node's trace event.
     pub(super) fn node(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
         let index = usize::from(id.0);
-        let part = &mut self.parts[index];
+        let node = &mut self.nodes[index];
         let node_at = |addr| self.plan.addresses.node(addr);
         let mut trigger = None;
         match *event {
@@ -128,18 +128,18 @@ impl<'p> AbstractStateTracker<'p> {
             } => {
                 let primary = primary.and_then(node_at);
                 let former = std::mem::replace(&mut self.scene.primaries[index], primary);
-                if part.is_dead || part.role != role {
+                if node.is_dead || node.role != role {
                     (trigger, self.scene.about) = match role {
                         Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
                         Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
                     };
-                    part.has_changed ^= part.role != role;
-                    part.candidacy = ReplicaElectionProgress::None;
+                    node.has_changed ^= node.role != role;
+                    node.candidacy = ReplicaElectionProgress::None;
                 }
-                (part.is_dead, part.role, part.link) = (false, role, link);
+                (node.is_dead, node.role, node.link) = (false, role, link);
             }
             ServerEvent::Failover { state, target, .. } => {
-                part.failover = state;
+                node.failover = state;
                 let target = target.and_then(node_at).or(self.scene.primaries[index]);
                 self.scene.about = [Some(id), target];
                 trigger = Some(Trigger::FailoverState(id, state));
@@ -155,7 +155,7 @@ impl<'p> AbstractStateTracker<'p> {
             }
             ServerEvent::Cluster(
                 ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
-            ) => part.candidacy = ReplicaElectionProgress::None,
+            ) => node.candidacy = ReplicaElectionProgress::None,
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }
             | ServerEvent::Operator { .. }
@@ -170,7 +170,7 @@ impl<'p> AbstractStateTracker<'p> {
 
     fn set_candidacy(&mut self, node: NodeId, candidacy: ReplicaElectionProgress) {
         let index = usize::from(node.0);
-        self.parts[index].candidacy = candidacy;
+        self.nodes[index].candidacy = candidacy;
         self.scene.about = [self.scene.primaries[index], Some(node)];
     }
 
@@ -178,11 +178,11 @@ impl<'p> AbstractStateTracker<'p> {
     pub(super) fn fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
-                let part = &mut self.parts[usize::from(to.0)];
-                *part = AbstractNodeState {
+                let node = &mut self.nodes[usize::from(to.0)];
+                *node = AbstractNodeState {
                     is_dead: true,
-                    role: part.role,
-                    has_changed: part.has_changed,
+                    role: node.role,
+                    has_changed: node.has_changed,
                     ..AbstractNodeState::default()
                 };
             }
@@ -196,6 +196,7 @@ impl<'p> AbstractStateTracker<'p> {
             FaultKind::Healed => self.active_faults = self.active_faults.saturating_sub(1),
             FaultKind::Reset | FaultKind::Restart | FaultKind::HostUp => return,
         }
+        // During a failover, injections stay aimed at its old and new primary.
         if self.phase == CoveragePhase::Usual {
             self.scene.about = [Some(to), Some(from)];
         }
@@ -236,6 +237,7 @@ impl<'p> AbstractStateTracker<'p> {
     /// Starts a scene if the abstract state has changed. A timeline can wait for it with `trigger`.
     pub(super) fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
         self.phase = self.phase_now();
+        // A firing counts even if it starts no scene, because a later scene must skip it.
         let mut occasion = trigger.map(|trigger| self.fires(trigger, at));
         if at >= self.scene.until || self.route.len() >= MAX_SCENES {
             return;
@@ -246,10 +248,10 @@ impl<'p> AbstractStateTracker<'p> {
         {
             occasion = occasion.or(Some(last.occasion));
         }
-        let mut parts = self.parts.clone();
-        parts.sort_unstable();
+        let mut nodes = self.nodes.clone();
+        nodes.sort_unstable();
         let state = AbstractDeploymentState {
-            parts,
+            nodes,
             in_flight: self.in_flight,
             decided: self.decided,
             has_fault: self.active_faults > 0,
@@ -257,6 +259,7 @@ impl<'p> AbstractStateTracker<'p> {
         };
         match self.route.last_mut() {
             Some((same, last)) if *same == state => {
+                // A scene that was popped above had cut this one short.
                 last.until = self.scene.until;
                 return;
             }
@@ -287,17 +290,17 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     fn phase_now(&self) -> CoveragePhase {
-        let any = |is: fn(&AbstractNodeState) -> bool| self.parts.iter().any(is);
-        if any(|part| part.failover == FailoverState::InProgress) {
+        let any = |is: fn(&AbstractNodeState) -> bool| self.nodes.iter().any(is);
+        if any(|node| node.failover == FailoverState::InProgress) {
             return CoveragePhase::InProgress;
-        } else if any(|part| part.failover == FailoverState::WaitForSync) {
+        } else if any(|node| node.failover == FailoverState::WaitForSync) {
             return CoveragePhase::WaitingForSync;
         } else if self.trying != 0
-            || any(|part| part.candidacy == ReplicaElectionProgress::AsksForVotes)
+            || any(|node| node.candidacy == ReplicaElectionProgress::AsksForVotes)
         {
             return CoveragePhase::Election;
         }
-        let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);
+        let now = (self.nodes.iter()).filter(|node| !node.is_dead && node.role == Role::Primary);
         let initial_primaries = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
         match now.count().cmp(&initial_primaries.count()) {
             std::cmp::Ordering::Less => CoveragePhase::TooFewPrimaries,

@@ -77,16 +77,17 @@ impl<'p> CoverageSink<'p> {
                 // it.
                 self.visit(CoverageEventKind::Arrived(receiver, classify(message)));
                 let mut in_transit = self.in_flight.iter();
-                let is_it =
-                    |(way, what): &(_, _)| way == conn && Some(*what) == critical_class(message);
+                let is_it = |(carrier, what): &(_, _)| {
+                    carrier == conn && Some(*what) == critical_class(message)
+                };
                 if let Some(index) = in_transit.position(is_it) {
                     self.in_flight.remove(index);
                     self.changed(at, None);
                 }
             }
             TcpEvent::Closed { conn, .. } => {
-                if self.in_flight.iter().any(|(way, _)| way == conn) {
-                    self.in_flight.retain(|(way, _)| way != conn);
+                if self.in_flight.iter().any(|(carrier, _)| carrier == conn) {
+                    self.in_flight.retain(|(carrier, _)| carrier != conn);
                     self.changed(at, None);
                 }
             }
