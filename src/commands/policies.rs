@@ -105,7 +105,7 @@ impl From<PresetParameter> for PolicyParameterEntry {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let chosen: Vec<&'static ClientLibraryPreset> = match &arguments.name {
-        Some(name) => vec![named(name)?],
+        Some(name) => vec![find_preset(name)?],
         None => PRESETS.iter().collect(),
     };
     let report = ClientPolicyList {
@@ -123,7 +123,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
-fn named(name: &str) -> Result<&'static ClientLibraryPreset, Failure> {
+fn find_preset(name: &str) -> Result<&'static ClientLibraryPreset, Failure> {
     preset(name).ok_or_else(|| {
         let aliases = PRESETS.iter().flat_map(|preset| preset.aliases);
         let names = PRESETS.iter().map(|preset| preset.name);

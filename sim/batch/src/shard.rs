@@ -42,8 +42,8 @@ impl Shard {
             ));
         }
         let from = |parts: u64| {
-            let before = u128::from(count) * u128::from(parts) / u128::from(self.of);
-            whole.0.start + before as u64
+            let earlier_seeds = u128::from(count) * u128::from(parts) / u128::from(self.of);
+            whole.0.start + earlier_seeds as u64
         };
         Ok(Seeds(from(self.number - 1)..from(self.number)))
     }

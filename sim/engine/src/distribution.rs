@@ -138,9 +138,9 @@ impl Distribution {
             Distribution::Table(table) => {
                 let segment = (raw >> 56) as usize;
                 let units = if segment < SEGMENTS - 1 {
-                    between(&table.body, segment, (raw << 8) >> 32)
+                    interpolate(&table.body, segment, (raw << 8) >> 32)
                 } else {
-                    between(&table.tail, (raw >> 48) as usize & 0xff, (raw << 16) >> 32)
+                    interpolate(&table.tail, (raw >> 48) as usize & 0xff, (raw << 16) >> 32)
                 };
                 Duration(units << table.shift)
             }
@@ -155,7 +155,7 @@ impl Distribution {
 
 /// Interpolates linearly at the fraction `part` / 2³² of `segment`.
 #[inline]
-fn between(quantiles: &[u32; SEGMENTS + 1], segment: usize, part: u64) -> u64 {
+fn interpolate(quantiles: &[u32; SEGMENTS + 1], segment: usize, part: u64) -> u64 {
     let (low, high) = (quantiles[segment], quantiles[segment + 1]);
     u64::from(low) + ((u64::from(high - low) * part) >> 32)
 }

@@ -309,7 +309,7 @@ impl<E: Copy> EventQueue<E> {
 
     /// Guesses an event that is due soon. It skips some, and may return one that has already run.
     #[inline]
-    pub(crate) fn guess(&mut self) -> Option<E> {
+    pub(crate) fn guess_upcoming_event(&mut self) -> Option<E> {
         let mut cursors = self.cursors.iter_mut();
         cursors.find_map(|cursor| Self::advance(cursor, &self.entries))
     }
@@ -438,7 +438,7 @@ mod tests {
             while let Some((_, now)) = queue.pop() {
                 foreseen.extend(
                     queue
-                        .guess()
+                        .guess_upcoming_event()
                         .filter(|soon| (now + 1..now + 60).contains(soon)),
                 );
             }

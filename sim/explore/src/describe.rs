@@ -47,7 +47,9 @@ impl UntimedScenario {
                 let at = self.plan.names().host_at(start);
                 format!("{} starts at {at}", self.client(client))
             }
-            SearchStep::Deliver(place, direction) => self.delivered(wire(place), direction, now),
+            SearchStep::Deliver(place, direction) => {
+                self.describe_delivery(wire(place), direction, now)
+            }
             SearchStep::Scripted => match &self.steps[usize::from(before.steps)].1 {
                 UntimedTimelineStep::Operator(at, commands) => {
                     let kinds = commands.iter().map(|command| command.kind().name());
@@ -106,7 +108,7 @@ impl UntimedScenario {
         }
     }
 
-    fn delivered(
+    fn describe_delivery(
         &self,
         wire: &ExploredConnection,
         direction: ConnectionDirection,

@@ -87,7 +87,7 @@ impl GeneratedDeployment {
     /// Returns the scenario's fields about servers.
     pub(crate) fn fields(&self) -> Value {
         let mut fields = self.shared.clone();
-        fields["nodes"] = self.nodes.iter().map(|node| self.written(node)).collect();
+        fields["nodes"] = self.nodes.iter().map(|node| self.node_json(node)).collect();
         let primaries = self.nodes.iter().filter(|node| node.replica_of.is_none());
         if self.kind == Topology::Cluster {
             fields["cluster"] = json!({"keys_per_tag": self.keys_per_tag});
@@ -97,7 +97,7 @@ impl GeneratedDeployment {
         fields
     }
 
-    fn written(&self, node: &GeneratedNode) -> Value {
+    fn node_json(&self, node: &GeneratedNode) -> Value {
         let mut written = node.overrides.clone();
         written["name"] = json!(node.name);
         if let Some(primary) = node.replica_of {

@@ -217,9 +217,9 @@ impl Sink for ClusterFocus {
 }
 
 fn fault_targets(plan: &Plan) -> BTreeSet<NodeId> {
-    let steps = plan.timeline.iter().map(|step| &step.action);
+    let timeline_actions = plan.timeline.iter().map(|step| &step.action);
     let mut targets = BTreeSet::new();
-    for action in steps.chain(plan.faults.specs.iter().map(|spec| &spec.action)) {
+    for action in timeline_actions.chain(plan.faults.specs.iter().map(|spec| &spec.action)) {
         if let TimelineAction::Paths(paths, ..) | TimelineAction::Reset(paths) = action {
             for end in paths.ends.iter().flat_map(|(from, to)| [from, to]) {
                 if let HostSelector::Node(node) | HostSelector::BusOf(node) = end {

@@ -25,7 +25,7 @@ pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
         Err(error) => CiCase {
             status: CiCaseStatus::Broken,
             found: error.to_string(),
-            ..pending(item)
+            ..pending_case(item)
         },
     });
     ci_report.cases.extend(items);
@@ -67,7 +67,7 @@ fn case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
             behaviour: item.behaviour,
             checks: forbidden_checks(item),
         }),
-        ..pending(item)
+        ..pending_case(item)
     }
 }
 
@@ -90,7 +90,7 @@ fn forbidden_checks(item: &RegressionTask) -> Vec<CheckId> {
 }
 
 /// Returns the item's case without a result.
-fn pending(item: &RegressionTask) -> CiCase {
+fn pending_case(item: &RegressionTask) -> CiCase {
     let (subject, seeds) = match item.what {
         RegressionTaskKind::Seed(seed, _) => {
             (CiAssertionKind::Regression(seed), format!("seed {seed}"))

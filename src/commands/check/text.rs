@@ -14,7 +14,7 @@ use crate::render::text::format::check_totals;
 pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     let mut text = String::new();
     if !out.quiet() {
-        text.push_str(&skipped(out, &report.skipped));
+        text.push_str(&list_skipped_files(out, &report.skipped));
     }
     for item in &report.items {
         let (style, word) = match item.outcome {
@@ -61,7 +61,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
 }
 
 /// Lists each reason once, followed by its files.
-fn skipped(out: &Output, files: &[SkippedFile]) -> String {
+fn list_skipped_files(out: &Output, files: &[SkippedFile]) -> String {
     let mut text = String::new();
     for reason in files.iter().map(|it| &it.reason).unique() {
         let word = out.paint(Style::Warning, "skipped");

@@ -104,7 +104,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         run_servers(arguments, &forced, out)?
     } else {
         ConformResults {
-            runs: recorded::run(&arguments.recording, single(&forced)?)?,
+            runs: recorded::run(&arguments.recording, single_behaviour(&forced)?)?,
             ..ConformResults::default()
         }
     };
@@ -159,7 +159,7 @@ fn run_servers(
             )),
         }
     }
-    single(forced)?;
+    single_behaviour(forced)?;
     end_servers_on_signals(|| {
         print_message("stopped: the servers were shut down and their folders removed");
     })?;
@@ -167,7 +167,7 @@ fn run_servers(
 }
 
 /// Returns the value of `--behaviour` where only one is possible.
-fn single(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
+fn single_behaviour(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
     if forced.len() > 1 {
         return Err(Failure::usage(
             "--behaviour is given more than once: expected one for recordings and in real time",

@@ -171,7 +171,7 @@ impl LiveRandomScenarioJob<'_> {
         let mut envelope = trial.envelope();
         let mut last = attempt(&trial, 1, &mut envelope)?;
         let mut thrown_away = last.thrown_away;
-        let mut observed = differing(&last.agreement);
+        let mut observed = differing_observations(&last.agreement);
         let mut persistent = wanted.map_or_else(|| observed.clone(), |wanted| wanted & &observed);
         for n in 2..=CONFIRMATIONS {
             if persistent.is_empty() {
@@ -179,7 +179,7 @@ impl LiveRandomScenarioJob<'_> {
             }
             last = attempt(&trial, n, &mut envelope)?;
             thrown_away += last.thrown_away;
-            let differing = differing(&last.agreement);
+            let differing = differing_observations(&last.agreement);
             persistent = &persistent & &differing;
             observed.extend(differing);
         }
@@ -239,7 +239,7 @@ pub fn field(label: &str, value: &str) -> String {
 }
 
 /// Returns the names of the observations that differ.
-fn differing(agreement: &ModelAgreement) -> BTreeSet<String> {
+fn differing_observations(agreement: &ModelAgreement) -> BTreeSet<String> {
     let observations = agreement.observations.iter();
     let differing = observations.filter(|observation| observation.differs());
     differing.map(|o| o.what.clone()).collect()

@@ -59,7 +59,7 @@ pub fn run(
             Err(why) if file.named => return Err(Failure::usage(why)),
             Err(why) => {
                 series.compare(runs.last_mut());
-                runs.push(unreadable(&file.path, why));
+                runs.push(unreadable_entry(&file.path, why));
             }
         }
     }
@@ -106,7 +106,7 @@ impl ClusterRecordingGroup {
 }
 
 /// Returns the entry for a file that cannot be compared.
-fn unreadable(file: &Path, why: String) -> ConformRun {
+fn unreadable_entry(file: &Path, why: String) -> ConformRun {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let row = ComparedAspect {
         what: "the file".to_owned(),

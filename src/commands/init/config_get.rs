@@ -9,9 +9,9 @@ use super::directive::{ConfigDirective, InputLine, InputLineError, is_name, spli
 pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, InputLineError>> {
     let &(_, first) = lines.first()?;
     if strip_index(first, '#').is_some() {
-        Some(filled(lines).map(numbered_pair).collect())
+        Some(non_blank_lines(lines).map(numbered_pair).collect())
     } else if strip_index(first, ')').is_some() {
-        let items: Result<Vec<_>, _> = filled(lines).map(numbered_item).collect();
+        let items: Result<Vec<_>, _> = non_blank_lines(lines).map(numbered_item).collect();
         Some(items.and_then(|items| pairs(&items)))
     } else if first.starts_with(['{', '[']) {
         json(lines)
@@ -22,7 +22,7 @@ pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, Inp
     }
 }
 
-fn filled<'t>(lines: &[InputLine<'t>]) -> impl Iterator<Item = InputLine<'t>> {
+fn non_blank_lines<'t>(lines: &[InputLine<'t>]) -> impl Iterator<Item = InputLine<'t>> {
     lines.iter().copied().filter(|it| !it.1.trim().is_empty())
 }
 
@@ -90,7 +90,9 @@ fn raw_map(lines: &[InputLine<'_>]) -> Option<Vec<ConfigDirective>> {
         let (name, value) = text.split_once(' ').unwrap_or((text, ""));
         is_name(name).then(|| ConfigDirective::new(line, name, value))
     };
-    let directives: Vec<ConfigDirective> = filled(lines).map(directive).collect::<Option<_>>()?;
+    let directives: Vec<ConfigDirective> = non_blank_lines(lines)
+        .map(directive)
+        .collect::<Option<_>>()?;
     let is_empty = |it: &&ConfigDirective| is_known(&it.name) && it.value().is_empty();
     (directives.iter().filter(is_empty).count() >= 2).then_some(directives)
 }

@@ -54,7 +54,7 @@ pub fn timeline(
             return Ok(planned_failover(plan, primary, replica));
         }
         FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
-            return Ok(rolling(plan, upgrade_to));
+            return Ok(rolling_restart(plan, upgrade_to));
         }
         FailoverDrill::PrimaryCrash => (
             "crashes, and restarts after",
@@ -164,7 +164,7 @@ fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimel
 }
 
 /// Replaces each server like a StatefulSet: from the last replica to the first, then the primaries.
-fn rolling(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
+fn rolling_restart(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
     let mut order: Vec<&NodePlan> = plan.nodes.iter().rev().collect();
     order.sort_by_key(|node| node.replica_of.is_none());
     let (mut steps, mut ends_at) = (Vec::new(), START);

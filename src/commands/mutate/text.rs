@@ -13,7 +13,7 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
         (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
     let mut text: String = others
         .iter()
-        .map(|scenario| unexpected(out, scenario, &report.seeds))
+        .map(|scenario| describe_unmutated_failure(out, scenario, &report.seeds))
         .collect();
     match (&passing[..], report.scenarios.len()) {
         ([], _) => {}
@@ -24,7 +24,11 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
 }
 
 /// Reports a scenario that fails without any defect, which makes its mutants meaningless.
-fn unexpected(out: &Output, scenario: &ScenarioMutationResults, seeds: &str) -> String {
+fn describe_unmutated_failure(
+    out: &Output,
+    scenario: &ScenarioMutationResults,
+    seeds: &str,
+) -> String {
     let (expected, found) = (&scenario.expected, &scenario.unexpected);
     let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
     format!(
@@ -69,7 +73,7 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
         let with = scenario.with(outcome);
         with.map(|tried| tried.defect.as_str()).collect()
     };
-    text.push_str(&undetected(
+    text.push_str(&list_undetected(
         out,
         &names(MutantOutcome::Unseen),
         &names(MutantOutcome::NotReached),
@@ -83,7 +87,7 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
 }
 
 /// Lists the undetected defects, with a description of those that changed a run.
-fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
+fn list_undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     let what = |name: &&str| {
         entry(
             name,
@@ -137,7 +141,7 @@ fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &
     if !out.quiet() {
         let heading = "Detected: the number of scenarios, and the first one";
         text.push_str(&section(out, heading, &detected));
-        text.push_str(&undetected(out, &survived, &not_reached));
+        text.push_str(&list_undetected(out, &survived, &not_reached));
     }
     text + &section(out, "These scenarios detect nothing", &list(&insensitive))
 }

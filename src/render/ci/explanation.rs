@@ -142,7 +142,7 @@ impl ExplanationStepPicker<'_> {
     }
 
     /// Returns the finding as a step, since a command that is served at once has no other line.
-    fn found(&self) -> PickedExplanationStep {
+    fn finding_step(&self) -> PickedExplanationStep {
         let client = self.finding.client.as_deref();
         let origin = client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name));
         PickedExplanationStep {
@@ -170,8 +170,8 @@ impl ExplanationStepPicker<'_> {
         let origin = self.origin().map(place);
         let at_ns = self.finding.at_ns;
         let here = self.steps.partition_point(|step| step.line.at_ns <= at_ns);
-        self.steps.insert(here, self.found());
-        let left_out = cut(&mut self.steps, here + 1);
+        self.steps.insert(here, self.finding_step());
+        let left_out = omit_middle_steps(&mut self.steps, here + 1);
         FindingExplanation {
             title: title(self.finding),
             why: self.finding.why.clone(),
@@ -217,7 +217,7 @@ impl PickedExplanationStep {
 
 /// Keeps the first and last of the `before` steps up to the finding, and the first few after it.
 /// Returns the number removed from the middle.
-fn cut(steps: &mut Vec<PickedExplanationStep>, before: usize) -> usize {
+fn omit_middle_steps(steps: &mut Vec<PickedExplanationStep>, before: usize) -> usize {
     steps.truncate(before + AFTER);
     let left_out = before.saturating_sub(FIRST + LAST);
     if left_out > 0 {
@@ -338,11 +338,11 @@ mod tests {
             steps.iter().map(|step| step.line.at_ns).collect()
         };
         let mut steps: Vec<PickedExplanationStep> = (0..100).map(step).collect();
-        assert_eq!(cut(&mut steps, 50), 20);
+        assert_eq!(omit_middle_steps(&mut steps, 50), 20);
         let kept: Vec<u64> = (0..10).chain(30..60).collect();
         assert_eq!(times(&steps), kept);
         let mut steps: Vec<PickedExplanationStep> = (0..4).map(step).collect();
-        assert_eq!(cut(&mut steps, 3), 0);
+        assert_eq!(omit_middle_steps(&mut steps, 3), 0);
         assert_eq!(times(&steps), [0, 1, 2, 3]);
     }
 }

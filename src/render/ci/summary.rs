@@ -19,7 +19,7 @@ pub fn render(ci_report: &CiReport) -> String {
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
     text.push_str(&totals(ci_report));
-    text.push_str(&skipped(ci_report));
+    text.push_str(&skipped_files_table(ci_report));
     text.push('\n');
     text
 }
@@ -77,7 +77,7 @@ fn problem(case: &CiCase) -> String {
 }
 
 /// Returns a collapsed table of the skipped files and their reasons.
-fn skipped(ci_report: &CiReport) -> String {
+fn skipped_files_table(ci_report: &CiReport) -> String {
     let row = |case: &CiCase| vec![escape(&case.scenario), escape(&case.found)];
     let rows: Vec<Vec<String>> = ci_report.skipped().map(row).collect();
     if rows.is_empty() {

@@ -69,7 +69,7 @@ pub fn page(report: &CheckReport) -> String {
         matrix(report),
         filter(report),
         items(report),
-        skipped(&report.skipped),
+        skipped_files_section(&report.skipped),
     ];
     assets::page("Check", body, None)
 }
@@ -189,7 +189,7 @@ fn items(report: &CheckReport) -> Markup {
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 
-fn skipped(files: &[SkippedFile]) -> Markup {
+fn skipped_files_section(files: &[SkippedFile]) -> Markup {
     if files.is_empty() {
         return Markup::default();
     }

@@ -211,13 +211,13 @@ pub fn histogram(hops: &RedirectCounts) -> String {
     };
     let bars: String = hops.histogram[..used].iter().map(|n| bar(*n)).collect();
     let last = hops.histogram.len().saturating_sub(1);
-    let figure = |index: usize| {
+    let format_bucket = |index: usize| {
         let plus = if index == last && index > 0 { "+" } else { "" };
         format!("  {index}{plus}: {}", grouped(hops.histogram[index]))
     };
     let mut figures: Vec<String> = (0..used)
         .filter(|index| hops.histogram[*index] > 0)
-        .map(figure)
+        .map(format_bucket)
         .collect();
     // Counts that do not fit are dropped from the middle; the bars still show them.
     let whole = width::text().saturating_sub(VALUE_COLUMN);

@@ -256,7 +256,8 @@ impl<'a> Recording<'a> {
                         now
                     } else {
                         // The line was deferred, so it describes an earlier record.
-                        self.first_at(line.at_ns, after, client).unwrap_or(now)
+                        self.find_client_record(line.at_ns, after, client)
+                            .unwrap_or(now)
                     };
                     let position = position.max(after);
                     placed.push(PositionedStoryLine { position, line });
@@ -359,7 +360,7 @@ impl<'a> Recording<'a> {
 
     /// Returns the position of the first record about `client` at this instant and beyond `after`,
     /// or else of the instant's last record. `None` without a client or a record at that instant.
-    fn first_at(
+    fn find_client_record(
         &self,
         at_ns: u64,
         after: CursorPosition,

@@ -25,7 +25,11 @@ struct Segment {
 
 /// Returns the command whose wait explains the outage of `kind` at `shard`. A client that is blocked
 /// in a command of the other kind would fare no better with this one.
-fn relevant(open: &[OpenCommand], kind: ReadOrWrite, shard: NodeId) -> Option<&OpenCommand> {
+fn representative_command(
+    open: &[OpenCommand],
+    kind: ReadOrWrite,
+    shard: NodeId,
+) -> Option<&OpenCommand> {
     let own = open.iter().filter(|it| it.shard == shard);
     own.min_by_key(|it| it.kind != kind)
 }
@@ -190,7 +194,7 @@ fn segments(
                 let since = able_since;
                 let able = AbleServers { nodes, since };
                 client.rejection(&state, &able).or_else(|| {
-                    let command = relevant(open, outage.kind, shard)?;
+                    let command = representative_command(open, outage.kind, shard)?;
                     let length = wait_length(changes, command, outage.until);
                     Some(client.obstacle(&state, &able, command, length))
                 })

@@ -216,7 +216,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
     let instants = instants
         .iter()
         .flat_map(|at| after.map(|after| at.since(Time::ZERO) + after));
-    let at = |instant: Duration| {
+    let edit_at = |instant: Duration| {
         let nodes = list(scenario, "nodes").iter();
         let clients = nodes.enumerate().map(|(place, node)| {
             let mut client = one.clone();
@@ -229,7 +229,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
         run.scenario["clients"] = clients.collect();
         ShrinkEdit::Run(run)
     };
-    instants.map(at).collect()
+    instants.map(edit_at).collect()
 }
 
 /// Delays each group's arrival to just before or after a state change, the latest first.

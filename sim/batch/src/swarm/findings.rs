@@ -127,7 +127,7 @@ const FEW_SETS: usize = 12;
 
 type FaultKindSet = BTreeSet<&'static str>;
 
-fn needs(trial: &FaultSearchTrial) -> FaultKindSet {
+fn fault_kinds(trial: &FaultSearchTrial) -> FaultKindSet {
     (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
@@ -150,7 +150,7 @@ struct FindingFaultSets {
 
 impl FindingFaultSets {
     /// Returns whether no known trigger set explains `needs`.
-    fn lacks(&self, needs: &FaultKindSet) -> bool {
+    fn is_unexplained(&self, needs: &FaultKindSet) -> bool {
         !self.sets.keys().any(|set| explains(set, needs))
     }
 
@@ -168,8 +168,9 @@ impl FindingFaultSets {
         common: u64,
     ) -> Option<FaultSearchTrial> {
         // The base scenario may have the finding in every run, so such a finding is only sampled.
-        let is_unexplained =
-            !self.has_empty_set() && self.sets.len() < FEW_SETS && self.lacks(&needs(trial));
+        let is_unexplained = !self.has_empty_set()
+            && self.sets.len() < FEW_SETS
+            && self.is_unexplained(&fault_kinds(trial));
         // Sampling is by seed, because `runs` stands still while a round runs in parallel.
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / common) {
             return None;
@@ -177,7 +178,7 @@ impl FindingFaultSets {
         // Minimising a trial that contains a known set could just find that set again.
         let mut rest = trial.clone();
         for set in self.sets.keys() {
-            if explains(set, &needs(&rest)) {
+            if explains(set, &fault_kinds(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
                 let mut names = rest.added.iter().map(|injection| injection.feature.name());
                 let last = names.rfind(|name| set.contains(name))?;
@@ -257,9 +258,9 @@ impl FaultSearchFindings {
             });
             known.runs += 1;
             let Some(trial) = least else { continue };
-            let needs = needs(&trial);
+            let needs = fault_kinds(&trial);
             // An earlier seed of the same round may have added a set that explains this one.
-            if known.lacks(&needs) {
+            if known.is_unexplained(&needs) {
                 known.sets.retain(|set, _| !explains(&needs, set));
                 known.sets.insert(needs, (seed, trial));
             }
@@ -348,7 +349,7 @@ mod tests {
                 let examined = vec![(same.clone(), Some(least.clone()))];
                 findings.add(seed, FindingsWithMinimalTrial(examined));
             }
-            assert_eq!(findings.0[&same].ways.len(), 2);
+            assert_eq!(findings.0[&same].sets.len(), 2);
         }
     }
 }

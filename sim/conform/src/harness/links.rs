@@ -177,13 +177,13 @@ impl Harness {
         self.server_mut(node).deliver(Input::LinkConnected(number));
     }
 
-    fn accepted(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
+    fn find_accepted_link(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
         let is =
             |link: &HarnessServerLink| link.to == node && link.slot == slot && link.accepter_open;
         self.links.iter().position(is)
     }
 
-    fn opened(&self, node: NodeId, number: PrimaryLinkId) -> Option<usize> {
+    fn find_opened_link(&self, node: NodeId, number: PrimaryLinkId) -> Option<usize> {
         let is = |link: &HarnessServerLink| {
             link.from == node && link.number == number && link.opener_open
         };
@@ -191,7 +191,7 @@ impl Harness {
     }
 
     pub(super) fn send_from_accepter(&mut self, node: NodeId, slot: ConnSlot, message: Message) {
-        let Some(index) = self.accepted(node, slot) else {
+        let Some(index) = self.find_accepted_link(node, slot) else {
             return;
         };
         if matches!(message, Message::Reply { .. }) {
@@ -219,7 +219,7 @@ impl Harness {
             };
             self.handshake.push((node, name));
         }
-        let Some(index) = self.opened(node, number) else {
+        let Some(index) = self.find_opened_link(node, number) else {
             return;
         };
         self.record_wire(index, WireEvent::Sent(message));
@@ -228,7 +228,7 @@ impl Harness {
 
     /// Closes the accepter's end. Data that it sent earlier arrives first.
     pub(super) fn link_closed_by_accepter(&mut self, node: NodeId, slot: ConnSlot) {
-        let Some(index) = self.accepted(node, slot) else {
+        let Some(index) = self.find_accepted_link(node, slot) else {
             return;
         };
         self.links[index].accepter_open = false;
@@ -239,7 +239,7 @@ impl Harness {
     }
 
     pub(super) fn link_closed_by_opener(&mut self, node: NodeId, number: PrimaryLinkId) {
-        let Some(index) = self.opened(node, number) else {
+        let Some(index) = self.find_opened_link(node, number) else {
             return;
         };
         let link = &mut self.links[index];

@@ -87,13 +87,13 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     /// Returns the time since the scenario's start, if `at` is measured. After the load a run lasts
     /// only while commands are open, so later events would depend on that.
-    fn measured(&self, at: Time) -> Option<Duration> {
+    fn measured_time(&self, at: Time) -> Option<Duration> {
         let window = self.begins..=self.plan.limits.load_until;
         window.contains(&at).then(|| at.since(self.begins))
     }
 
     fn event(&mut self, at: Time, topic: MetricSubsystem, subject: &str, kind: &str) {
-        if let Some(at) = self.measured(at) {
+        if let Some(at) = self.measured_time(at) {
             self.metrics.of(topic, subject).event(kind, at);
         }
     }
@@ -224,7 +224,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             } if self.down.insert(node) => (None, "cluster_state becomes fail"),
             ClusterEvent::ElectionPlanned { delay, rank, .. } => {
                 let kind = format!("plans an election at rank {rank}");
-                if self.measured(at).is_some() {
+                if self.measured_time(at).is_some() {
                     let mut any = self.metrics.of(MetricSubsystem::Cluster, ANY_NODE);
                     any.first(&format!("{kind}, first delay"), delay);
                 }

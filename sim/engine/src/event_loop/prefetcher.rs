@@ -51,7 +51,7 @@ impl<E: Copy> EventCachePrefetcher<E> {
             // Stages are two events apart, which is about one memory latency.
             let lookahead = |stage| queue.lookahead(AHEAD - 1 - 2 * stage as usize);
             pass(world, lookahead, chooser);
-        } else if let Some(new) = queue.guess() {
+        } else if let Some(new) = queue.guess_upcoming_event() {
             let [second, third, fourth] = self.guessed.unwrap_or([new; 3]);
             self.guessed = Some([new, second, third]);
             let guessed = [new, second, third, fourth];

@@ -83,7 +83,7 @@ impl FaultTargetContext<'_> {
                 let target = if draw.once_in(2) {
                     "sentinel/leader".to_owned()
                 } else {
-                    self.sentinel(draw)
+                    self.random_sentinel(draw)
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
                 let action = fault_of(kind, &target, Default::default(), draw);
@@ -100,7 +100,7 @@ impl FaultTargetContext<'_> {
                 vec![InjectedAction::new(json!({"sentinel": {"failover": how}}))]
             }
             SwarmFaultKind::SentinelReset => {
-                vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])]
+                vec![commands(&self.random_sentinel(draw), &["SENTINEL RESET *"])]
             }
             SwarmFaultKind::KillAtWrite => vec![self.kill_at_write(draw)],
             SwarmFaultKind::FullDisk => {
@@ -126,7 +126,7 @@ impl FaultTargetContext<'_> {
 
     /// Returns a Sentinel half of the time, if there are any.
     fn some_sentinel(&self, draw: &mut Draw) -> Option<String> {
-        (self.plan.sentinel.is_some() && draw.once_in(2)).then(|| self.sentinel(draw))
+        (self.plan.sentinel.is_some() && draw.once_in(2)).then(|| self.random_sentinel(draw))
     }
 
     /// Slows a disk down. That widens the window in which a power loss finds unsynced changes, so
@@ -182,7 +182,7 @@ impl FaultTargetContext<'_> {
         format!("{} {}", entry.host, entry.port)
     }
 
-    fn sentinel(&self, draw: &mut Draw) -> String {
+    fn random_sentinel(&self, draw: &mut Draw) -> String {
         let count = self.plan.sentinels().count() as u64;
         format!("sentinel/{}", draw.between(0, count - 1))
     }

@@ -45,7 +45,7 @@ impl Check for EarlyUnblockCheck {
             ..
         }) = event
         {
-            self.delivered(now, (*from, *to), *sent_at, message, state, findings);
+            self.check_delivered_reply(now, (*from, *to), *sent_at, message, state, findings);
         } else if state.primaries.changed().is_some() {
             self.change(now, state.primaries.serving());
         }
@@ -73,7 +73,7 @@ impl EarlyUnblockCheck {
     }
 
     /// Reports an `-UNBLOCKED` reply that was sent while its shard had no other primary.
-    fn delivered(
+    fn check_delivered_reply(
         &mut self,
         now: Time,
         (from, to): (HostId, HostId),

@@ -76,7 +76,11 @@ impl Check for InconsistentSlotsCheck {
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
         let cluster = FinalClusterViews::new(&self.plan, views.collect());
         let found = [cluster.different_owners(), cluster.no_owner()];
-        for (cause, node, what) in found.into_iter().flatten().chain(cluster.unreported()) {
+        for (cause, node, what) in found
+            .into_iter()
+            .flatten()
+            .chain(cluster.find_omitted_slots())
+        {
             let why =
                 format!("{what} No fault, command or change of slots had occurred since {since}.");
             let found = RawFinding::of_nodes(cause, ending.at, why).about(node);
@@ -97,7 +101,7 @@ struct FinalClusterViews<'a> {
 }
 
 /// Returns the nodes under which `listing` has the slots of `range`.
-fn listed(listing: &SlotListing, range: SlotRange) -> impl Iterator<Item = NodeId> {
+fn listed_owners(listing: &SlotListing, range: SlotRange) -> impl Iterator<Item = NodeId> {
     let has = move |own: &SlotRange| (own.first..=own.last).contains(&range.first);
     listing
         .iter()
@@ -147,7 +151,10 @@ impl<'a> FinalClusterViews<'a> {
         let mut table_of = |listing: &'a SlotListing| {
             let known = distinct.iter().position(|(other, _)| *other == listing);
             known.unwrap_or_else(|| {
-                let owners = self.ranges.iter().map(|it| listed(listing, *it).next());
+                let owners = self
+                    .ranges
+                    .iter()
+                    .map(|it| listed_owners(listing, *it).next());
                 distinct.push((listing, owners.collect()));
                 distinct.len() - 1
             })
@@ -205,7 +212,7 @@ impl<'a> FinalClusterViews<'a> {
                 .filter(|(_, view)| view.known.contains(&first));
             let mut views = views.peekable();
             let is_lost = views.peek().is_some()
-                && views.all(|(_, view)| listed(&view.owners, *range).next().is_none());
+                && views.all(|(_, view)| listed_owners(&view.owners, *range).next().is_none());
             is_lost.then(|| {
                 let (range, first) = (describe(*range), self.plan.node_name(first));
                 let what =
@@ -216,12 +223,13 @@ impl<'a> FinalClusterViews<'a> {
     }
 
     /// Finds the replies that omit slots of the node's own table.
-    fn unreported(&self) -> impl Iterator<Item = SlotInconsistency> {
+    fn find_omitted_slots(&self) -> impl Iterator<Item = SlotInconsistency> {
         self.views.iter().flat_map(move |&(node, view)| {
             view.listings.iter().filter_map(move |(command, listing)| {
                 let (range, owner) = self.ranges.iter().find_map(|range| {
-                    let owner = listed(&view.owners, *range).next()?;
-                    (!listed(listing, *range).any(|node| node == owner)).then_some((*range, owner))
+                    let owner = listed_owners(&view.owners, *range).next()?;
+                    (!listed_owners(listing, *range).any(|node| node == owner))
+                        .then_some((*range, owner))
                 })?;
                 let what = format!(
                     "{} on {} does not list {} under {}, the owner in its CLUSTER NODES.",

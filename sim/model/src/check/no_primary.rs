@@ -80,7 +80,7 @@ impl Check for NoPrimaryCheck {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
                 let affected: Vec<&PrimaryOutage> =
                     idle.iter().copied().filter(is_affected).collect();
-                self.found(cause, outage, &affected, state)
+                self.shard_finding(cause, outage, &affected, state)
             });
         }
         let mut unattributed = idle.iter().copied().filter(|idle| source(idle).is_none());
@@ -136,7 +136,7 @@ impl NoPrimaryCheck {
 
     /// Builds the finding for a shard without a primary. `affected` lists the other shards that
     /// answered `CLUSTERDOWN` meanwhile.
-    fn found(
+    fn shard_finding(
         &self,
         cause: Cause,
         outage: &PrimaryOutage,

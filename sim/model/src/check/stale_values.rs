@@ -120,12 +120,12 @@ impl StaleReadDetector {
                 writes,
                 keys,
             } => {
-                self.issued(now, command, writes, keys);
+                self.on_issued(now, command, writes, keys);
                 None
             }
             HistoryEvent::Read(read) => self.read(read),
             HistoryEvent::Served { writes, .. } => {
-                self.ended(now, writes);
+                self.on_ended(now, writes);
                 None
             }
         }
@@ -139,7 +139,7 @@ impl StaleReadDetector {
         &mut self.keys[index]
     }
 
-    fn issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
+    fn on_issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
         for index in 0..writes.count {
             let key = keys.key(index);
             self.writes.push(WriteRecord {
@@ -154,7 +154,7 @@ impl StaleReadDetector {
         }
     }
 
-    fn ended(&mut self, now: Time, WriteRange { first, count }: WriteRange) {
+    fn on_ended(&mut self, now: Time, WriteRange { first, count }: WriteRange) {
         for write in first.0..first.0 + u32::from(count) {
             let Some(written) = self.writes.get_mut(write as usize) else {
                 return;

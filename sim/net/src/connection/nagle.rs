@@ -138,7 +138,7 @@ impl NagleState {
 
     /// Handles a piggybacked ACK that the receiver sends at `at` and that arrives at `back_at`.
     /// Returns whether it releases held-back segments.
-    fn answered<M>(
+    fn on_piggybacked_ack<M>(
         &mut self,
         pipe: &mut TcpHalfConnection,
         items: &mut PipeItems<M>,
@@ -198,6 +198,6 @@ impl Connection {
             timing.first_at
         };
         let delayed = &mut self.pipes[nagle.sender.sends().index()];
-        nagle.answered(delayed, items, at, arrives_at, timers)
+        nagle.on_piggybacked_ack(delayed, items, at, arrives_at, timers)
     }
 }

@@ -101,8 +101,8 @@ pub fn reword_serde_error(serde: &str) -> String {
     let text = unknown(text, "unknown field `", "field", "fields")
         .or_else(|| unknown(text, "unknown variant `", "value", "values"))
         .or_else(|| wrong_type(text))
-        .or_else(|| single(text, "missing field `", "missing field"))
-        .or_else(|| single(text, "duplicate field `", "duplicate field"))
+        .or_else(|| reword_field_error(text, "missing field `", "missing field"))
+        .or_else(|| reword_field_error(text, "duplicate field `", "duplicate field"))
         .unwrap_or_else(|| text.to_owned());
     truncate(&shorten_quotes(&escape(&text)), MAX_MESSAGE)
 }
@@ -180,7 +180,7 @@ fn wrong_type(text: &str) -> Option<String> {
 }
 
 /// Rewords ``missing field `x` ``.
-fn single(text: &str, start: &str, what: &str) -> Option<String> {
+fn reword_field_error(text: &str, start: &str, what: &str) -> Option<String> {
     let name = text.strip_prefix(start)?.strip_suffix('`')?;
     Some(format!("{what} {}", rebound_server::text::quoted(name)))
 }

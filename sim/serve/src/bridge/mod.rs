@@ -191,7 +191,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             return None;
         }
         let spec = lookup(&args, connection.server_kind);
-        let kind = spec.map_or(CommandKind::Unknown, |spec| store.kind(spec, &args));
+        let kind = spec.map_or(CommandKind::Unknown, |spec| store.request_kind(spec, &args));
         let routed = spec.filter(|_| self.config.plan.cluster.is_some());
         let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();

@@ -8,7 +8,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
         if let [b'*', rest @ ..] = pattern {
             pattern = rest;
             star = Some((rest, text));
-        } else if let Some(rest) = one(pattern, *byte) {
+        } else if let Some(rest) = match_byte(pattern, *byte) {
             (pattern, text) = (rest, after);
         } else if let Some((rest, [_, later @ ..])) = star {
             (pattern, text) = (rest, later);
@@ -21,7 +21,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
 }
 
 /// Matches one byte against the start of the pattern, and returns the rest of the pattern.
-fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+fn match_byte(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (wanted, mut class) = match pattern {
         [] => return None,
         [b'?', rest @ ..] => return Some(rest),

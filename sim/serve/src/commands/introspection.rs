@@ -18,7 +18,7 @@ fn names(call: &CommandCall) -> Vec<&'static str> {
 }
 
 /// Returns the commands named in the arguments, or all if there are none. An unknown one is `None`.
-fn asked(call: &CommandCall) -> Vec<Option<&'static str>> {
+fn requested_commands(call: &CommandCall) -> Vec<Option<&'static str>> {
     let mut known = names(call);
     if call.args.len() <= 2 {
         return known.into_iter().map(Some).collect();
@@ -36,7 +36,9 @@ pub(super) fn count(call: &mut CommandCall) -> HandlerResult {
 /// `COMMAND` and `COMMAND INFO`
 pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let described = |name: Option<_>| name.map_or(RespFrame::Null, |name| describe(call, name));
-    Ok(RespFrame::array(asked(call).into_iter().map(described)))
+    Ok(RespFrame::array(
+        requested_commands(call).into_iter().map(described),
+    ))
 }
 
 /// `addReplyCommandInfo`, with the flags that the gates use, and without categories and tips.
@@ -108,7 +110,7 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
 
 /// `COMMAND DOCS`, with the fields that `valkey-cli` needs to list and complete a command.
 pub(super) fn docs(call: &mut CommandCall) -> HandlerResult {
-    let documented = asked(call).into_iter().flatten().map(|name| {
+    let documented = requested_commands(call).into_iter().flatten().map(|name| {
         let summary = RespFrame::text(format!("See https://valkey.io/commands/{name}"));
         let fields = vec![("summary", summary), ("group", RespFrame::text("generic"))];
         (name, RespFrame::Map(fields))

@@ -55,7 +55,7 @@ impl ListEnd {
 
 /// Converts an inclusive range of indexes to positions in the list. Negative indexes count from the
 /// end.
-fn places(list: &List, from: i64, to: i64) -> Range<i64> {
+fn position_range(list: &List, from: i64, to: i64) -> Range<i64> {
     let (first, length) = (
         list.first().map_or(0, |(place, _)| *place),
         list.size() as i64,
@@ -181,7 +181,7 @@ pub(super) fn llen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 fn section(call: &CommandCall, node: &mut Node) -> Result<(List, Range<i64>), CommandError> {
     let (from, to) = (integer(&call.args[2])?, integer(&call.args[3])?);
     let list = call.list(node, &call.args[1])?;
-    let places = places(&list, from, to);
+    let places = position_range(&list, from, to);
     Ok((list, places))
 }
 
@@ -194,7 +194,7 @@ pub(super) fn lrange(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 pub(super) fn ltrim(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (mut list, kept) = section(call, node)?;
-    let all = places(&list, 0, -1);
+    let all = position_range(&list, 0, -1);
     for place in (all.start..kept.start).chain(kept.end..all.end) {
         list.remove_mut(&place);
     }
@@ -208,6 +208,6 @@ pub(super) fn lindex(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         return Ok(RespFrame::Null);
     }
     let index = integer(&call.args[2])?;
-    let place = places(&list, index, index).next();
+    let place = position_range(&list, index, index).next();
     Ok(place.and_then(|place| list.get(&place)).cloned().into())
 }

@@ -41,7 +41,7 @@ impl ProtocolAndSubscriptions {
 }
 
 /// Returns the patterns or the channels, depending on the command's name.
-fn subscribed<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Arg> {
+fn subscription_set<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Arg> {
     if call.args[0].keyword().starts_with('p') {
         &mut call.client.mode.patterns
     } else {
@@ -61,7 +61,7 @@ fn confirmation(call: &CommandCall, name: Option<Arg>) -> RespFrame {
 /// `SUBSCRIBE` and `PSUBSCRIBE`
 pub(super) fn subscribe(call: &mut CommandCall) -> HandlerResult {
     let confirmations = call.args[1..].iter().map(|name| {
-        subscribed(call).insert_mut(name.clone());
+        subscription_set(call).insert_mut(name.clone());
         confirmation(call, Some(name.clone()))
     });
     Ok(RespFrame::Several(confirmations.collect()))
@@ -77,14 +77,14 @@ pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
         )));
     }
     let names: Vec<Arg> = match &call.args[1..] {
-        [] => subscribed(call).iter().cloned().collect(),
+        [] => subscription_set(call).iter().cloned().collect(),
         names => names.to_vec(),
     };
     if names.is_empty() {
         return Ok(confirmation(call, None));
     }
     let confirmations = names.into_iter().map(|name| {
-        subscribed(call).remove_mut(&name);
+        subscription_set(call).remove_mut(&name);
         confirmation(call, Some(name))
     });
     Ok(RespFrame::Several(confirmations.collect()))

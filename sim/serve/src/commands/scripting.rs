@@ -12,7 +12,7 @@ use crate::resp::{Arg, RespFrame};
 impl KeyspaceForRealClients {
     /// Returns the kind that the gates use for a request. A script's shebang line may declare flags
     /// (`evalGetCommandFlags`).
-    pub(crate) fn kind(&self, spec: &CommandTableEntry, args: &[Arg]) -> CommandKind {
+    pub(crate) fn request_kind(&self, spec: &CommandTableEntry, args: &[Arg]) -> CommandKind {
         let (CommandKind::Eval, Some(script)) = (spec.kind, args.get(1)) else {
             return spec.kind;
         };
@@ -35,7 +35,7 @@ fn process(node: &Node) -> (NodeId, u32) {
     (node.connection().0, node.replication().run_id)
 }
 
-fn cached(call: &CommandCall, node: &Node, sha: &Arg) -> Option<Arg> {
+fn cached_script(call: &CommandCall, node: &Node, sha: &Arg) -> Option<Arg> {
     let (source, processes) = call.store.scripts.get(&sha.keyword())?;
     processes.contains(&process(node)).then(|| source.clone())
 }
@@ -67,7 +67,7 @@ pub(super) fn load(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let there = |sha| RespFrame::number(cached(call, node, sha).is_some());
+    let there = |sha| RespFrame::number(cached_script(call, node, sha).is_some());
     Ok(RespFrame::array(call.args[2..].iter().map(there)))
 }
 
@@ -91,7 +91,7 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     };
     let (name, base) = (call.args[0].keyword(), call.server.behaviour.base);
     let source = if name.contains("sha") {
-        cached(call, node, &call.args[1]).ok_or_else(|| {
+        cached_script(call, node, &call.args[1]).ok_or_else(|| {
             let advice = if base < BaseVersion::V8_0_0Rc1 {
                 " Please use EVAL."
             } else {

@@ -112,12 +112,12 @@ impl RealClientRecording {
             digest: self.digest.clone(),
             steps: Vec::new(),
         });
-        let end = text.split_off(text.len() - "]}".len());
+        let closing_brackets = text.split_off(text.len() - "]}".len());
         for (place, step) in self.steps.iter().enumerate() {
             text += if place == 0 { "\n" } else { ",\n" };
             text += &json(step);
         }
-        text + "\n" + &end + "\n"
+        text + "\n" + &closing_brackets + "\n"
     }
 }
 

@@ -369,10 +369,10 @@ impl DiagramBuilder {
             let ChangedHost::Node(node) = *changed else {
                 continue;
             };
-            let now = status_of(self.run.node(node));
-            if std::mem::replace(&mut self.statuses[usize::from(node.0)], now) != now {
+            let status = status_of(self.run.node(node));
+            if std::mem::replace(&mut self.statuses[usize::from(node.0)], status) != status {
                 self.status_changes
-                    .push((node, (self.run.at(), self.order), now));
+                    .push((node, (self.run.at(), self.order), status));
             }
         }
     }

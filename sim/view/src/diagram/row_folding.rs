@@ -114,7 +114,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
     for index in indices {
         folder.take(index);
     }
-    folder.done()
+    folder.finish()
 }
 
 /// Returns the commands that have a note, or a message that was slow or never arrived.
@@ -267,7 +267,7 @@ impl DiagramCondenser<'_> {
         }
     }
 
-    fn done(self) -> Vec<CondensedDiagramItem> {
+    fn finish(self) -> Vec<CondensedDiagramItem> {
         let mut done = Vec::new();
         for item in self.items {
             match item {

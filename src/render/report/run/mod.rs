@@ -40,7 +40,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         html::heading(&title, &verdict),
         summary::answer(run),
         with_details(&|it| html::caveats(&it.warnings)),
-        with_details(&about),
+        with_details(&scenario_section),
         summary::outages(run),
         baseline::section(since),
         summary::section(run),
@@ -79,7 +79,7 @@ fn summarized_nodes(details: &RunPageDetails) -> Markup {
 }
 
 /// Renders the scenario's description and source.
-fn about(details: &RunPageDetails) -> Markup {
+fn scenario_section(details: &RunPageDetails) -> Markup {
     let description =
         (details.description.as_ref()).map(|it| markup!("<p class=\"about\">{}</p>\n", it));
     let source = details.source.as_ref().map(|source| {

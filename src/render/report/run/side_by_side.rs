@@ -6,7 +6,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
 use super::capture::{RunPageData, capture_with_focus, story, verified};
-use super::{about, facts, summary, timeline, timeline_fragment};
+use super::{facts, scenario_section, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
 use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -65,7 +65,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
             &title,
             &markup!("The same scenario and seed under each behaviour."),
         ),
-        details().next().map(about).unwrap_or_default(),
+        details().next().map(scenario_section).unwrap_or_default(),
         markup!("<div class=\"runs\">\n{}</div>\n", sections),
         divergences(runs),
         timeline::section(runs[0].details.as_ref().map(|details| &details.timeline)),

@@ -152,13 +152,13 @@ pub fn worst(report: &SweepReport) -> Markup {
         }
         section.push(table.render());
     }
-    section.push(lowest("flagged", &report.flagged_seeds));
-    section.push(lowest("inconclusive", &report.inconclusive_seeds));
+    section.push(seed_list("flagged", &report.flagged_seeds));
+    section.push(seed_list("inconclusive", &report.inconclusive_seeds));
     section.push(markup!("</section>\n"));
     section
 }
 
-fn lowest(what: &str, seeds: &TruncatedSeedList) -> Markup {
+fn seed_list(what: &str, seeds: &TruncatedSeedList) -> Markup {
     if seeds.count == 0 {
         return markup!("<p>No run was {}.</p>\n", what);
     }

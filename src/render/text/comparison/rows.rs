@@ -255,13 +255,13 @@ pub fn difference(metric: Metric, MeanDifference { mean, low, high }: MeanDiffer
 /// Formats a mean with three significant digits.
 pub fn mean(unit: MetricUnit, mean: f64) -> String {
     match unit {
-        MetricUnit::Runs | MetricUnit::Count => significant(mean),
+        MetricUnit::Runs | MetricUnit::Count => format_rounded(mean),
         MetricUnit::Nanos => short_span(mean.round() as u64),
     }
 }
 
 /// Formats a value with two decimals below 10, one below 100, and none above.
-fn significant(value: f64) -> String {
+fn format_rounded(value: f64) -> String {
     if value >= 100.0 || value == 0.0 {
         grouped(value.round() as u64)
     } else if value >= 10.0 {
@@ -293,7 +293,7 @@ mod tests {
             (12.34, "12.3"),
             (1234.5, "1,235"),
         ] {
-            assert_eq!(significant(number), text);
+            assert_eq!(format_rounded(number), text);
         }
     }
 

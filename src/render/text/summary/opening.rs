@@ -71,7 +71,7 @@ impl SummaryOpening {
                 "{} of {} {} incomplete: the shortest {}",
                 grouped(incomplete),
                 count(runs, "run"),
-                were(incomplete),
+                was_or_were(incomplete),
                 describe_stop(stop)
             ));
         }
@@ -96,7 +96,7 @@ impl SummaryOpening {
                 "{} of {} {} flagged ({}). Over all runs: {}",
                 grouped(flagged),
                 count(runs, "run"),
-                were(flagged),
+                was_or_were(flagged),
                 share(flagged, runs),
                 totals.impact()
             ),
@@ -113,7 +113,7 @@ impl SummaryOpening {
     }
 }
 
-fn were(count: u64) -> &'static str {
+fn was_or_were(count: u64) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
 
@@ -165,7 +165,10 @@ fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
     }
     if !cut_off.is_empty() {
         let (some, all) = (cut_off.len() as u64, count(steps.len() as u64, "step"));
-        paragraphs.push(format!("{some} of {all} {} not reached.", were(some)));
+        paragraphs.push(format!(
+            "{some} of {all} {} not reached.",
+            was_or_were(some)
+        ));
     }
     paragraphs
 }
@@ -220,13 +223,13 @@ impl ClientImpactMetrics<'_> {
             (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
         };
         let passive = |number: u64, noun: &str, rest: &str| {
-            counted(number, noun, &format!("{} {rest}", were(number)))
+            counted(number, noun, &format!("{} {rest}", was_or_were(number)))
         };
         let failed = format!("failed ({})", counts(self.figures.errors));
         let sentences = [
             passive(writes.lost, "acknowledged write", "lost"),
             passive(writes.duplicated, "write", "executed twice"),
-            self.bounced(),
+            self.describe_bounces(),
             counted(commands.failed, "command", &failed),
             counted(commands.unfinished, "command", "never finished").filter(|_| self.is_complete),
             counted(
@@ -258,7 +261,7 @@ impl ClientImpactMetrics<'_> {
         sentences.join(" ")
     }
 
-    fn bounced(&self) -> Option<String> {
+    fn describe_bounces(&self) -> Option<String> {
         let ClientCounts { flagged, total } = *self.figures.clients;
         if flagged == 0 {
             return None;
@@ -277,7 +280,7 @@ impl ClientImpactMetrics<'_> {
             "{} of {} {} bounced{place} (up to {} for one command).",
             grouped(flagged),
             count(total, "client"),
-            were(flagged),
+            was_or_were(flagged),
             count(self.figures.hops.max_chain, "redirect")
         ))
     }

@@ -260,7 +260,7 @@ impl ScenarioChangeSearch {
     }
 
     /// Scores a trial on the seeds that it ran, by the metrics that `counts` accepts.
-    fn gain(
+    fn score_trial(
         &self,
         trial: &SuggestionTrial,
         counts: impl Fn(Metric) -> bool,
@@ -276,10 +276,10 @@ impl ScenarioChangeSearch {
 
     /// Returns at most `room` trials that promise a gain, the best first, and discards the others.
     fn select(&mut self, mut trials: Vec<SuggestionTrial>, room: usize) -> Vec<SuggestionTrial> {
-        trials.sort_by_cached_key(|trial| Reverse(self.gain(trial, |_| true)));
+        trials.sort_by_cached_key(|trial| Reverse(self.score_trial(trial, |_| true)));
         let mut finalists = Vec::new();
         for trial in trials {
-            if !is_improvement(self.gain(&trial, |_| true).0) {
+            if !is_improvement(self.score_trial(&trial, |_| true).0) {
                 self.discard(&trial.candidate.label, "no gain in screening");
             } else if finalists.len() == room {
                 self.discard(&trial.candidate.label, "a smaller gain in screening");
@@ -299,7 +299,7 @@ impl ScenarioChangeSearch {
     ) -> RankedSuggestion {
         let own = tally(&trial.variant, &trial.runs);
         let (scenario, mut summary) = own.report(Some(baseline), trials);
-        let (reductions, gain) = self.gain(trial, |metric| {
+        let (reductions, gain) = self.score_trial(trial, |metric| {
             matches!(
                 summary.effect(metric),
                 Some(VariantMetricVerdict::Lower | VariantMetricVerdict::Higher)

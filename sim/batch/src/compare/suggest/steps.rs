@@ -158,7 +158,11 @@ impl TimelineJson<'_> {
     /// A step with a fixed time keeps it, since later steps rely on it, and the actions run
     /// earlier. Otherwise the first action takes the step's trigger, and the rest follow in
     /// sequence.
-    fn precede(&self, index: usize, actions: Vec<ActionInsertedBeforeStep>) -> TimelineStepEdit {
+    fn insert_before_step(
+        &self,
+        index: usize,
+        actions: Vec<ActionInsertedBeforeStep>,
+    ) -> TimelineStepEdit {
         let original = &self.steps[index];
         let mut steps = Vec::new();
         if let Some(at) = fixed_time(original) {
@@ -230,7 +234,7 @@ impl TimelineJson<'_> {
         let failovers = self.unpaused_failovers();
         CandidateChange::of_steps(
             "pause writes first",
-            failovers.map(|(index, primary)| self.precede(index, vec![pause(primary)])),
+            failovers.map(|(index, primary)| self.insert_before_step(index, vec![pause(primary)])),
             &format!("Run {PAUSE} on the primary just before the failover."),
             PAUSE_COST,
         )
@@ -247,7 +251,7 @@ impl TimelineJson<'_> {
         let failovers = self.unpaused_failovers();
         let edits =
             (failovers.filter(|(_, primary)| !is_stopped(primary))).map(|(index, primary)| {
-                let mut edit = self.precede(index, vec![pause(primary)]);
+                let mut edit = self.insert_before_step(index, vec![pause(primary)]);
                 let kill = command(primary, DISCONNECT);
                 edit.steps.push(match fixed_time(&self.steps[index]) {
                     Some(at) => json!({"at": (at + REDISCOVERY).to_string(), "do": kill}),
@@ -314,7 +318,7 @@ impl TimelineJson<'_> {
 
     /// Inserts the result of `actions`, which receives a primary and one of its replicas, before
     /// each step that stops a primary.
-    fn before_stops(
+    fn insert_before_stops(
         &self,
         (label, description, cost): (&str, &str, &str),
         actions: impl Fn(&str, &str) -> Vec<ActionInsertedBeforeStep>,
@@ -323,7 +327,7 @@ impl TimelineJson<'_> {
         let stops = self.primary_stops().into_iter();
         let edits = stops.filter_map(|(index, primary)| {
             let replica = self.replica_of(primary).filter(|_| is_monitored(primary))?;
-            Some(self.precede(index, actions(self.plan.node_name(primary), replica)))
+            Some(self.insert_before_step(index, actions(self.plan.node_name(primary), replica)))
         });
         CandidateChange::of_steps(label, edits, description, cost)
     }
@@ -332,7 +336,7 @@ impl TimelineJson<'_> {
         let description = "Run CLUSTER FAILOVER on a replica, and stop its primary only after that \
                            has become a replica.";
         let text = ("fail over before stopping", description, HAND_OVER_COST);
-        self.before_stops(text, |primary, replica| {
+        self.insert_before_stops(text, |primary, replica| {
             let failover = command(replica, "CLUSTER FAILOVER");
             vec![ActionInsertedBeforeStep::new(failover, PROMOTION).until_demoted(primary)]
         })
@@ -342,7 +346,7 @@ impl TimelineJson<'_> {
         let description = "Run FAILOVER and then CONFIG REWRITE on the primary before stopping it.";
         let cost = "Clients must be able to find the new primary.";
         let text = ("fail over before stopping", description, cost);
-        self.before_stops(text, |primary, _| {
+        self.insert_before_stops(text, |primary, _| {
             let failover = command(primary, "FAILOVER TIMEOUT 5000");
             vec![
                 ActionInsertedBeforeStep::new(failover, PROMOTION),
@@ -357,7 +361,7 @@ impl TimelineJson<'_> {
         let failover = |text: &str, duration| {
             ActionInsertedBeforeStep::new(command("sentinel/0", text), duration)
         };
-        let coordinated = self.before_stops(
+        let coordinated = self.insert_before_stops(
             (
                 "coordinated failover first",
                 "Run SENTINEL FAILOVER with COORDINATED before stopping the primary.",
@@ -365,7 +369,7 @@ impl TimelineJson<'_> {
             ),
             |_, _| vec![failover(&format!("{classic} COORDINATED"), PROMOTION)],
         );
-        let paused = self.before_stops(
+        let paused = self.insert_before_stops(
             (
                 "pause, fail over, then stop",
                 &format!(
@@ -376,7 +380,7 @@ impl TimelineJson<'_> {
             ),
             |primary, _| vec![pause(primary), failover(&classic, PROMOTION)],
         );
-        let unpaused = self.before_stops(
+        let unpaused = self.insert_before_stops(
             (
                 "fail over before stopping",
                 "Run SENTINEL FAILOVER, and stop the old primary only after it has become a replica.",

@@ -102,7 +102,7 @@ impl<'a> VariantTally<'a> {
                 high,
                 against_first,
                 effect: against_first
-                    .map(|it| effect(&before[index], &differences[index], it, tests(metric))),
+                    .map(|it| judge_effect(&before[index], &differences[index], it, tests(metric))),
             };
             (metric.name().to_owned(), figure)
         };
@@ -125,7 +125,7 @@ fn divisor_of_level(metric: Metric, paired: &[MeanDifference]) -> usize {
 
 /// Judges the `differences` from the baseline's values `before`, given their `interval` and the
 /// number of `tests` in the comparison.
-fn effect(
+fn judge_effect(
     before: &[i64],
     differences: &[i64],
     interval: MeanDifference,
@@ -166,7 +166,7 @@ mod tests {
         ] {
             let before = vec![100; differences.len()];
             let interval = intervals(std::slice::from_ref(&differences))[0];
-            let found = effect(&before, &differences, interval, 4);
+            let found = judge_effect(&before, &differences, interval, 4);
             assert_eq!(found, expected, "{differences:?}");
         }
     }

@@ -276,14 +276,14 @@ impl RecordedSentinelScenario {
                 return Ok(());
             }
             // The scenario parser rejects any command that the model does not support.
-            _ => self.renamed(&words).join(" "),
+            _ => self.with_node_names(&words).join(" "),
         };
         self.add_step(at, json!({"command": {"node": name, "run": [run]}}));
         Ok(())
     }
 
     /// Replaces the addresses in a command's words by node names.
-    fn renamed(&self, words: &[&str]) -> Vec<String> {
+    fn with_node_names(&self, words: &[&str]) -> Vec<String> {
         let mut renamed: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         for (index, word) in words.iter().enumerate().skip(1) {
             let port = word.parse().ok();

@@ -43,7 +43,8 @@ pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 
     let mut high = 0;
     while high < differ {
         // Add the assignments whose largest difference is exactly `high`.
-        less += sample.between(high - differ, high) - sample.between(high - differ, high - step);
+        less += sample.probability_between(high - differ, high)
+            - sample.probability_between(high - differ, high - step);
         high += step;
     }
     (1.0 - less).clamp(0.0, 1.0)
@@ -89,7 +90,7 @@ struct PooledSample {
 impl PooledSample {
     /// Returns the probability that the difference of the distribution functions, multiplied by
     /// both sizes, always stays above `low` and at most `high`.
-    fn between(&self, low: i64, high: i64) -> f64 {
+    fn probability_between(&self, low: i64, high: i64) -> f64 {
         let (k, n) = (self.real, self.model);
         // Indexed by the number of values assigned to the real sample so far.
         let mut probabilities = vec![0.0; k as usize + 1];

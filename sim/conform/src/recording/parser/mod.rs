@@ -91,7 +91,7 @@ pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
     lines.extend(sentinels_from_meta(first));
     while let Some((index, text)) = numbered.next() {
         let mut line = parse_line(index, text).map_err(|error| match numbered.peek() {
-            None if is_truncated(text) => truncated(latest, "in the middle of a line"),
+            None if is_truncated(text) => truncation_error(latest, "in the middle of a line"),
             None | Some(_) => error,
         })?;
         rebase_times(origin, &mut line);
@@ -102,7 +102,7 @@ pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
         lines.push(line);
     }
     if !lines.iter().any(is_end) {
-        return Err(truncated(latest, "without an \"end\" line"));
+        return Err(truncation_error(latest, "without an \"end\" line"));
     }
     // The sort is stable, so simultaneous lines keep their order in the file.
     lines[1..].sort_by(|a, b| a.t.total_cmp(&b.t));
@@ -132,7 +132,7 @@ fn is_end(line: &RecordingFileLine) -> bool {
     matches!(line.event, RecordedEvent::End { .. })
 }
 
-fn truncated(latest: f64, how: &str) -> RecordingError {
+fn truncation_error(latest: f64, how: &str) -> RecordingError {
     RecordingError::whole(
         format!("that the recording ends after t={latest} {how}"),
         "an \"end\" line: is the file truncated?",

@@ -116,7 +116,7 @@ fn minimize(history: &[single::Operation]) -> Vec<usize> {
         is_linearizable(&some) == Ok(false)
     };
     type OperationGrouping = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
-    let groups: [OperationGrouping; 3] = [values, reads, removals];
+    let groups: [OperationGrouping; 3] = [values, group_each_read, removals];
     for group in groups {
         let mut units = group(history, &kept);
         let mut size = units.len();
@@ -163,7 +163,7 @@ fn values(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
 }
 
 /// Makes each read a group.
-fn reads(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
+fn group_each_read(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let read = |index: &&usize| matches!(history[**index].action, single::Action::Read(_));
     indices
         .iter()

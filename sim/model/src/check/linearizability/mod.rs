@@ -85,10 +85,14 @@ impl LinearizabilityCheck {
                 let (at, command) = (all[last].returned, origin(last).command);
                 RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
-            Err(SearchLimitReached::TooManyOpen(open)) => undecided(key, end, findings, || {
-                format!("{open} operations on it were open at once, and the limit is {MAX_OPEN}")
-            }),
-            Err(SearchLimitReached::TooLong(open)) => undecided(key, end, findings, || {
+            Err(SearchLimitReached::TooManyOpen(open)) => {
+                report_undecided(key, end, findings, || {
+                    format!(
+                        "{open} operations on it were open at once, and the limit is {MAX_OPEN}"
+                    )
+                })
+            }
+            Err(SearchLimitReached::TooLong(open)) => report_undecided(key, end, findings, || {
                 format!(
                     "{MAX_STEPS} steps were not enough to place one operation on it, with {open} \
                      open at once"
@@ -99,7 +103,7 @@ impl LinearizabilityCheck {
 }
 
 /// Reports that a key could not be checked. The run is then inconclusive, unless it has a finding.
-fn undecided(key: &str, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
+fn report_undecided(key: &str, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
     findings.add(Cause::Undecided, || {
         let why = format!("linearizability is not decided for key {key}: {}.", why());
         RawFinding::of_nodes(Cause::Undecided, at, why)

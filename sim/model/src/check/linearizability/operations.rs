@@ -58,16 +58,16 @@ impl CheckedOperations {
                 command,
                 writes,
                 keys,
-            }) => self.issued(now, command, writes, keys),
+            }) => self.on_issued(now, command, writes, keys),
             Some(HistoryEvent::Read(read)) => self.read(now, read),
             Some(HistoryEvent::Served { writes, from, saw }) => {
-                self.acknowledged(now, writes, from, saw)
+                self.on_acknowledged(now, writes, from, saw)
             }
             None => {}
         }
     }
 
-    fn issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
+    fn on_issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
         for position in 0..writes.count {
             let write = WriteId(writes.first.0 + u32::from(position));
             let key = keys.key(position);
@@ -89,7 +89,7 @@ impl CheckedOperations {
         }
     }
 
-    fn acknowledged(&mut self, now: Time, writes: WriteRange, from: Addr, saw: ReadResult) {
+    fn on_acknowledged(&mut self, now: Time, writes: WriteRange, from: Addr, saw: ReadResult) {
         for write in writes.first.0..writes.first.0.saturating_add(u32::from(writes.count)) {
             let Some(Some(position)) = self.writes.get(write as usize) else {
                 continue;

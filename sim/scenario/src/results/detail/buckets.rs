@@ -76,8 +76,8 @@ impl LogScaleHistogram {
     pub fn report(&self) -> Vec<HistogramBucket> {
         let used = self.counts.iter().enumerate().filter(|(_, n)| **n > 0);
         used.map(|(index, count)| HistogramBucket {
-            from: lowest(index),
-            to: lowest(index + 1),
+            from: lower_bound(index),
+            to: lower_bound(index + 1),
             count: *count,
         })
         .collect()
@@ -95,7 +95,7 @@ fn bucket_of(value: u64) -> usize {
 }
 
 /// Returns the lower bound of a bucket.
-fn lowest(index: usize) -> u64 {
+fn lower_bound(index: usize) -> u64 {
     match index {
         0 | 1 => index as u64,
         MAX.. => u64::MAX,
@@ -113,10 +113,10 @@ mod tests {
         for value in spots.chain([u64::MAX - 1]) {
             let index = bucket_of(value);
             assert!(index < MAX, "{value}");
-            assert!(lowest(index) <= value, "{value}");
-            assert!(value < lowest(index + 1), "{value}");
+            assert!(lower_bound(index) <= value, "{value}");
+            assert!(value < lower_bound(index + 1), "{value}");
         }
-        assert!((0..MAX).all(|index| lowest(index) < lowest(index + 1)));
+        assert!((0..MAX).all(|index| lower_bound(index) < lower_bound(index + 1)));
     }
 
     #[test]

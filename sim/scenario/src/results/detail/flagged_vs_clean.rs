@@ -80,8 +80,8 @@ impl MetricHistogramsByVerdict {
                 figure: figure.clone(),
                 flagged_p50: flagged.median()?,
                 clean_p50: clean.median()?,
-                more: flagged.above(clean),
-                less: clean.above(flagged),
+                more: flagged.count_pairs_above(clean),
+                less: clean.count_pairs_above(flagged),
             })
         });
         both.collect()
@@ -109,7 +109,7 @@ impl RunCountsByValue {
 
     /// Counts the pairs of a value in `self` and a smaller one in `others` (the Mann-Whitney U,
     /// without ties).
-    fn above(&self, others: &RunCountsByValue) -> u64 {
+    fn count_pairs_above(&self, others: &RunCountsByValue) -> u64 {
         let mut theirs = others.0.iter().peekable();
         let mut below = 0_u64;
         let mut pairs = 0_u64;

@@ -85,7 +85,7 @@ impl RedirectHeatMapTally {
             .entry(seed >> self.exponent)
             .or_default()
             .merge(&row);
-        self.bound();
+        self.limit_rows();
     }
 
     /// Adds the runs of `other`.
@@ -96,12 +96,12 @@ impl RedirectHeatMapTally {
         for (key, row) in &other.rows {
             self.rows.entry(*key).or_default().merge(row);
         }
-        self.bound();
+        self.limit_rows();
     }
 
     /// Widens the rows until at most [`MAX`] of them span all seeds. Empty rows count, so the
     /// result depends only on the lowest and the highest seed.
-    fn bound(&mut self) {
+    fn limit_rows(&mut self) {
         while let (Some((first, _)), Some((last, _))) =
             (self.rows.first_key_value(), self.rows.last_key_value())
             && last - first >= MAX as u64

@@ -37,10 +37,10 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
     let keys_per_tag = written.keys_per_tag.unwrap_or(1);
     check::between("cluster.keys_per_tag", keys_per_tag, 1, MAX_PER_TAG)?;
     check_no_chains(nodes)?;
-    let alone = alone(scenario, nodes)?;
+    let alone = resolve_lone_nodes(scenario, nodes)?;
     let explicit = scenario.nodes.iter().any(|node| node.slots.is_some());
     let slots = if explicit {
-        written_slots(scenario, nodes)?
+        resolve_explicit_slots(scenario, nodes)?
     } else {
         even_slots(nodes, &alone)
     };
@@ -162,7 +162,7 @@ fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
 }
 
 /// Returns for each node whether it starts alone. Such a node has no slots, replicas or primary.
-fn alone(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
+fn resolve_lone_nodes(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
     for (index, node) in scenario.nodes.iter().enumerate().filter(|(_, it)| it.alone) {
         let replica = (nodes.iter()).find(|other| other.replica_of == Some(NodeId(index as u16)));
         let what = match replica {
@@ -200,7 +200,10 @@ fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<SlotBounds>> {
     nodes.iter().zip(alone).map(share).collect()
 }
 
-fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<SlotBounds>>> {
+fn resolve_explicit_slots(
+    scenario: &ScenarioFile,
+    nodes: &[NodePlan],
+) -> Result<Vec<Vec<SlotBounds>>> {
     let mut owners: Vec<Option<&str>> = vec![None; usize::from(HASH_SLOTS)];
     let mut all = Vec::with_capacity(nodes.len());
     for (index, node) in scenario.nodes.iter().enumerate() {

@@ -64,7 +64,7 @@ impl Server {
             return self.finish_shutdown(how, turn);
         }
         let lagging = ProcessEvent::WaitsToShutDown {
-            replicas: self.lagging(),
+            replicas: self.count_lagging_replicas(),
         };
         turn.effects
             .push(Effect::Note(ServerEvent::Process(lagging)));
@@ -147,13 +147,13 @@ impl Server {
     }
 
     /// Returns the number of replicas that have not acknowledged the current offset.
-    fn lagging(&self) -> u32 {
+    fn count_lagging_replicas(&self) -> u32 {
         let lags = |replica: &&Replica| replica.acked != self.offset;
         self.replicas.iter().filter(lags).count() as u32
     }
 
     fn is_ready_to_shut_down(&self) -> bool {
-        self.lagging() == 0
+        self.count_lagging_replicas() == 0
     }
 
     /// `finishShutdown` saves the data if there are save points, unless they are still loading.
@@ -165,7 +165,7 @@ impl Server {
             return false;
         }
         let ends = ProcessEvent::ShutsDown {
-            lagging: self.lagging(),
+            lagging: self.count_lagging_replicas(),
         };
         turn.effects.push(Effect::Note(ServerEvent::Process(ends)));
         if how.failover {

@@ -142,22 +142,22 @@ impl CommandParser<'_> {
         };
         let recorded = self.symbols.is_some();
         Ok(match (&*name.join(" ").to_ascii_uppercase(), arguments) {
-            ("GET", [key]) => Command::Get(self.key(key)?),
+            ("GET", [key]) => Command::Get(self.parse_key(key)?),
             ("MGET", [first, rest @ ..]) if !recorded => mget(first, rest)?,
-            ("SET", [key, _]) => Command::Set(self.key(key)?, self.write()),
-            ("INCR", [key]) => Command::Incr(self.key(key)?, self.write()),
-            ("DEL", [key]) => Command::Del(self.key(key)?, self.write()),
-            ("LPUSH", [key, _]) => Command::LPush(self.key(key)?, self.write()),
-            ("RPUSH", [key, _]) => Command::RPush(self.key(key)?, self.write()),
-            ("XADD", [key, "*", _, _]) => Command::XAdd(self.key(key)?, self.write()),
-            ("PEXPIRE", [key, ms]) => Command::PExpire(self.key(key)?, milliseconds(ms)?),
-            ("PFCOUNT", [key]) => Command::PfCount(self.key(key)?),
+            ("SET", [key, _]) => Command::Set(self.parse_key(key)?, self.write()),
+            ("INCR", [key]) => Command::Incr(self.parse_key(key)?, self.write()),
+            ("DEL", [key]) => Command::Del(self.parse_key(key)?, self.write()),
+            ("LPUSH", [key, _]) => Command::LPush(self.parse_key(key)?, self.write()),
+            ("RPUSH", [key, _]) => Command::RPush(self.parse_key(key)?, self.write()),
+            ("XADD", [key, "*", _, _]) => Command::XAdd(self.parse_key(key)?, self.write()),
+            ("PEXPIRE", [key, ms]) => Command::PExpire(self.parse_key(key)?, milliseconds(ms)?),
+            ("PFCOUNT", [key]) => Command::PfCount(self.parse_key(key)?),
             ("OBJECT", [word, key]) if is(word, "ENCODING") => {
-                Command::ObjectEncoding(self.key(key)?)
+                Command::ObjectEncoding(self.parse_key(key)?)
             }
-            ("WATCH", [key]) => Command::Watch(self.key(key)?),
-            ("PUBLISH", [channel, _]) => Command::Publish(self.key(channel)?),
-            ("SPUBLISH", [channel, _]) => Command::Publish(shard_channel(self.key(channel)?)),
+            ("WATCH", [key]) => Command::Watch(self.parse_key(key)?),
+            ("PUBLISH", [channel, _]) => Command::Publish(self.parse_key(channel)?),
+            ("SPUBLISH", [channel, _]) => Command::Publish(shard_channel(self.parse_key(channel)?)),
             ("SCAN", ["0"]) => Command::Scan,
             ("KEYS", ["*"]) => Command::Keys,
             ("DBSIZE", []) => Command::DbSize,
@@ -217,24 +217,28 @@ impl CommandParser<'_> {
             ("CLUSTER REPLICATE", [node]) => {
                 Command::ClusterPeer(MembershipSubcommand::Replicate, self.node(node)?)
             }
-            (upper, _) if recorded => self.recorded_only(upper, arguments)?,
+            (upper, _) if recorded => self.parse_non_operator_command(upper, arguments)?,
             (_, _) => return Err(usage(name)),
         })
     }
 
     /// Parses the commands that an operator cannot send.
-    fn recorded_only(&mut self, name: &str, arguments: &[&str]) -> Result<Command, String> {
+    fn parse_non_operator_command(
+        &mut self,
+        name: &str,
+        arguments: &[&str],
+    ) -> Result<Command, String> {
         Ok(match (name, arguments) {
             ("BLPOP", [key, timeout]) => Command::BlPop {
-                key: self.key(key)?,
+                key: self.parse_key(key)?,
                 timeout_ms: seconds_as_ms(timeout)?,
                 write: self.write(),
             },
             ("XREAD", ["BLOCK", ms, "STREAMS", key, "$"]) => Command::XReadBlock {
-                key: self.key(key)?,
+                key: self.parse_key(key)?,
                 timeout_ms: milliseconds(ms)?,
             },
-            ("SUBSCRIBE", [channel]) => Command::Subscribe(self.key(channel)?),
+            ("SUBSCRIBE", [channel]) => Command::Subscribe(self.parse_key(channel)?),
             ("EVAL" | "EVAL_RO", [body @ .., "1", key]) => {
                 let script = match (name, &*body.join(" ")) {
                     ("EVAL", GET_SCRIPT) => Script::Get,
@@ -248,7 +252,7 @@ impl CommandParser<'_> {
                     ("EVAL_RO", GET_SCRIPT) => Script::RoGet,
                     _ => return Err("unknown script".to_owned()),
                 };
-                Command::Script(script, self.key(key)?)
+                Command::Script(script, self.parse_key(key)?)
             }
             ("PSYNC", ["?", "-1"] | ["?", "-1", "FAILOVER"]) => Command::Psync {
                 replid: None,
@@ -261,7 +265,7 @@ impl CommandParser<'_> {
     }
 
     /// Returns the number of a key or channel.
-    fn key(&mut self, text: &str) -> Result<u32, String> {
+    fn parse_key(&mut self, text: &str) -> Result<u32, String> {
         let Some(symbols) = &mut self.symbols else {
             return key_number(text);
         };
