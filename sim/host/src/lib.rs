@@ -32,6 +32,8 @@ mod program;
 pub mod reply;
 pub mod resp;
 mod selection;
+#[doc(hidden)]
+pub mod server_log;
 
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;

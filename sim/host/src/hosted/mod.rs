@@ -1,39 +1,31 @@
 //! Runs real server processes as the nodes and Sentinels of a simulated scenario.
 //!
-//! [`deployment`] implements the world's interface. It moves bytes between the simulated network and
-//! each server's kernel ([`links`], [`clients`]). It watches the servers from outside ([`admin`],
-//! [`log`], [`monitor`]) and derives the events that the checks need ([`ledger`]).
+//! Each module owns its state, and uses only the modules that are listed before it:
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`addresses`], [`admin`] | IP addresses, and loopback connections to a server |
+//! | [`launch`] | Probes binaries, writes their configuration, and starts and kills processes |
+//! | [`observe`] | Derives each process's state and trace events from its log and from `INFO` |
+//! | [`relay`] | Carries bytes between the servers' kernels and the simulated network |
+//! | [`checks`] | Judges the rules that need a real server's links, files or data |
+//! | [`exercise`] | Sends the workload of all commands |
+//! | [`turn`] | Runs one event-loop iteration, and routes its output to the modules above |
+//! | [`deployment`] | Owns the modules above, and routes the world's inputs to them |
+//! | [`warm_up`], [`inspection`] | Drive a deployment before and after the scenario |
+//! | [`processes`] | Implements the world's interface |
 
 mod addresses;
 mod admin;
-mod affinity;
-mod binary;
-mod blocked_pops;
-mod clients;
-mod command_table;
-mod comparison;
-mod config;
+mod checks;
 mod deployment;
-mod directory;
-mod disk_faults;
-mod durability;
 mod exercise;
-mod final_state;
 mod inspection;
-mod keyspace;
-mod ledger;
-mod links;
-mod log;
-mod monitor;
-mod operator;
-mod padding;
-mod safety;
-mod sanitizer;
-mod server;
-mod status;
-mod stream_arrivals;
+mod launch;
+mod observe;
+mod processes;
+mod relay;
 mod turn;
-mod values;
 mod warm_up;
 
-pub(crate) use binary::VerifiedBinarySet;
+pub(crate) use launch::VerifiedBinarySet;

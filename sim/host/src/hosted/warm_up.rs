@@ -9,14 +9,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
-use rebound_sim::real::{
-    ConnectDestination, Context, Effect, Input, RealServerProcesses, ServerError, SocketId,
-};
-use rebound_sim::sentinel::InstanceId;
+use rebound_sim::real::{ConnectDestination, Context, Effect, Input, ServerError, SocketId};
 use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 
 use super::deployment::RealServerDeployment;
-use super::server::{StatusQueryKind, owner};
+use super::launch::owner;
+use super::observe::ObserverQuery;
 use crate::kernel::FileId;
 
 /// The timeout for the initial synchronization, in addition to the configured delays.
@@ -42,13 +40,13 @@ pub(super) fn run(
     context: &mut Context<'_>,
 ) -> Result<(), ServerError> {
     let mut warm_up = WarmUpScheduler {
-        busy_until: vec![Time::ZERO; deployment.servers.len()],
+        busy_until: vec![Time::ZERO; deployment.servers().len()],
         deployment,
         context,
         peers: BTreeMap::new(),
         turns: 0,
     };
-    let plan = warm_up.deployment.plan.clone();
+    let plan = warm_up.deployment.plan().clone();
     let timeouts = plan
         .nodes
         .iter()
@@ -70,7 +68,7 @@ pub(super) fn run(
         // Each Sentinel polls `INFO` at a phase of its own.
         let timers = &sentinels.config.timers;
         let ready = warm_up.context.now + timers.info_period + timers.publish_period + SECOND;
-        let indices = plan.nodes.len()..warm_up.deployment.servers.len();
+        let indices = plan.nodes.len()..warm_up.deployment.servers().len();
         warm_up.start(indices, timers.info_period)?;
         warm_up.advance(ready.since(warm_up.context.now))?;
     }
@@ -84,7 +82,7 @@ pub(super) fn run(
             period = period.max(pings.min(SYNC_TIMEOUT));
         }
     }
-    let stream = warm_up.deployment.stream;
+    let stream = warm_up.deployment.random_stream();
     let phase = warm_up
         .context
         .chooser
@@ -92,12 +90,10 @@ pub(super) fn run(
     warm_up.advance(phase)?;
     warm_up.feed_streams()?;
     for (index, node) in plan.nodes.iter().enumerate() {
-        if let Some(process) = &mut warm_up.deployment.servers[index].process {
-            // A replica acknowledges its offset at once, and a primary ignores this.
-            let observer = &mut process.observer;
+        // A replica acknowledges its offset at once, and a primary ignores this.
+        warm_up.deployment.send_as_observer(index, |observer| {
             observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
-            observer.flush(&mut process.machine.files);
-        }
+        });
         // A node last wrote `nodes.conf` before its peers had answered. After a restart it would
         // ping them at once, because `clusterLoadConfig` (8.0.1, cluster_legacy.c:705) restores
         // whether a PING was outstanding and whether a PONG had arrived.
@@ -122,7 +118,7 @@ impl WarmUpScheduler<'_, '_> {
     ) -> Result<(), ServerError> {
         let mut starts: Vec<(Duration, usize)> = servers
             .map(|index| {
-                let stream = self.deployment.servers[index].streams.boot;
+                let stream = self.deployment.servers()[index].streams().boot;
                 (
                     self.context
                         .chooser
@@ -135,23 +131,19 @@ impl WarmUpScheduler<'_, '_> {
         let begin = self.context.now;
         for (offset, index) in starts {
             self.advance((begin + offset).since(self.context.now))?;
-            self.deployment.boot(index, self.context)?;
+            self.deployment.start(index, self.context)?;
         }
         Ok(())
     }
 
     fn send(&mut self, index: usize, words: &[&str]) {
-        if let Some(process) = &mut self.deployment.servers[index].process {
-            process.observer.send(words, StatusQueryKind::Other);
-            process.observer.flush(&mut process.machine.files);
-        }
+        self.deployment
+            .send_as_observer(index, |observer| observer.send(words, ObserverQuery::Other));
     }
 
     fn refresh_statuses(&mut self) -> Result<(), ServerError> {
-        for index in 0..self.deployment.plan.nodes.len() {
-            if let Some(process) = &mut self.deployment.servers[index].process {
-                process.status_is_stale = true;
-            }
+        for index in 0..self.deployment.plan().nodes.len() {
+            self.deployment.request_status(index);
             self.turn(index)?;
         }
         self.advance(Duration::millis(1))
@@ -159,14 +151,13 @@ impl WarmUpScheduler<'_, '_> {
 
     /// Returns what a node still lacks of its initial state, if anything.
     fn lacking(&self, index: usize) -> Option<&'static str> {
-        let plan = &self.deployment.plan;
-        let process = self.deployment.servers[index].process.as_ref();
-        let Some(status) = process.and_then(|process| process.monitor.status.as_ref()) else {
+        let plan = self.deployment.plan();
+        let Some(status) = self.deployment.observer(index).status() else {
             return Some("answer INFO");
         };
         let me = NodeId(index as u16);
         let replicas = plan.nodes.iter().filter(|node| node.replica_of == Some(me));
-        if plan.nodes[index].replica_of.is_some() && status.belief.link != LinkState::Up {
+        if plan.nodes[index].replica_of.is_some() && status.replication.link != LinkState::Up {
             return Some("synchronize with its primary");
         }
         // A cluster attaches a replica's replica to the primary.
@@ -189,7 +180,7 @@ impl WarmUpScheduler<'_, '_> {
     }
 
     fn await_replication(&mut self) -> Result<(), ServerError> {
-        let plan = self.deployment.plan.clone();
+        let plan = self.deployment.plan().clone();
         let delays = plan
             .nodes
             .iter()
@@ -209,7 +200,7 @@ impl WarmUpScheduler<'_, '_> {
                 let what = format!(
                     "did not {lacking} within {limit} of virtual time before the scenario's start"
                 );
-                return Err(self.deployment.servers[index].failure_with_log(&what));
+                return Err(self.deployment.servers()[index].failure_with_log(&what));
             }
         }
     }
@@ -217,7 +208,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Adds a command to each primary's replication stream. As in the model, its offset is then
     /// above zero, and its links are not idle. A cluster does not replicate `PUBLISH`.
     fn feed_streams(&mut self) -> Result<(), ServerError> {
-        let plan = self.deployment.plan.clone();
+        let plan = self.deployment.plan().clone();
         for (index, node) in plan.nodes.iter().enumerate() {
             if node.replica_of.is_some() {
                 continue;
@@ -252,15 +243,12 @@ impl WarmUpScheduler<'_, '_> {
         loop {
             let due = self
                 .deployment
-                .servers
+                .servers()
                 .iter()
                 .zip(&self.busy_until)
                 .zip(0..)
                 .filter_map(|((server, busy), index)| {
-                    Some((
-                        server.process.as_ref()?.machine.next_turn().max(*busy),
-                        index,
-                    ))
+                    Some((server.kernel()?.next_turn().max(*busy), index))
                 });
             let Some((at, index)) = due.min().filter(|(at, _)| *at < end) else {
                 self.context.now = end;
@@ -275,7 +263,7 @@ impl WarmUpScheduler<'_, '_> {
     fn turn(&mut self, index: usize) -> Result<(), ServerError> {
         self.turns += 1;
         if self.turns > MAX_TURNS {
-            return Err(self.deployment.servers[index].failure_with_log("never becomes idle"));
+            return Err(self.deployment.servers()[index].failure_with_log("never becomes idle"));
         }
         self.busy_until[index] =
             self.context.now + self.deployment.run_turn(index, self.context)?;
@@ -309,7 +297,7 @@ impl WarmUpScheduler<'_, '_> {
             {
                 self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
             } else if let Effect::Crashed(why) = effect {
-                return Err(self.deployment.servers[index]
+                return Err(self.deployment.servers()[index]
                     .failure(&format!("failed before the scenario's start: {why}")));
             }
             effects.extend(self.context.effects.drain(..));
@@ -318,7 +306,7 @@ impl WarmUpScheduler<'_, '_> {
     }
 
     fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
-        let process: InstanceId = self.deployment.servers[owner(FileId(socket.0))].party;
-        self.deployment.handle(process, input, self.context)
+        self.deployment
+            .handle(owner(FileId(socket.0)), input, self.context)
     }
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use rebound_sim::valkey::HashSlot;
+
 use super::rows::TemplateRow;
 use super::templates::{ANY_KEYS, KEYS};
 
@@ -56,6 +58,10 @@ pub(super) struct BatchWriter<'a> {
 /// Returns the hash tag with this number.
 pub(super) fn hash_tag(number: u32) -> String {
     format!("{{x{number}}}")
+}
+
+pub(super) fn slot_of(tag: u32) -> HashSlot {
+    HashSlot::of(hash_tag(tag).as_bytes())
 }
 
 impl BatchWriter<'_> {

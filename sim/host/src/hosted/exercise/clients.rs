@@ -11,7 +11,9 @@ use rebound_engine::{Duration, Time};
 use super::batch::CommandWords;
 use super::rows::RowKind;
 use crate::hosted::admin::AdminConnection;
-use crate::hosted::command_table::ServerCommandTable;
+use crate::hosted::launch::RealServerInstance;
+use crate::hosted::launch::command_table::ServerCommandTable;
+use crate::hosted::relay::OtherBlockedClients;
 use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
 
@@ -50,7 +52,7 @@ pub(super) enum BatchPart {
 }
 
 /// A reply on one of the connections.
-pub(in crate::hosted) struct ExerciseReply {
+pub(crate) struct ExerciseReply {
     pub(super) connection: usize,
     pub(super) part: BatchPart,
     pub(super) reply: Resp,
@@ -80,7 +82,7 @@ pub(super) struct BatchProgress {
 }
 
 /// The connections to one process. Each opens when it is first used.
-pub(in crate::hosted) struct ExerciseClients {
+pub(crate) struct ExerciseClients {
     connections: [AdminConnection<BatchPart>; CONNECTIONS],
     pub(super) batches: [BatchProgress; CONNECTIONS],
     /// Whether the node has databases other than 0, once it has said so.
@@ -92,11 +94,9 @@ pub(in crate::hosted) struct ExerciseClients {
 }
 
 impl ExerciseClients {
-    pub(in crate::hosted) fn new(port: u16, password: Option<&str>) -> ExerciseClients {
+    pub(super) fn new(server: &RealServerInstance) -> ExerciseClients {
         ExerciseClients {
-            connections: std::array::from_fn(|_| {
-                AdminConnection::new(port, password.map(str::to_owned))
-            }),
+            connections: std::array::from_fn(|_| server.admin_connection()),
             batches: Default::default(),
             has_databases: None,
             payloads: BTreeMap::new(),
@@ -108,12 +108,12 @@ impl ExerciseClients {
         (self.connections.iter()).position(|connection| connection.socket() == Some(socket))
     }
 
-    pub(in crate::hosted) fn owns(&self, socket: FileId) -> bool {
+    pub(crate) fn owns(&self, socket: FileId) -> bool {
         self.position(socket).is_some()
     }
 
     /// Takes bytes from the server and returns the replies that they complete.
-    pub(in crate::hosted) fn receive(
+    pub(crate) fn receive(
         &mut self,
         socket: FileId,
         bytes: &[u8],
@@ -132,7 +132,7 @@ impl ExerciseClients {
     }
 
     /// Forgets a connection that the server has closed.
-    pub(in crate::hosted) fn close(&mut self, socket: FileId) {
+    pub(crate) fn close(&mut self, socket: FileId) {
         if let Some(connection) = self.position(socket) {
             self.connections[connection].reset();
         }
@@ -151,12 +151,12 @@ impl ExerciseClients {
     }
 
     /// Returns how many connections are blocked, and how many of those have a timeout.
-    pub(in crate::hosted) fn count_blocked(&self) -> (usize, usize) {
+    pub(crate) fn count_blocked(&self) -> OtherBlockedClients {
         let blocked = || (0..CONNECTIONS).filter(|index| self.blocked_at(*index).is_some());
-        (
-            blocked().count(),
-            blocked().filter(|index| !PARKED.contains(index)).count(),
-        )
+        OtherBlockedClients {
+            count: blocked().count(),
+            with_timeout: blocked().filter(|index| !PARKED.contains(index)).count(),
+        }
     }
 
     pub(super) fn is_idle(&self, connection: usize) -> bool {

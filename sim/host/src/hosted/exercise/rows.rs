@@ -7,8 +7,8 @@ use rebound_sim::scenario::{CommandFamily, Plan};
 use rebound_sim::valkey::WriteEffect;
 
 use super::templates::{self, FLUSH_FUNCTIONS, FLUSH_KEYS, SERVE_BLOCKED};
-use crate::hosted::command_table::{DocumentedArgument, ServerCommand, ServerCommandTable};
-use crate::hosted::padding::padding_bytes;
+use crate::hosted::launch::command_table::{DocumentedArgument, ServerCommand, ServerCommandTable};
+use crate::hosted::launch::padding::padding_bytes;
 
 /// The alternatives for one position of a command. Each is a list of words.
 pub(super) type Alternatives = Vec<Vec<String>>;

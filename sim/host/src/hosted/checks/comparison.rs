@@ -1,0 +1,263 @@
+//! Compares replicas with their primaries during a run, at equal replication offsets.
+//!
+//! A replica lags, so the two are seldom at one offset at the same time. A primary's data are
+//! instead read now and then, and kept. Each replica is read when it reaches that offset.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::inspection::ReplicaDataDiff;
+use rebound_sim::real::{Context, Effect, FinalNodeState};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{LinkState, NodeId};
+
+use super::keyspace::{KeyspaceSnapshot, Query, SnapshotOptions};
+use crate::hosted::launch::RealServers;
+use crate::hosted::launch::padding::padding_bytes;
+use crate::hosted::observe::{ObserverQuery, Observers, ProcessObserver, status};
+use crate::reply::Resp;
+
+/// The time between two snapshots of a primary while `exercise` runs, and otherwise.
+const PERIODS: [Duration; 2] = [Duration::millis(250), Duration::secs(1)];
+/// The same after the primary has logged something, such as a resync or the start of a failover.
+const PERIOD_AFTER_LOG: Duration = Duration::millis(50);
+/// The periods grow in proportion for data of more than this [`KeyspaceSnapshot::weight`].
+const FULL_RATE_WEIGHT: u64 = 50;
+/// The number of snapshots of each primary that are kept for replicas that lag.
+const KEPT_SNAPSHOTS: usize = 8;
+
+/// The progress of one process through the comparisons.
+#[derive(Debug, Default)]
+struct SamplingState {
+    /// True if a primary has a new snapshot, for which this process needs a turn.
+    is_requested: bool,
+    /// True if it has logged since its last snapshot.
+    has_logged: bool,
+    /// A replica's offset, if it has reported one in this turn.
+    offset: Option<u64>,
+    /// True if it has been asked for that offset in this turn.
+    has_asked: bool,
+    /// The replies to the snapshot that is being read.
+    replies: Option<Vec<Resp>>,
+    /// The time of its last snapshot as a primary.
+    last_time: Time,
+    /// The weight of that snapshot.
+    last_weight: u64,
+    /// The number of the last snapshot that it has reached or passed as a replica.
+    passed: u64,
+}
+
+/// The comparisons of one run.
+#[derive(Debug, Default)]
+pub(crate) struct ReplicaComparisons {
+    queries: Vec<Query>,
+    has_one_version: bool,
+    /// True if data are read before the end of the run.
+    is_periodic: bool,
+    /// The first difference of each replica.
+    found: BTreeMap<NodeId, ReplicaDataDiff>,
+    /// The last snapshots of each primary with their numbers, the oldest first.
+    snapshots: BTreeMap<NodeId, VecDeque<(u64, KeyspaceSnapshot)>>,
+    /// The number of the last snapshot.
+    taken: u64,
+    /// By the index of the server.
+    processes: Vec<SamplingState>,
+}
+
+impl ReplicaComparisons {
+    pub(super) fn new(plan: &Plan, servers: &RealServers) -> ReplicaComparisons {
+        let binaries = servers.binaries();
+        let options = SnapshotOptions {
+            is_cluster: plan.cluster.is_some(),
+            has_absolute_expiry: binaries.all().all(|binary| binary.is_at_least(7, 0)),
+            has_field_expiry: binaries.all().all(|binary| match &*binary.build.product {
+                "redis" => binary.is_at_least(7, 4),
+                _ => binary.is_at_least(9, 0),
+            }),
+            // The padding may have megabytes.
+            libraries: padding_bytes(plan).map_or("*", |_| "exercise*"),
+        };
+        let version = &binaries.default.build.version;
+        ReplicaComparisons {
+            queries: options.queries(),
+            has_one_version: binaries
+                .all()
+                .all(|binary| binary.build.version == *version),
+            // Redis 6.2 has no `EVAL_RO`, and a failover's pause would hold up the observer's `EVAL`.
+            is_periodic: plan.checks.diverged_replica.enabled && options.has_absolute_expiry,
+            processes: servers.iter().map(|_| SamplingState::default()).collect(),
+            ..ReplicaComparisons::default()
+        }
+    }
+
+    /// Returns the commands that read a node's data.
+    pub(crate) fn queries(&self) -> &[Query] {
+        &self.queries
+    }
+
+    /// Returns whether all servers have the same version.
+    pub(crate) fn has_one_version(&self) -> bool {
+        self.has_one_version
+    }
+
+    /// Returns whether the server at `index` needs a turn to compare itself with a new snapshot.
+    pub(crate) fn needs_turn(&self, index: usize) -> bool {
+        self.processes[index].is_requested
+    }
+
+    pub(super) fn process_started(&mut self, index: usize) {
+        self.processes[index] = SamplingState::default();
+    }
+
+    /// Brings the next snapshot of the node at `index` forward.
+    pub(super) fn logged(&mut self, index: usize) {
+        self.processes[index].has_logged = true;
+    }
+
+    /// Handles a reply to [`ObserverQuery::ReplicaOffset`].
+    pub(super) fn receive_offset(&mut self, index: usize, reply: &Resp) {
+        self.processes[index].offset = status::role_offset(reply);
+    }
+
+    /// Abandons the snapshot that is being read, because the connection has closed.
+    pub(super) fn forget_replies(&mut self, index: usize) {
+        self.processes[index].replies = None;
+    }
+
+    pub(super) fn end_turn(&mut self, index: usize) {
+        let sampling = &mut self.processes[index];
+        (sampling.is_requested, sampling.has_asked, sampling.offset) = (false, false, None);
+    }
+
+    /// Starts no more snapshots.
+    pub(super) fn stop(&mut self) {
+        self.is_periodic = false;
+    }
+
+    /// Gives each replica its first difference, which replaces any that it has at the end.
+    pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
+        for (node, data) in std::mem::take(&mut self.found) {
+            finals[usize::from(node.0)].inspection.data = Some(data);
+        }
+    }
+
+    fn compare(&mut self, node: NodeId, replica: &KeyspaceSnapshot, now: Time) {
+        let found = self.snapshots.iter().find_map(|(primary, snapshots)| {
+            let mut newest_first = snapshots.iter().rev().map(|(_, snapshot)| snapshot);
+            let same = newest_first
+                .find(|own| own.replid == replica.replid && own.offset == replica.offset)?;
+            Some((*primary, same.differences(replica, self.has_one_version)))
+        });
+        if let Some((primary, differences)) = found.filter(|(_, all)| !all.is_empty()) {
+            let mut data = ReplicaDataDiff::new(primary, replica.offset, differences);
+            data.at = Some(now);
+            self.found.entry(node).or_insert(data);
+        }
+    }
+
+    /// Asks a polling node for its offset or its data if a comparison needs them. Returns whether it
+    /// has something to answer in another iteration.
+    pub(super) fn sample(
+        &mut self,
+        node: NodeId,
+        observer: &mut ProcessObserver,
+        is_exercised: bool,
+        now: Time,
+    ) -> bool {
+        let sampling = &mut self.processes[usize::from(node.0)];
+        let Some(status) = observer
+            .status()
+            .filter(|status| !status.loading && self.is_periodic)
+        else {
+            return false;
+        };
+        if !observer.is_idle() || observer.is_exempt_from_pauses() {
+            return sampling.replies.is_some();
+        }
+        if observer.is_primary() {
+            let period = if sampling.has_logged {
+                PERIOD_AFTER_LOG
+            } else {
+                PERIODS[usize::from(!is_exercised)]
+            };
+            let (last, weight) = (sampling.last_time, sampling.last_weight);
+            let period = period.as_nanos() * weight.max(FULL_RATE_WEIGHT) / FULL_RATE_WEIGHT;
+            if status.online_replicas == 0 || now < last + Duration(period) {
+                return false;
+            }
+            (sampling.last_time, sampling.has_logged) = (now, false);
+        } else {
+            let passed = sampling.passed;
+            // The numbers and offsets of the snapshots in its history that it has not passed.
+            let pending = || {
+                (self.snapshots.values().flatten())
+                    .filter(|(number, snapshot)| {
+                        *number > passed && snapshot.replid == status.replid
+                    })
+                    .map(|(number, snapshot)| (*number, snapshot.offset))
+            };
+            if status.replication.link != LinkState::Up
+                || self.found.contains_key(&node)
+                || pending().next().is_none()
+            {
+                return false;
+            }
+            if !std::mem::replace(&mut sampling.has_asked, true) {
+                observer.send(&["ROLE"], ObserverQuery::ReplicaOffset);
+                return true;
+            }
+            let Some(offset) = sampling.offset.take() else {
+                return false;
+            };
+            let reached = pending().filter(|(_, wanted)| *wanted <= offset).max();
+            sampling.passed = reached.map_or(passed, |(number, _)| number);
+            if reached.is_none_or(|(_, wanted)| wanted != offset) {
+                return false;
+            }
+        }
+        for (number, query) in (1..).zip(&self.queries) {
+            let last = number == self.queries.len();
+            observer.send(query, ObserverQuery::Snapshot { last });
+        }
+        sampling.replies = Some(Vec::new());
+        true
+    }
+
+    /// Handles a reply to [`ObserverQuery::Snapshot`].
+    pub(super) fn receive_snapshot(
+        &mut self,
+        servers: &RealServers,
+        observers: &Observers,
+        node: NodeId,
+        reply: Resp,
+        last: bool,
+        context: &mut Context<'_>,
+    ) {
+        let sampling = &mut self.processes[usize::from(node.0)];
+        sampling.replies.get_or_insert_default().push(reply);
+        let replies = sampling.replies.take_if(|_| last);
+        let snapshot = replies.and_then(KeyspaceSnapshot::parse);
+        let Some(snapshot) = snapshot.filter(|snapshot| snapshot.is_replicating) else {
+            return;
+        };
+        if !snapshot.is_primary {
+            return self.compare(node, &snapshot, context.now);
+        }
+        sampling.last_weight = snapshot.weight();
+        for (index, server) in servers.iter().enumerate() {
+            if let Some(status) = observers[index].status()
+                && status.replication.link == LinkState::Up
+                && status.replid == snapshot.replid
+            {
+                self.processes[index].is_requested = true;
+                context.effects.push(Effect::Wake(server.id()));
+            }
+        }
+        self.taken += 1;
+        let kept = self.snapshots.entry(node).or_default();
+        if kept.len() == KEPT_SNAPSHOTS {
+            kept.pop_front();
+        }
+        kept.push_back((self.taken, snapshot));
+    }
+}

@@ -1,0 +1,399 @@
+//! The checks that need a real server's links, files, log or data.
+//!
+//! [`Checks`] has one method for each thing that can happen to a server, and passes it to the checks
+//! that need it. Its callers therefore do not change when a check does.
+
+mod comparison;
+mod durability;
+pub(super) mod keyspace;
+mod replicated_writes;
+mod safety;
+mod set_commands;
+mod values;
+mod wait;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::inspection::WaitReply;
+use rebound_sim::real::{Context, Effect, FinalNodeState};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{
+    CommandKind, LinkState, NodeId, Persistence, ReplOp, ReplicationStatus, Role,
+    WriteDuplicateStatus, WriteId,
+};
+
+use self::comparison::ReplicaComparisons;
+use self::durability::DurabilityChecks;
+use self::replicated_writes::ReplicatedWriteTracker;
+use self::safety::SafetyRuleMonitor;
+use self::set_commands::{ClientSetCommandTracker, operator_changes_keys};
+use self::wait::WaitChecks;
+use super::launch::{RealServerInstance, RealServers, StartedProcess};
+use super::observe::status::NodeStatus;
+use super::observe::{ObserverQuery, Observers, ProcessObserver};
+use super::relay::{Delivery, OperatorCommand, Relay};
+use crate::kernel::{DiskChangeId, DiskEvent, FileId, KernelOutput};
+use crate::reply::Resp;
+
+/// Returns whether a primary that loses a slot loses its writes too. No tracker sees the keys
+/// that the operator migrates or removes first.
+fn lost_slots_lose_writes(plan: &Plan) -> bool {
+    let mut commands = plan.operators_commands();
+    !operator_changes_keys(plan)
+        && commands.all(|command| command.kind() != CommandKind::ClusterMigrateSlots)
+}
+
+/// The state of the checks in one run.
+pub(super) struct Checks {
+    plan: Arc<Plan>,
+    safety: SafetyRuleMonitor,
+    durability: DurabilityChecks,
+    waits: WaitChecks,
+    comparisons: ReplicaComparisons,
+    replicated_writes: ReplicatedWriteTracker,
+    set_commands: ClientSetCommandTracker,
+}
+
+impl Checks {
+    pub(super) fn new(plan: &Arc<Plan>, servers: &RealServers) -> Checks {
+        Checks {
+            plan: Arc::clone(plan),
+            safety: SafetyRuleMonitor::new(plan, servers.len()),
+            durability: DurabilityChecks::new(plan, servers.len()),
+            waits: WaitChecks::new(plan, servers.len()),
+            comparisons: ReplicaComparisons::new(plan, servers),
+            replicated_writes: ReplicatedWriteTracker::new(plan.nodes.len()),
+            set_commands: ClientSetCommandTracker::default(),
+        }
+    }
+
+    pub(super) fn comparisons(&self) -> &ReplicaComparisons {
+        &self.comparisons
+    }
+
+    pub(super) fn durability(&self) -> &DurabilityChecks {
+        &self.durability
+    }
+
+    pub(super) fn process_started(
+        &mut self,
+        servers: &mut RealServers,
+        index: usize,
+        started: &StartedProcess,
+        now: Time,
+    ) {
+        self.durability
+            .process_started(index, &mut servers[index], &started.config_text);
+        self.safety
+            .process_started(servers, index, &started.directory, now);
+        self.waits.end_session(index);
+        self.comparisons.process_started(index);
+    }
+
+    /// Handles the death of a server's process, of which `observer` has the last state.
+    pub(super) fn process_killed(
+        &mut self,
+        server: &RealServerInstance,
+        observer: &ProcessObserver,
+    ) {
+        let Some(node) = server.node() else { return };
+        if observer.replication().link == LinkState::Up {
+            self.replicated_writes
+                .add_streamed(node, observer.streamed());
+        }
+        let keeps_files = server.config().persistence != Persistence::None;
+        self.replicated_writes.kill(node, keeps_files);
+    }
+
+    pub(super) fn clock_jumped(&mut self, index: usize, nanos: i64) {
+        self.safety.clock_jumped();
+        self.durability.clock_jumped(index, nanos);
+    }
+
+    /// Handles a power loss that has destroyed the changes `lost` on a node's disk.
+    pub(super) fn power_lost(&mut self, node: NodeId, lost: &[DiskChangeId]) {
+        self.replicated_writes.lose_appends(node, lost);
+    }
+
+    pub(super) fn operator_sends(&mut self, index: usize, command: &OperatorCommand) {
+        self.safety.operator_sends(index, command.words());
+        self.durability.operator_sends(index, command.words());
+    }
+
+    pub(super) fn operator_reply(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &mut Observers,
+        node: NodeId,
+        command: &OperatorCommand,
+        reply: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        self.waits
+            .operator_reply(servers, observers, node, command.words(), reply, context);
+    }
+
+    pub(super) fn operator_disconnected(&mut self, index: usize) {
+        self.waits.end_session(index);
+    }
+
+    pub(super) fn observer_disconnected(&mut self, index: usize) {
+        self.comparisons.forget_replies(index);
+    }
+
+    /// Handles bytes that the network has put into a server's socket.
+    pub(super) fn delivered(
+        &mut self,
+        servers: &RealServers,
+        relay: &Relay,
+        socket: FileId,
+        delivery: &Delivery,
+        now: Time,
+    ) {
+        if let Some(op) = delivery.write {
+            self.set_commands.delivered(op);
+        }
+        self.safety
+            .arrived(servers, relay, socket, &delivery.bytes, now);
+    }
+
+    /// Prepares for the output of an iteration that the server at `index` has run at `now`.
+    pub(super) fn begin_iteration(&mut self, servers: &RealServers, index: usize, now: Time) {
+        self.safety.begin_iteration(servers, index, now);
+    }
+
+    /// Judges the next output of the server at `index`.
+    pub(super) fn output(
+        &mut self,
+        servers: &RealServers,
+        relay: &Relay,
+        index: usize,
+        output: &KernelOutput,
+        context: &mut Context<'_>,
+    ) {
+        self.safety.output(servers, relay, index, output);
+        self.durability.output(servers, index, output, context);
+    }
+
+    /// Ends the output of the server at `index`, which may have stopped within the iteration.
+    pub(super) fn end_iteration(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        effects: &mut Vec<Effect>,
+    ) {
+        self.safety.end_iteration(servers, index);
+        self.durability.end_iteration(servers, index, effects);
+    }
+
+    pub(super) fn end_turn(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        effects: &mut Vec<Effect>,
+    ) {
+        self.safety.report(servers, index, effects);
+        self.comparisons.end_turn(index);
+    }
+
+    /// Handles a notice or a warning in the log of the server at `index` during the scenario.
+    pub(super) fn logged(&mut self, index: usize) {
+        self.comparisons.logged(index);
+    }
+
+    /// Asks a node for its data if they are due to be compared. Returns whether it has something to
+    /// answer in another iteration.
+    pub(super) fn sample_data(
+        &mut self,
+        servers: &RealServers,
+        observers: &mut Observers,
+        index: usize,
+        is_exercised: bool,
+        now: Time,
+    ) -> bool {
+        let server = &servers[index];
+        server.node().is_some_and(|node| {
+            servers.clock().in_scenario()
+                && server.is_polling()
+                && self
+                    .comparisons
+                    .sample(node, &mut observers[index], is_exercised, now)
+        })
+    }
+
+    /// Handles a node's reply to a query that a check has sent. Ignores the other queries.
+    pub(super) fn observer_reply(
+        &mut self,
+        servers: &RealServers,
+        observers: &Observers,
+        node: NodeId,
+        query: ObserverQuery,
+        reply: Resp,
+        context: &mut Context<'_>,
+    ) {
+        let index = usize::from(node.0);
+        match query {
+            ObserverQuery::WaitProbe(probe) => self.waits.answer(probe, node, &reply),
+            ObserverQuery::ReplicaOffset => self.comparisons.receive_offset(index, &reply),
+            ObserverQuery::Snapshot { last } => {
+                self.comparisons
+                    .receive_snapshot(servers, observers, node, reply, last, context);
+            }
+            ObserverQuery::PromisedWrite(key, write) => {
+                if self.set_commands.proves_loss(key, &reply, write) {
+                    self.durability.flag_missing_write(index, key);
+                }
+            }
+            ObserverQuery::Offset
+            | ObserverQuery::Status { .. }
+            | ObserverQuery::BlockedClients
+            | ObserverQuery::Ignored
+            | ObserverQuery::Other => {}
+        }
+    }
+
+    /// Judges a status as soon as a node has reported it.
+    pub(super) fn status(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &mut Observers,
+        node: NodeId,
+        status: &NodeStatus,
+    ) {
+        let index = usize::from(node.0);
+        self.safety.status(servers, node, status);
+        if let Some(kernel) = servers[index].kernel_mut().filter(|_| !status.loading) {
+            let (role, observer) = (status.replication.role, &mut observers[index]);
+            self.durability
+                .probe_promised_writes(index, role, observer, &mut kernel.files);
+        }
+    }
+
+    /// Places a node in a replication history by a status outside of loading. Unlike
+    /// [`status`](Self::status), this must be called in order with the node's writes.
+    pub(super) fn place_node(&mut self, node: NodeId, status: &NodeStatus, now: Time) {
+        if let Some(cluster) = &self.plan.cluster
+            && lost_slots_lose_writes(&self.plan)
+        {
+            self.replicated_writes
+                .observe_slots(now, node, status, cluster.keys_per_tag);
+        }
+        self.replicated_writes.observe(now, node, status);
+    }
+
+    /// Records a primary's offset, measured before the writes that are recorded next.
+    pub(super) fn primary_offset(&mut self, node: NodeId, offset: u64) {
+        self.replicated_writes.advance(node, offset);
+    }
+
+    /// Records what a node had when it made a change to its disk, if that is an append to its AOF.
+    pub(super) fn disk_changed(
+        &mut self,
+        server: &RealServerInstance,
+        observer: &ProcessObserver,
+        event: &DiskEvent,
+    ) {
+        if let Some(node) = server.node()
+            && let Some(change) = self.durability.as_aof_append(usize::from(node.0), event)
+        {
+            let is_durable = |change| server.disk().is_durable(change);
+            self.replicated_writes
+                .mark_append(node, change, observer.streamed(), is_durable);
+        }
+    }
+
+    /// Judges a client's write that a node has acknowledged, given the node's state before and after
+    /// the turn. Returns whether its data already had the write.
+    pub(super) fn write_acknowledged(
+        &mut self,
+        servers: &RealServers,
+        observers: &Observers,
+        node: NodeId,
+        op: ReplOp,
+        replication: [ReplicationStatus; 2],
+        now: Time,
+    ) -> WriteDuplicateStatus {
+        let index = usize::from(node.0);
+        self.safety
+            .acknowledged(servers, node, replication, observers[index].is_current());
+        self.set_commands.executed(now, op);
+        if observers[index].is_primary() {
+            self.durability.acknowledged(index, op);
+        }
+        self.replicated_writes.execute(node, op)
+    }
+
+    /// See [`ReplicatedWriteTracker::execute_opaque`].
+    pub(super) fn opaque_write_acknowledged(
+        &mut self,
+        node: NodeId,
+        replid: &str,
+        offsets: [u64; 2],
+        write: WriteId,
+    ) -> bool {
+        self.replicated_writes
+            .execute_opaque(node, replid, offsets, write)
+    }
+
+    /// See [`WaitChecks::probe_offsets`].
+    pub(super) fn wait_answered(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &mut Observers,
+        node: NodeId,
+        reply: WaitReply,
+        effects: &mut Vec<Effect>,
+    ) {
+        self.waits
+            .probe_offsets(servers, observers, node, reply, effects);
+    }
+
+    /// Stops the queries that the checks send by themselves, which would delay the final ones.
+    pub(super) fn stop(&mut self) {
+        self.comparisons.stop();
+    }
+
+    /// Returns the keys whose final values can prove that a write is lost, in ascending order.
+    pub(super) fn keys_to_read(&self) -> Vec<u32> {
+        let is_readable = self.plan.checks.lost_write.enabled && !operator_changes_keys(&self.plan);
+        self.set_commands
+            .keys_only_set()
+            .filter(|_| is_readable)
+            .collect()
+    }
+
+    /// Returns a node's final state. `replication` is its last status, and `values` has the answers
+    /// of the primaries for [`keys_to_read`](Self::keys_to_read).
+    pub(super) fn final_state(
+        &mut self,
+        node: NodeId,
+        replication: Option<ReplicationStatus>,
+        values: &BTreeMap<u32, Vec<Resp>>,
+    ) -> FinalNodeState {
+        let survives = |op| {
+            let ReplOp::Set(key, write) = op else {
+                return true;
+            };
+            let refutes = |value| self.set_commands.refutes(value, write);
+            values
+                .get(&key)
+                .is_none_or(|found| !found.iter().all(refutes))
+        };
+        let mut state = FinalNodeState::default();
+        state.is_primary = replication.is_some_and(|it| it.role == Role::Primary);
+        // A linked replica is credited only with what the primaries return.
+        let was_read = state.is_primary || replication.is_some_and(|it| it.link == LinkState::Up);
+        (state.data, state.dropped) = self
+            .replicated_writes
+            .take_final_data(node, |op| !was_read || survives(op));
+        state
+    }
+
+    /// Adds the differences and the `WAIT` replies of the run to the nodes' final states.
+    pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
+        self.comparisons.hand_over(finals);
+        self.waits.hand_over(finals);
+    }
+}

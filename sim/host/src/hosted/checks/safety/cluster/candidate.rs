@@ -1,0 +1,246 @@
+//! The rules for starting and winning an election: "Replica election and promotion" and "Replica
+//! rank", `clusterHandleReplicaFailover` (9.1.2, cluster_legacy.c:5634) and
+//! `clusterHandleManualFailover` (cluster_legacy.c:6033).
+
+use std::collections::BTreeSet;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::results::Cause;
+use rebound_sim::valkey::ClusterEvent;
+
+use super::ClusterNodeRules;
+use super::bus::{BusMessageBody, ClusterNodeName, ParsedBusMessage};
+use crate::hosted::checks::safety::context::{RuleContext, has_word, majority};
+use crate::hosted::observe::log::number_after;
+
+/// The kinds of `CLUSTER FAILOVER`. Each skips more safeguards than the one before.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum RequestedFailoverKind {
+    Coordinated,
+    Force,
+    Takeover,
+}
+
+/// The state of a node as a candidate.
+#[derive(Debug, Default)]
+pub(super) struct CandidateState {
+    /// The strongest manual failover that was requested since the node's last promotion.
+    requested: Option<RequestedFailoverKind>,
+    /// The offsets that paused primaries have announced.
+    paused_offsets: Vec<(ClusterNodeName, u64)>,
+    /// The number of `paused_offsets` from before the latest manual failover.
+    outdated_offsets: usize,
+    /// The epoch of the latest election.
+    election: u64,
+    /// The time at which the next election was planned, and the replicas that were ahead then.
+    plan: Option<(Time, BTreeSet<ClusterNodeName>)>,
+    /// The votes that count for the latest election, each with its epoch.
+    votes: BTreeSet<(ClusterNodeName, u64)>,
+    /// The node's current epoch when its primary last stopped being `FAIL`.
+    recovery_epoch: u64,
+    /// The last time at which the replication link was up.
+    pub(super) replicated_at: Option<Time>,
+}
+
+impl CandidateState {
+    fn request(&mut self, kind: RequestedFailoverKind) {
+        self.requested = self.requested.max(Some(kind));
+    }
+
+    pub(super) fn request_failover(&mut self, words: &[&str]) {
+        self.request(if has_word(words, "TAKEOVER") {
+            RequestedFailoverKind::Takeover
+        } else if has_word(words, "FORCE") {
+            RequestedFailoverKind::Force
+        } else {
+            RequestedFailoverKind::Coordinated
+        });
+    }
+
+    /// Handles a log line. Real clients and a primary that shuts down also request failovers.
+    pub(super) fn logged(&mut self, text: &str, event: Option<ClusterEvent>) {
+        if text.starts_with("Taking over the ") {
+            self.request(RequestedFailoverKind::Takeover);
+        } else if text.starts_with("Forced failover ") {
+            self.request(RequestedFailoverKind::Force);
+        } else if text.starts_with("Manual failover user request") {
+            self.request(RequestedFailoverKind::Coordinated);
+            self.outdated_offsets = self.paused_offsets.len();
+        } else if let Some(ClusterEvent::ElectionPlanned { .. }) = event {
+            self.votes.clear();
+        }
+    }
+
+    /// Notes that the node has sent `MFSTART`.
+    pub(super) fn ask_for_pause(&mut self) {
+        self.request(RequestedFailoverKind::Coordinated);
+        let outdated = std::mem::take(&mut self.outdated_offsets);
+        self.paused_offsets.drain(..outdated);
+    }
+
+    pub(super) fn read(&mut self, message: &ParsedBusMessage) {
+        if message.paused {
+            self.paused_offsets.push((message.sender, message.offset));
+        }
+        // A late vote that arrives between planning and starting the next election counts in every
+        // release. `unvoted-election` reports that.
+        if message.body == BusMessageBody::Vote && message.current_epoch >= self.election {
+            self.votes.insert((message.sender, message.current_epoch));
+        }
+    }
+}
+
+impl ClusterNodeRules {
+    /// Returns the other replicas of the node's primary that can fail over and are beyond `offset`.
+    fn replicas_ahead(&self, offset: u64) -> BTreeSet<ClusterNodeName> {
+        let primary = self.view.myself().primary;
+        let ahead = self.headers.iter().filter(|(name, header)| {
+            primary.is_some()
+                && [header.primary, self.view.primary_of(**name)] == [primary; 2]
+                && !header.no_failover
+                && header.offset > offset
+        });
+        ahead.map(|(name, _)| *name).collect()
+    }
+
+    /// Judges the rank in the log line with which the node plans an election.
+    pub(super) fn judge_rank(&mut self, line: &str, rank: u64, context: &mut RuleContext) {
+        let Some(offset) = number_after(line, "offset ") else {
+            return;
+        };
+        let ahead = self.replicas_ahead(offset);
+        if let Some(other) = ahead.first()
+            && rank < ahead.len() as u64
+            && self.candidate.requested.is_none()
+            && self.view.myself().primary == self.saved.myself().primary
+        {
+            let text = format!(
+                "took rank {rank} with offset {offset}, although {other} had announced offset {}.",
+                self.headers[other].offset
+            );
+            context.report(Cause::RankIgnored, text);
+        }
+        self.candidate.plan = Some((context.now, ahead));
+    }
+
+    /// Judges the first copy of a request for votes.
+    pub(super) fn judge_vote_request(
+        &mut self,
+        request: &ParsedBusMessage,
+        context: &mut RuleContext,
+    ) {
+        let epoch = request.current_epoch;
+        if epoch <= self.candidate.election {
+            return;
+        }
+        self.candidate.election = epoch;
+        let Some(primary) = request.primary else {
+            return;
+        };
+        let has_failed = self.view.has_failed(primary)
+            || self.saved.has_failed(primary)
+            || self.candidate.recovery_epoch >= epoch
+            || context.cannot_save;
+        match self.candidate.requested {
+            None if has_failed => self.judge_automatic_election(request, context),
+            None => {
+                let text = format!(
+                    "asked for votes in epoch {epoch}, although it had not marked its primary \
+                     {primary} as FAIL and no manual failover was requested."
+                );
+                context.report(Cause::ElectionWithoutFailure, text);
+            }
+            // A full resync resets the offset to zero.
+            Some(RequestedFailoverKind::Coordinated) if !has_failed && request.offset > 0 => {
+                let offsets = self.candidate.paused_offsets.iter();
+                let offsets = offsets.filter(|(node, _)| *node == primary);
+                let lag = match offsets.map(|(_, offset)| *offset).min() {
+                    Some(paused) if paused <= request.offset => return,
+                    Some(paused) => format!("its paused primary {primary} was at offset {paused}"),
+                    None => format!("its primary {primary} had not announced a pause"),
+                };
+                let text = format!(
+                    "asked for votes for a manual failover in epoch {epoch} at offset {}, but {lag}.",
+                    request.offset
+                );
+                context.report(Cause::FailoverBeforeCatchUp, text);
+            }
+            Some(_) => {}
+        }
+    }
+
+    fn judge_automatic_election(&mut self, request: &ParsedBusMessage, context: &mut RuleContext) {
+        let (epoch, timeout) = (request.current_epoch, self.config.cluster_node_timeout);
+        if request.no_failover {
+            let text =
+                format!("asked for votes in epoch {epoch} despite cluster-replica-no-failover.");
+            context.report(Cause::IneligibleCandidate, text);
+        }
+        // The server subtracts one node timeout from the age, and measures it in whole seconds.
+        let factor = u64::from(self.config.cluster_replica_validity_factor);
+        let limit = timeout.times(factor + 1)
+            + Duration::secs(u64::from(self.config.repl_ping_replica_period) + 2);
+        let age = match self.candidate.replicated_at {
+            _ if factor == 0 || context.untimed => None,
+            None => Some("it had not replicated since its start".to_owned()),
+            Some(at) => (context.is_past(at, limit))
+                .then(|| format!("its link had been down for {}", context.elapsed(at))),
+        };
+        if let Some(age) = age {
+            let text = format!(
+                "asked for votes in epoch {epoch}, although {age} and \
+                 cluster-replica-validity-factor is {factor}."
+            );
+            context.report(Cause::IneligibleCandidate, text);
+        }
+        // Valkey 9.0 has the shortest delay for each rank. Earlier versions wait a second.
+        let step = Duration::millis((timeout.as_nanos() / 30_000_000).min(500) * 2);
+        if let Some((planned, ahead)) = self.candidate.plan.take()
+            && let Some(other) = ahead
+                .intersection(&self.replicas_ahead(request.offset))
+                .next()
+            && !context.untimed
+            && context.now < planned + step
+        {
+            let text = format!(
+                "asked for votes in epoch {epoch} only {} after planning the election, although \
+                 {other} had announced a higher offset.",
+                context.elapsed(planned)
+            );
+            context.report(Cause::RankIgnored, text);
+        }
+    }
+
+    /// Judges the change between the two views if the node has taken its primary's place.
+    pub(super) fn judge_promotion(&mut self, context: &mut RuleContext) {
+        if self.view.own_primary_has_failed() && !self.saved.own_primary_has_failed() {
+            self.candidate.recovery_epoch = self.saved.current_epoch;
+        }
+        let (Some(primary), true) = (self.view.myself().primary, self.saved.myself().votes) else {
+            return;
+        };
+        let (requested, election) = (self.candidate.requested.take(), self.candidate.election);
+        let votes = std::mem::take(&mut self.candidate.votes).len();
+        // From 9.0 on, a node also takes the slots of a primary that declares itself its replica.
+        let follows = |header: &super::LatestBusHeader| header.primary == Some(self.view.me);
+        let inherited = &self.view.nodes.get(&primary).map(|node| &node.slots);
+        if requested == Some(RequestedFailoverKind::Takeover)
+            || self.headers.get(&primary).is_some_and(follows)
+            || (context.resharded && *inherited != Some(&self.saved.myself().slots))
+        {
+            return;
+        }
+        let (voters, epoch) = (self.voter_count(), self.saved.myself().epoch);
+        if votes < majority(voters) {
+            let text = format!(
+                "replaced {primary} with config epoch {epoch} and the votes of {votes} of {voters} \
+                 primaries."
+            );
+            context.report(Cause::LeaderWithoutMajority, text);
+        } else if epoch < election {
+            let text =
+                format!("won the election of epoch {election}, but kept config epoch {epoch}.");
+            context.report(Cause::StaleConfigEpoch, text);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Detects changes of role that a server makes without a log line that Rebound recognizes.
+//!
+//! Several checks learn of elections and failovers only from the log. A build that rewords those
+//! lines would pass them without being judged.
+
+use std::net::SocketAddrV4;
+
+use rebound_sim::valkey::{ClusterEvent, FailoverState, NodeId, Role};
+
+use crate::hosted::observe::log::ParsedServerLogEvent;
+use crate::hosted::observe::status::NodeStatus;
+
+/// The recognized lines of one process that no change has been attributed to yet.
+///
+/// They are counted because a status can be one iteration older than the log.
+#[derive(Debug, Default)]
+pub(super) struct RoleChangeLogCoverage {
+    promotions: u32,
+    demotions: u32,
+    failovers: u32,
+    switches: u32,
+    /// A node's last role, and whether a `FAILOVER` was under way.
+    node: Option<(Role, bool)>,
+    /// The last primary of a Sentinel.
+    primary: Option<SocketAddrV4>,
+}
+
+/// Decrements a count of log lines. Returns `false` if the count was already zero.
+fn consume(lines: &mut u32) -> bool {
+    lines.checked_sub(1).map(|left| *lines = left).is_some()
+}
+
+impl RoleChangeLogCoverage {
+    /// Handles a log line, and the event that it stands for on a node.
+    pub(super) fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>) {
+        const PROMOTIONS: [&str; 4] = [
+            " MODE enabled",
+            " aborted: ",
+            "Taking over the ",
+            "A failover occurred in shard",
+        ];
+        const DEMOTIONS: [&str; 2] = ["Connecting to MASTER", "Connecting to PRIMARY"];
+        const SWITCHES: [&str; 3] = ["+switch-master ", "+reset-master ", "+promoted-slave "];
+        let has = |markers: &[&str]| markers.iter().any(|marker| text.contains(marker));
+        let won = matches!(
+            event,
+            Some(ParsedServerLogEvent::Cluster(
+                ClusterEvent::ElectionWon { .. }
+            ))
+        );
+        self.promotions += u32::from(won || has(&PROMOTIONS));
+        self.demotions += u32::from(has(&DEMOTIONS));
+        self.switches += u32::from(has(&SWITCHES));
+        self.failovers += u32::from(matches!(
+            event,
+            Some(ParsedServerLogEvent::FailoverRequested(_))
+        ));
+    }
+
+    /// Handles a status of the node `me`. Returns the change in it that no line explains.
+    pub(super) fn status(&mut self, me: NodeId, status: &NodeStatus) -> Option<&'static str> {
+        let (role, fails_over) = (
+            status.replication.role,
+            status.replication.failover != FailoverState::NoFailover,
+        );
+        let (old_role, failed_over) = self.node.replace((role, fails_over))?;
+        // `CLUSTER RESET` makes a replica an empty primary, and older versions do not log that.
+        let is_empty = status.claim(me).is_some_and(|claim| claim.slots == 0);
+        if fails_over && !failed_over && !consume(&mut self.failovers) {
+            return Some("began a FAILOVER");
+        }
+        match role {
+            _ if role == old_role => None,
+            Role::Primary => {
+                (!is_empty && !consume(&mut self.promotions)).then_some("became a primary")
+            }
+            Role::Replica => (!consume(&mut self.demotions)).then_some("became a replica"),
+        }
+    }
+
+    /// Handles the primary in a Sentinel's file. Returns the change that no line explains.
+    pub(super) fn saved_primary(&mut self, primary: SocketAddrV4) -> Option<&'static str> {
+        let has_changed = self
+            .primary
+            .replace(primary)
+            .is_some_and(|old| old != primary);
+        (has_changed && !consume(&mut self.switches)).then_some("switched its primary")
+    }
+}

@@ -1,0 +1,539 @@
+//! The `unsafe-election` and `broken-invariant` checks, which watch each real server from outside.
+//!
+//! The rules see what one process has read, written, saved and logged, in the order in which it did
+//! so. They send it nothing, so they cannot change a run. This module feeds them: [`cluster`] and
+//! [`sentinel`] have the rules of the two election protocols, [`failover`] those of `FAILOVER`, and
+//! [`min_replicas`] that of `min-replicas-to-write`.
+
+mod cluster;
+mod context;
+mod failover;
+mod invariants;
+mod log_coverage;
+mod min_replicas;
+mod sentinel;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::real::Effect;
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::{Plan, truncate};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus, Role};
+
+use self::cluster::ClusterNodeRules;
+use self::context::{RuleContext, has_word};
+use self::failover::FailoverCommandRules;
+use self::log_coverage::RoleChangeLogCoverage;
+use self::min_replicas::MinReplicasRule;
+use self::sentinel::SentinelRules;
+use crate::hosted::addresses;
+use crate::hosted::launch::config::CONFIG_FILE;
+use crate::hosted::launch::{RealServers, owner};
+use crate::hosted::observe::log::{self, ParsedServerLogEvent};
+use crate::hosted::observe::status::NodeStatus;
+use crate::hosted::relay::Relay;
+use crate::kernel::{FileId, KernelOutput};
+use crate::server_log::LogLine;
+
+/// A server may miss this many announcements of a newer configuration, because it drops the rest of
+/// a connection's input when it closes the connection.
+const IGNORED_ANNOUNCEMENTS: usize = 3;
+/// A process that has not run for this long was stopped. Its cron runs every 100 ms.
+const LONGEST_IDLE: Duration = Duration::millis(250);
+
+/// Returns whether the rules depend on a setting of a node.
+fn is_assumed_setting(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let parts = [
+        "node-timeout",
+        "failover-timeout",
+        "validity-factor",
+        "ping-",
+        "read-only",
+        "min-replicas",
+        "min-slaves",
+    ];
+    name == "hz" || parts.iter().any(|part| name.contains(part))
+}
+
+/// The state of the rules for one server.
+#[derive(Debug, Default)]
+struct WatchedServerState {
+    context: RuleContext,
+    /// `nodes.conf` or the Sentinel's configuration file.
+    file: PathBuf,
+    /// The contents that the rules have last been given.
+    file_text: String,
+    /// True if the server overwrites the file in place, as Redis does before 7.2.
+    is_polled: bool,
+    cluster: Option<ClusterNodeRules>,
+    sentinel: Option<SentinelRules>,
+    failover: FailoverCommandRules,
+    min_replicas: MinReplicasRule,
+    log_coverage: RoleChangeLogCoverage,
+    /// The bytes that have arrived on each decoded connection, and that the process has not read.
+    unread: BTreeMap<FileId, Vec<u8>>,
+    bus_sockets: BTreeSet<FileId>,
+    link_is_up: bool,
+    last_run: Option<Time>,
+    /// The start of an iteration that the process has not finished.
+    suspended_at: Option<Time>,
+    /// True if a setting that the rules depend on may differ from the scenario's `config`.
+    is_reconfigured: bool,
+    /// The causes that have been reported for this server. Each is reported once in a run.
+    reported: BTreeSet<Cause>,
+}
+
+impl WatchedServerState {
+    fn read(&mut self, socket: FileId, count: usize) {
+        let Some(unread) = self.unread.get_mut(&socket) else {
+            return;
+        };
+        let count = count.min(unread.len());
+        if let Some(rules) = &mut self.cluster {
+            rules.read(socket, &unread[..count], &mut self.context);
+        } else if let Some(rules) = &mut self.sentinel {
+            rules.read(socket, &unread[..count], &mut self.context);
+        }
+        unread.drain(..count);
+    }
+
+    /// Returns whether a connection that carries `bytes` belongs to the cluster bus.
+    fn is_on_bus(&mut self, socket: FileId, bytes: &[u8]) -> bool {
+        if bytes.starts_with(cluster::SIGNATURE) {
+            self.bus_sockets.insert(socket);
+        }
+        self.bus_sockets.contains(&socket)
+    }
+
+    fn closed(&mut self, socket: FileId) {
+        self.unread.remove(&socket);
+        self.bus_sockets.remove(&socket);
+        self.cluster
+            .iter_mut()
+            .for_each(|rules| rules.closed(socket));
+        self.sentinel
+            .iter_mut()
+            .for_each(|rules| rules.closed(socket));
+    }
+
+    /// Reads the file, which may have changed. It has its contents of the end of the iteration, so
+    /// the rules can only overestimate what was saved.
+    fn reread_file(&mut self) {
+        // The server also renames snapshots, so only new contents prove that it has saved this file.
+        if (self.cluster.is_some() || self.sentinel.is_some())
+            && let Ok(text) = fs::read_to_string(&self.file)
+            && text != self.file_text
+        {
+            self.cluster.iter_mut().for_each(|rules| rules.saved(&text));
+            self.sentinel
+                .iter_mut()
+                .for_each(|rules| rules.saved(&text));
+            self.file_text = text;
+        }
+    }
+
+    /// Judges a write, given the node's replication link before and after the turn.
+    fn acknowledged(&mut self, links: [LinkState; 2], is_read_only: bool) {
+        if let Some(rules) = &mut self.cluster {
+            rules.judge_write(&mut self.context);
+        }
+        // `processCommand` (9.1.2, server.c) refuses the write.
+        if links == [LinkState::Up; 2] && is_read_only && !self.is_reconfigured {
+            let text = "acknowledged a write as a read-only replica.".to_owned();
+            self.context.report(Cause::WriteAtReplica, text);
+        }
+    }
+
+    fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>, is_read_only: bool) {
+        const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
+        let context = &mut self.context;
+        if let Some(cause) = invariants::broken_invariant(text, !is_read_only) {
+            context.report(cause, format!("logged: {}", truncate(text, 300)));
+        }
+        context.cannot_save |= SAVE_FAILURES.iter().any(|marker| text.contains(marker));
+        context.shutting_down |= text.contains("shutdown") || text.contains("shutting down");
+        self.log_coverage.logged(text, event);
+        self.min_replicas.logged(text, context.now);
+        if let Some(ParsedServerLogEvent::FailoverRequested(_)) = event {
+            self.failover.restart();
+        }
+        if let Some(rules) = &mut self.cluster {
+            let event = if let Some(ParsedServerLogEvent::Cluster(event)) = event {
+                Some(event)
+            } else {
+                None
+            };
+            rules.logged(text, event, context);
+        } else if let Some(rules) = &mut self.sentinel {
+            rules.logged(text, context);
+        }
+    }
+}
+
+/// The state of the rules for one run.
+pub(super) struct SafetyRuleMonitor {
+    plan: Arc<Plan>,
+    /// By the index of the server.
+    watched: Vec<WatchedServerState>,
+    /// True if any clock has jumped. Gossip carries wall-clock times from node to node.
+    clock_has_jumped: bool,
+    resharded: bool,
+    /// The findings that wait for the end of the warm-up.
+    unreported: Vec<Effect>,
+}
+
+impl SafetyRuleMonitor {
+    pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> SafetyRuleMonitor {
+        // Rebound does not see the commands of real clients.
+        let has_real_clients = plan.visit.is_some();
+        let server = |index: usize| {
+            let mut settings = plan.real.node_settings.get(index).into_iter().flatten();
+            let mut server = WatchedServerState {
+                is_reconfigured: has_real_clients
+                    || settings.any(|(name, _)| is_assumed_setting(name)),
+                ..WatchedServerState::default()
+            };
+            server.failover.may_be_forced = has_real_clients;
+            server
+        };
+        SafetyRuleMonitor {
+            plan: Arc::clone(plan),
+            watched: (0..server_count).map(server).collect(),
+            resharded: has_real_clients,
+            clock_has_jumped: false,
+            unreported: Vec::new(),
+        }
+    }
+
+    pub(super) fn clock_jumped(&mut self) {
+        self.clock_has_jumped = true;
+    }
+
+    /// Handles a command that the operator sends to the server at `index`.
+    pub(super) fn operator_sends(&mut self, index: usize, words: &[impl AsRef<str>]) {
+        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+        let upper = |at: usize| {
+            words
+                .get(at)
+                .map(|word| word.to_ascii_uppercase())
+                .unwrap_or_default()
+        };
+        let server = &mut self.watched[index];
+        match (&*upper(0), &*upper(1)) {
+            ("CLUSTER", "FAILOVER") => server
+                .cluster
+                .iter_mut()
+                .for_each(|rules| rules.request_failover(&words)),
+            (
+                "CLUSTER",
+                "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MEET" | "SAVECONFIG" | "REPLICATE",
+            ) => {}
+            ("CLUSTER", _) => self.resharded = true,
+            ("DEBUG", _) => (self.resharded, server.is_reconfigured) = (true, true),
+            ("FAILOVER", _) => server.failover.may_be_forced |= has_word(&words, "FORCE"),
+            ("CONFIG", "SET") => {
+                server.is_reconfigured |= words.iter().any(|word| is_assumed_setting(word))
+            }
+            ("SENTINEL", "FAILOVER") => {
+                let coordinated = has_word(&words, "COORDINATED");
+                server
+                    .sentinel
+                    .iter_mut()
+                    .for_each(|rules| rules.request_failover(coordinated));
+            }
+            // These commands change a Sentinel's timers, or pose as one of its peers.
+            ("SENTINEL", "DEBUG" | "IS-MASTER-DOWN-BY-ADDR" | "IS-PRIMARY-DOWN-BY-ADDR")
+            | ("PUBLISH", _) => {
+                server.sentinel = None;
+            }
+            _ => {}
+        }
+    }
+
+    /// Starts to watch the process that is about to load its files from `directory`.
+    pub(super) fn process_started(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        directory: &Path,
+        now: Time,
+    ) {
+        let server = &servers[index];
+        let old = std::mem::take(&mut self.watched[index]);
+        let mut new = WatchedServerState {
+            is_reconfigured: old.is_reconfigured,
+            reported: old.reported,
+            ..WatchedServerState::default()
+        };
+        new.failover.may_be_forced = self.plan.visit.is_some();
+        new.context.now = servers.clock().kernel_time(now);
+        // A server that could not save has made promises that it cannot keep.
+        let has_saved = !old.context.cannot_save;
+        match server.id() {
+            InstanceId::Node(_) if self.plan.cluster.is_none() => {}
+            InstanceId::Node(_) => {
+                new.file = directory.join("nodes.conf");
+                new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
+                new.is_polled = !server.binary().is_at_least(7, 2);
+                let promises = old
+                    .cluster
+                    .filter(|_| has_saved)
+                    .map(|rules| rules.promises);
+                new.cluster = ClusterNodeRules::new(
+                    server.config(),
+                    server.binary().build.product != "valkey" || !server.binary().is_at_least(8, 0),
+                    &new.file_text,
+                    promises.unwrap_or_default(),
+                    &mut new.context,
+                );
+            }
+            InstanceId::Sentinel(_) => {
+                new.file = directory.join(CONFIG_FILE);
+                let promises = old
+                    .sentinel
+                    .filter(|_| has_saved)
+                    .map(|rules| rules.promises);
+                new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
+                let promises = promises.unwrap_or_default();
+                new.sentinel = SentinelRules::new(&new.file_text, promises, &mut new.context);
+            }
+        }
+        self.watched[index] = new;
+    }
+
+    /// Handles bytes that have arrived at a server's socket.
+    pub(super) fn arrived(
+        &mut self,
+        servers: &RealServers,
+        relay: &Relay,
+        socket: FileId,
+        bytes: &[u8],
+        now: Time,
+    ) {
+        let Some(peer) = relay.peer_of(socket) else {
+            return;
+        };
+        let watched = &mut self.watched[owner(socket)];
+        if watched.sentinel.is_some() || watched.is_on_bus(socket, bytes) {
+            watched
+                .unread
+                .entry(socket)
+                .or_default()
+                .extend_from_slice(bytes);
+        } else {
+            watched.failover.arrived(peer, bytes);
+            if peer < self.plan.nodes.len() {
+                watched
+                    .min_replicas
+                    .hear_from(peer, servers.clock().kernel_time(now));
+            }
+        }
+    }
+
+    /// Prepares for the output of a server that runs at `now`.
+    pub(super) fn begin_iteration(&mut self, servers: &RealServers, index: usize, now: Time) {
+        let now = servers.clock().kernel_time(now);
+        let watched = &mut self.watched[index];
+        if watched.is_polled {
+            watched.reread_file();
+        }
+        let context = &mut watched.context;
+        context.now = now;
+        context.resharded = self.resharded;
+        context.untimed |= self.clock_has_jumped
+            || watched.is_reconfigured
+            || watched
+                .suspended_at
+                .is_some_and(|at| now > at + LONGEST_IDLE);
+        if let Some(last) = watched
+            .last_run
+            .replace(now)
+            .filter(|last| now > *last + LONGEST_IDLE)
+        {
+            context.running_since = context.running_since.map(|_| now);
+            watched
+                .sentinel
+                .iter_mut()
+                .for_each(|rules| rules.resume(last, context));
+        }
+        if watched.link_is_up {
+            watched
+                .cluster
+                .iter_mut()
+                .for_each(|rules| rules.note_replication(now));
+        }
+    }
+
+    /// Handles one output of a server's kernel.
+    pub(super) fn output(
+        &mut self,
+        servers: &RealServers,
+        relay: &Relay,
+        index: usize,
+        output: &KernelOutput,
+    ) {
+        let (server, watched) = (&servers[index], &mut self.watched[index]);
+        if let KernelOutput::Read { socket, count } = output {
+            watched.read(*socket, *count);
+        } else if let KernelOutput::Wrote { socket, bytes, .. } = output {
+            self.wrote(servers, relay, index, *socket, bytes);
+        } else if let KernelOutput::Connect { socket, to } = output {
+            watched
+                .sentinel
+                .iter_mut()
+                .for_each(|rules| rules.dialed(*socket, *to));
+        } else if let KernelOutput::Closed(socket) = output {
+            watched.closed(*socket);
+        } else if let KernelOutput::Renamed = output {
+            watched.reread_file();
+        } else if let KernelOutput::Log(raw) = output
+            && let LogLine {
+                text,
+                is_notice: true,
+                ..
+            } = LogLine::parse(raw)
+            && !server.is_crashing()
+        {
+            let event = match server.id() {
+                InstanceId::Node(node) => log::node_event(&self.plan, node, text),
+                InstanceId::Sentinel(_) => None,
+            };
+            watched.logged(
+                text,
+                event,
+                server.config().replica_read_only && !watched.is_reconfigured,
+            );
+        }
+    }
+
+    fn wrote(
+        &mut self,
+        servers: &RealServers,
+        relay: &Relay,
+        index: usize,
+        socket: FileId,
+        bytes: &[u8],
+    ) {
+        let Some(peer) = relay.peer_of(socket) else {
+            return;
+        };
+        let watched = &mut self.watched[index];
+        let is_on_bus = watched.is_on_bus(socket, bytes);
+        let context = &mut watched.context;
+        match (&mut watched.sentinel, &mut watched.cluster) {
+            (Some(rules), _) => rules.wrote(socket, bytes, context),
+            (_, Some(rules)) if is_on_bus => rules.wrote(socket, bytes, context),
+            (_, Some(rules)) if failover::acknowledged_offset(bytes).is_some() => {
+                rules.note_replication(context.now);
+            }
+            (_, Some(_)) => {}
+            (None, None) => watched
+                .failover
+                .wrote(peer, servers[peer].name(), bytes, context),
+        }
+    }
+
+    /// Handles a status of a node.
+    pub(super) fn status(&mut self, servers: &RealServers, node: NodeId, status: &NodeStatus) {
+        let watched = &mut self.watched[usize::from(node.0)];
+        let context = &mut watched.context;
+        if status.loading {
+            context.running_since = None;
+            return;
+        }
+        context.running_since.get_or_insert(context.now);
+        watched.link_is_up = status.replication.link == LinkState::Up;
+        watched.failover.status(status, context);
+        if let Some(change) = watched.log_coverage.status(node, status) {
+            warn_of_unlogged(servers, usize::from(node.0), change);
+        }
+    }
+
+    /// Judges a client's write that a node has acknowledged. `replication` is its state before and
+    /// after the turn. Unless that `is_current`, the node may have been promoted since.
+    pub(super) fn acknowledged(
+        &mut self,
+        servers: &RealServers,
+        node: NodeId,
+        replication: [ReplicationStatus; 2],
+        is_current: bool,
+    ) {
+        let index = usize::from(node.0);
+        let (server, watched) = (&servers[index], &mut self.watched[index]);
+        let links = replication.map(|state| state.link);
+        watched.acknowledged(links, server.config().replica_read_only && is_current);
+        if is_current && replication.iter().all(|state| state.role == Role::Primary) {
+            (watched.min_replicas).judge_write(server.config(), &mut watched.context);
+        }
+    }
+
+    /// Ends a run of the server at `index`, which may have stopped within an iteration.
+    pub(super) fn end_iteration(&mut self, servers: &RealServers, index: usize) {
+        let watched = &mut self.watched[index];
+        let context = &mut watched.context;
+        if !servers[index].is_polling() {
+            watched.suspended_at.get_or_insert(context.now);
+            return;
+        }
+        watched.suspended_at = None;
+        if let Some(rules) = &mut watched.cluster {
+            rules.end_iteration(context);
+        } else if let Some(rules) = watched.sentinel.as_mut().filter(|rules| !rules.is_lost) {
+            rules.end_iteration(context);
+            if let Some(change) = watched.log_coverage.saved_primary(rules.saved_primary()) {
+                warn_of_unlogged(servers, index, change);
+            }
+        }
+    }
+
+    /// Reports the violations of the server at `index`.
+    pub(super) fn report(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        effects: &mut Vec<Effect>,
+    ) {
+        let in_scenario = servers.clock().in_scenario();
+        let watched = &mut self.watched[index];
+        if watched.sentinel.take_if(|rules| rules.is_lost).is_some() {
+            watched.context.violations.clear();
+        }
+        for (cause, text) in watched.context.violations.drain(..) {
+            if watched.reported.insert(cause) {
+                let when = if in_scenario {
+                    ""
+                } else {
+                    "Before the scenario's start, "
+                };
+                let (name, text) = (
+                    servers[index].name(),
+                    addresses::with_names(&self.plan, &text),
+                );
+                let finding = Effect::Violation(cause, format!("{when}{name} {text}"));
+                self.unreported.push(finding);
+            }
+        }
+        if in_scenario {
+            effects.append(&mut self.unreported);
+        }
+    }
+}
+
+fn warn_of_unlogged(servers: &RealServers, index: usize, change: &str) {
+    let server = &servers[index];
+    servers.binaries().warn_once(&format!(
+        "the server {} ({}) {change} without a log line that Rebound recognizes. Checks that \
+             read elections and failovers from the log may miss findings. Restore the message's \
+             wording.",
+        server.name(),
+        server.binary().given.display()
+    ));
+}

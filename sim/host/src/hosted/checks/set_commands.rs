@@ -1,0 +1,115 @@
+//! Decides from a key's value whether a client's `SET` is gone.
+//!
+//! [`replicated_writes`](super::replicated_writes) trusts replication offsets. A server with a bug
+//! can report the right offset and hold the wrong data, so keys are also read and compared with what
+//! the clients wrote.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Time;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{CommandKind, ReplOp, WriteId};
+
+use crate::reply::{Resp, write_of};
+
+#[derive(Copy, Clone, Debug, Default)]
+struct SetCommandDeliveries {
+    /// The number of times that the write has reached a server.
+    deliveries: u32,
+    /// The time of its first observed execution.
+    executed: Option<Time>,
+}
+
+/// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
+#[derive(Debug, Default)]
+pub(super) struct ClientSetCommandTracker {
+    sets: BTreeMap<WriteId, SetCommandDeliveries>,
+    /// For each key, whether nothing but `SET` has been sent for it.
+    keys: BTreeMap<u32, bool>,
+}
+
+impl ClientSetCommandTracker {
+    pub(super) fn delivered(&mut self, op: ReplOp) {
+        if let ReplOp::Set(key, write) = op {
+            self.sets.entry(write).or_default().deliveries += 1;
+            self.keys.entry(key).or_insert(true);
+        } else if let Some(key) = op.key() {
+            self.keys.insert(key, false);
+        }
+    }
+
+    pub(super) fn executed(&mut self, now: Time, op: ReplOp) {
+        if let ReplOp::Set(_, write) = op {
+            self.sets
+                .entry(write)
+                .or_default()
+                .executed
+                .get_or_insert(now);
+        }
+    }
+
+    /// Returns the keys for which the clients have sent nothing but `SET`, in ascending order.
+    pub(super) fn keys_only_set(&self) -> impl Iterator<Item = u32> {
+        (self.keys.iter()).filter_map(|(key, only_set)| only_set.then_some(*key))
+    }
+
+    /// Like [`refutes`](Self::refutes), for a key that the clients may also have deleted.
+    pub(super) fn proves_loss(&self, key: u32, value: &Resp, write: WriteId) -> bool {
+        self.keys.get(&key) == Some(&true) && self.refutes(value, write)
+    }
+
+    /// Returns whether a key's `value` proves that `write` to it is gone: the key is missing, or it
+    /// has a value that the write would have replaced.
+    pub(super) fn refutes(&self, value: &Resp, write: WriteId) -> bool {
+        let Resp::Bulk(bytes) = value else {
+            return *value == Resp::Nil;
+        };
+        // A write that was sent again may have been executed later without a visible reply.
+        let found = self
+            .sets
+            .get(&write_of(bytes))
+            .filter(|set| set.deliveries == 1);
+        let times = found.zip(self.sets.get(&write));
+        times.is_some_and(|(found, wanted)| {
+            found.executed.is_some() && found.executed < wanted.executed
+        })
+    }
+}
+
+/// Returns whether the operator may overwrite or remove keys, which no tracker sees.
+pub(super) fn operator_changes_keys(plan: &Plan) -> bool {
+    let removes = [
+        CommandKind::Del,
+        CommandKind::FlushAll,
+        CommandKind::PExpire,
+        CommandKind::Set,
+    ];
+    !plan.real.commands.is_empty()
+        || (plan.operators_commands()).any(|command| removes.contains(&command.kind()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_older_value_proves_that_a_write_is_gone() {
+        let mut writes = ClientSetCommandTracker::default();
+        for (write, at) in [(1, 10), (2, 20), (3, 20)] {
+            writes.delivered(ReplOp::Set(7, WriteId(write)));
+            writes.executed(Time(at), ReplOp::Set(7, WriteId(write)));
+        }
+        let gone = |writes: &ClientSetCommandTracker, value: Resp| -> Vec<u32> {
+            (1..=3)
+                .filter(|write| writes.refutes(&value, WriteId(*write)))
+                .collect()
+        };
+        let text = |text: &str| Resp::Bulk(text.into());
+        assert_eq!(gone(&writes, Resp::Nil), [1, 2, 3]);
+        assert_eq!(gone(&writes, text("1")), [2, 3]);
+        // The order within one turn is not known.
+        assert!(gone(&writes, text("2")).is_empty());
+        writes.delivered(ReplOp::Set(7, WriteId(1)));
+        assert!(gone(&writes, text("1")).is_empty());
+    }
+}

@@ -1,0 +1,121 @@
+//! Collects the real nodes' final state for the correctness checks ([`rebound_sim::inspection`]).
+
+mod aof_reload;
+mod node;
+mod slots;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_sim::inspection::ReplicaDataDiff;
+use rebound_sim::real::{Context, FinalNodeState, ServerError};
+use rebound_sim::scenario::request::key;
+use rebound_sim::valkey::{LinkState, NodeId, Role};
+
+use self::node::InspectedNode;
+use super::checks::keyspace::{KeyspaceSnapshot, Query, query};
+use super::deployment::RealServerDeployment;
+use super::observe::status::NodeStatus;
+use crate::reply::Resp;
+
+/// A node's data, with the status that it had when they were read.
+struct NodeData {
+    node: NodeId,
+    status: NodeStatus,
+    keys: KeyspaceSnapshot,
+}
+
+/// Returns each node's final state.
+pub(super) fn run(
+    deployment: &mut RealServerDeployment,
+    context: &mut Context<'_>,
+) -> Result<Vec<FinalNodeState>, ServerError> {
+    let plan = Arc::clone(deployment.plan());
+    let mut finals = read_writes(deployment, context)?;
+    let mut datasets = Vec::new();
+    for (node, state) in (0..).map(NodeId).zip(&mut finals) {
+        let mut inspected = InspectedNode::new(deployment, node, context);
+        if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
+            state.inspection.slots = slots::read(&plan, &mut inspected)?;
+        }
+        if plan.checks.diverged_replica.enabled && plan.nodes.len() > 1 {
+            let data = inspected.read_data()?;
+            datasets.extend(data.map(|(status, keys)| NodeData { node, status, keys }));
+        }
+    }
+    for replica in &datasets {
+        let difference = compare_with_primary(deployment, replica, &datasets, context)?;
+        finals[usize::from(replica.node.0)].inspection.data = difference;
+    }
+    deployment.hand_over(&mut finals);
+    // This comes last, because it replaces the nodes' data.
+    aof_reload::check(deployment, context)?;
+    Ok(finals)
+}
+
+/// Returns the final states with the clients' writes that each node has.
+fn read_writes(
+    deployment: &mut RealServerDeployment,
+    context: &mut Context<'_>,
+) -> Result<Vec<FinalNodeState>, ServerError> {
+    let (plan, keys) = (
+        Arc::clone(deployment.plan()),
+        deployment.checks().keys_to_read(),
+    );
+    // For each key, the answers of the primaries that serve it.
+    let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
+    let mut statuses = Vec::new();
+    for index in 0..plan.nodes.len() {
+        let observer = deployment.observer(index);
+        statuses.push(observer.status().map(|status| status.replication));
+        let reads: Vec<Query> = (keys.iter().filter(|_| observer.is_primary()))
+            .map(|number| query(&["GET", &key(*number, plan.cluster.as_ref())]))
+            .collect();
+        // The status gives the node's final place in its replication history.
+        deployment.request_status(index);
+        // A paused server does not answer, and then nothing is known to be lost.
+        let replies = deployment.ask(index, &reads, context)?.unwrap_or_default();
+        for (key, reply) in keys.iter().zip(replies) {
+            if !matches!(reply, Resp::Error(_)) {
+                values.entry(*key).or_default().push(reply);
+            }
+        }
+    }
+    let nodes = (0..).map(NodeId).zip(statuses);
+    let finals = nodes.map(|(node, status)| deployment.checks().final_state(node, status, &values));
+    Ok(finals.collect())
+}
+
+/// Compares a linked replica with its primary among `datasets`. Returns `None` for any other node,
+/// and for a replica that is behind through no fault of its own.
+fn compare_with_primary(
+    deployment: &mut RealServerDeployment,
+    replica: &NodeData,
+    datasets: &[NodeData],
+    context: &mut Context<'_>,
+) -> Result<Option<ReplicaDataDiff>, ServerError> {
+    let NodeData { node, status, keys } = replica;
+    let primary = datasets.iter().find(|other| {
+        (other.status.replication.role, status.replication.link) == (Role::Primary, LinkState::Up)
+            && other.status.replid == status.replid
+    });
+    let Some(primary) = primary else {
+        return Ok(None);
+    };
+    let is_behind = primary.status.offset != status.offset;
+    let has_one_version = deployment.checks().comparisons().has_one_version();
+    let mut differences = primary.keys.differences(keys, has_one_version);
+    differences.retain(|found| found.is_key || !is_behind);
+    let mut data = ReplicaDataDiff::new(primary.node, status.offset, differences);
+    if is_behind {
+        data.unapplied_since = deployment
+            .relay()
+            .stream_arrived_beyond(usize::from(node.0), status.offset);
+        if data.unapplied_since.is_none()
+            || InspectedNode::new(deployment, *node, context).may_hold_stream()?
+        {
+            return Ok(None);
+        }
+    }
+    Ok(Some(data))
+}

@@ -1,0 +1,73 @@
+//! Reads a cluster node's slot map in each of the three forms in which it reports it.
+
+use rebound_sim::inspection::{NodeSlotMapView, SlotListing};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{CommandKind, HashSlot, NodeId, SlotRange};
+
+use super::node::{Answer, InspectedNode};
+use crate::hosted::addresses::node_with_id;
+use crate::hosted::checks::keyspace::query;
+use crate::reply::{Resp, field, field_items};
+
+pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> {
+    let Some(cluster) = node.read_status()?.and_then(|status| status.cluster) else {
+        return Ok(None);
+    };
+    let mut view = NodeSlotMapView::default();
+    for (node, member) in cluster.members {
+        view.known.push(node);
+        view.owners
+            .extend(member.slots.iter().map(|&(first, last)| {
+                let (first, last) = (HashSlot(first as u16), HashSlot(last as u16));
+                (SlotRange { first, last }, node)
+            }));
+    }
+    let Some(replies) = node.ask(&[query(&["CLUSTER", "SLOTS"]), query(&["CLUSTER", "SHARDS"])])?
+    else {
+        return Ok(None);
+    };
+    // A version without `CLUSTER SHARDS` answers with an error.
+    if let Some(ranges) = replies[0].items() {
+        let listing = ranges.iter().filter_map(|range| slots_entry(plan, range));
+        view.listings
+            .push((CommandKind::ClusterSlots, listing.collect()));
+    }
+    if let Some(shards) = replies[1].items() {
+        let listing = shards.iter().filter_map(|shard| shards_entry(plan, shard));
+        view.listings
+            .push((CommandKind::ClusterShards, listing.flatten().collect()));
+    }
+    Ok(Some(view))
+}
+
+/// Parses the ends of a range. Redis 7.0.0 gives those of `CLUSTER SHARDS` as strings.
+fn slot_range(first: &Resp, last: &Resp) -> Option<SlotRange> {
+    let slot = |end: &Resp| {
+        end.to_u16()
+            .or_else(|| end.text()?.parse().ok())
+            .map(HashSlot)
+    };
+    let (first, last) = (slot(first)?, slot(last)?);
+    Some(SlotRange { first, last })
+}
+
+/// Parses an entry of `CLUSTER SLOTS` into its range and its primary.
+fn slots_entry(plan: &Plan, entry: &Resp) -> Option<(SlotRange, NodeId)> {
+    let [first, last, primary] = entry.items()?.first_chunk()?;
+    let id = primary.items()?.get(2)?.text()?;
+    Some((slot_range(first, last)?, node_with_id(plan, &id)?))
+}
+
+/// Parses an entry of `CLUSTER SHARDS` into each of its ranges with each of its nodes.
+fn shards_entry(plan: &Plan, entry: &Resp) -> Option<SlotListing> {
+    let list = |name: &str| field_items(entry.items()?, name);
+    let ranges = list("slots")?.chunks_exact(2);
+    let ranges = ranges.filter_map(|ends| slot_range(&ends[0], &ends[1]));
+    let nodes = list("nodes")?.iter();
+    let nodes = nodes.filter_map(|node| node_with_id(plan, &field(node.items()?, "id")?));
+    Some(
+        ranges
+            .flat_map(|range| nodes.clone().map(move |node| (range, node)))
+            .collect(),
+    )
+}

@@ -1,0 +1,415 @@
+//! Finding and identifying server binaries.
+
+use std::fs;
+use std::io;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+use std::time::SystemTime;
+
+use rebound_engine::{Duration, Time};
+use rebound_preload::abi::MAX_BREAKPOINTS;
+use rebound_sim::real::{ServerBuild, ServerError};
+use rebound_sim::scenario::{Plan, shell_word, truncate};
+use rebound_sim::sentinel::InstanceId;
+
+use super::command_table::ServerCommandTable;
+use super::directory::{RunTempDir, unwritable};
+use crate::coverage::WatchedLines;
+use crate::kernel::{
+    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
+    OpenFileTable, ProcessExit,
+};
+use crate::program::{find, hash};
+use crate::{DebuggerAttachPoint, ServerBinarySelection};
+
+/// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
+pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
+
+/// A program that has proved to be a server.
+#[derive(Debug)]
+pub(crate) struct VerifiedServerBinary {
+    /// The program as the user named it.
+    pub(crate) given: PathBuf,
+    /// The same as an absolute path.
+    pub(crate) program: PathBuf,
+    pub(crate) build: ServerBuild,
+    /// The file that was hashed, which differs from `program` behind a wrapper.
+    pub(crate) executable: PathBuf,
+    /// The shared library of `AddressSanitizer`, if the server is linked to it.
+    pub(crate) sanitizer_runtime: Option<PathBuf>,
+    /// The lines whose coverage its processes measure.
+    pub(crate) watched_lines: Option<Arc<WatchedLines>>,
+    modified: Option<SystemTime>,
+    fixed_addresses: bool,
+    commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
+}
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).and_then(|file| file.modified()).ok()
+}
+
+/// Parses a line such as `Valkey server v=9.1.0 sha=…` into the product and the version.
+fn parse_version(line: &str) -> Option<(&'static str, &str)> {
+    let (name, rest) = line.split_once("erver v=")?;
+    let product = if name.starts_with("Redis") {
+        "redis"
+    } else {
+        "valkey"
+    };
+    let version = rest.split(' ').next()?;
+    let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
+    (version.starts_with(char::is_numeric) && version.chars().all(plain))
+        .then_some((product, version))
+}
+
+/// Returns how far a build is from a version such as `8.1` or `redis-7.4`. After 7.2, where Valkey
+/// and Redis part, the product counts first. A version without a patch number matches any.
+fn version_distance(version: &str, build: &ServerBuild) -> (bool, u64) {
+    let numbers = |text: &str| -> Vec<u64> {
+        let parts = text.split(['.', '-', '+']).take(3);
+        parts
+            .map_while(|part| part.parse::<u16>().ok().map(u64::from))
+            .collect()
+    };
+    let (product, wanted) = match version.strip_prefix("redis-") {
+        Some(rest) => ("redis", numbers(rest)),
+        None => ("valkey", numbers(version)),
+    };
+    let rank = |numbers: &[u64]| -> u64 {
+        let weighted = numbers.iter().zip([1_000_000, 1_000, 1]).take(wanted.len());
+        weighted.map(|(number, weight)| number * weight).sum()
+    };
+    let is_common = rank(&wanted) < 7_003_000;
+    (
+        !is_common && product != build.product,
+        rank(&wanted).abs_diff(rank(&numbers(&build.version))),
+    )
+}
+
+fn not_a_server(output: &str) -> String {
+    let printed = match output.lines().next() {
+        Some(line) => format!("printed {:?}", truncate(line, 200)),
+        None => "printed nothing".to_owned(),
+    };
+    format!("is not a Valkey or Redis server: with --version it {printed}")
+}
+
+const NOT_LOADED: &str = "cannot load Rebound's library; it must be dynamically linked against \
+    glibc and export its symbols (-rdynamic), as a default build does";
+
+impl VerifiedServerBinary {
+    /// Runs `--version` under the simulated kernel.
+    fn probe(
+        given: &Path,
+        watched_lines: Option<&Arc<WatchedLines>>,
+    ) -> Result<VerifiedServerBinary, ServerError> {
+        let problem = |why: String| {
+            ServerError::new(format!("--server {}: the program {why}", given.display()))
+        };
+        let program = find(given).map_err(problem)?;
+        let directory = RunTempDir::create()?;
+        let failed = |error: EmulatedKernelError| {
+            if let EmulatedKernelError::NotHosted { output, .. } = &error {
+                let is_server = output.lines().any(|line| parse_version(line).is_some());
+                return problem(if is_server {
+                    NOT_LOADED.to_owned()
+                } else {
+                    not_a_server(output)
+                });
+            }
+            if let EmulatedKernelError::Spawn(error) = &error
+                && error.kind() == io::ErrorKind::StorageFull
+            {
+                return unwritable(error);
+            }
+            problem(error.to_string())
+        };
+        let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
+            program: &program,
+            arguments: &["--version"],
+            sanitizer_runtime: None,
+            directory: directory.path(),
+            seed: 0,
+            files: OpenFileTable::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
+            watch_files: false,
+        })
+        .map_err(failed)?;
+        machine.set_wall_clock(EPOCH);
+        let executable = machine.executable().unwrap_or_else(|| program.clone());
+        let sanitizer_runtime = machine.sanitizer_runtime();
+        let fixed_addresses = machine.has_fixed_addresses();
+        let mut now = Time::ZERO;
+        while now < Time::ZERO + Duration::secs(1) {
+            machine.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
+            now = machine.next_turn().max(now + Duration::millis(1));
+        }
+        let mut output = String::new();
+        for item in &machine.files.output {
+            if let KernelOutput::Log(line) = item {
+                output += &format!("{line}\n");
+            } else if let KernelOutput::Exited {
+                exit: exit @ ProcessExit::Signal(_),
+                ..
+            } = item
+            {
+                return Err(problem(format!("{exit} when run with --version")));
+            }
+        }
+        let (product, version) = (output.lines().find_map(parse_version))
+            .ok_or_else(|| problem(not_a_server(&output)))?;
+        let mut build = ServerBuild::default();
+        (build.product, build.version) = (product.to_owned(), version.to_owned());
+        build.hash = fs::File::open(&executable)
+            .and_then(hash)
+            .map_err(|error| problem(format!("cannot be read: {error}")))?;
+        let binary = VerifiedServerBinary {
+            given: given.to_owned(),
+            program,
+            sanitizer_runtime,
+            watched_lines: watched_lines
+                .filter(|lines| lines.hash == build.hash)
+                .cloned(),
+            build,
+            modified: modified(&executable),
+            executable,
+            fixed_addresses,
+            commands: OnceLock::new(),
+        };
+        if !binary.is_at_least(6, 2) {
+            return Err(problem(format!(
+                "has version {version}; Rebound needs 6.2 or later"
+            )));
+        }
+        Ok(binary)
+    }
+
+    pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
+        let mut numbers = self
+            .build
+            .version
+            .split('.')
+            .map(|part| part.parse().unwrap_or(0));
+        (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
+    }
+
+    /// Returns the server's commands. The first call asks a process that belongs to no run, so that
+    /// the first run does not differ from later ones.
+    pub(crate) fn commands(&self) -> Result<Arc<ServerCommandTable>, ServerError> {
+        let table = (self.commands).get_or_init(|| {
+            ServerCommandTable::query(&self.program, self.sanitizer_runtime.as_deref(), EPOCH)
+                .map(Arc::new)
+        });
+        table.clone().map_err(|why| {
+            ServerError::new(format!(
+                "--server {}: the program did not list its commands: {why}",
+                self.given.display()
+            ))
+        })
+    }
+
+    /// Returns whether the executable is still the one that was hashed.
+    pub(crate) fn is_unchanged(&self) -> bool {
+        modified(&self.executable) == self.modified
+    }
+}
+
+/// A [`ServerBinarySelection`] whose programs have been probed.
+#[derive(Clone, Debug)]
+pub(crate) struct VerifiedBinarySet {
+    pub(crate) default: Arc<VerifiedServerBinary>,
+    alternatives: Vec<Arc<VerifiedServerBinary>>,
+    pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
+    pub(super) logs: Option<PathBuf>,
+    breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
+    warn: fn(&str),
+    warned: Arc<Once>,
+}
+
+impl VerifiedBinarySet {
+    pub(crate) fn probe(
+        selection: ServerBinarySelection,
+    ) -> Result<VerifiedBinarySet, ServerError> {
+        let watched_lines = selection.watched_lines.as_ref();
+        let probe =
+            |program: &Path| VerifiedServerBinary::probe(program, watched_lines).map(Arc::new);
+        let default = probe(&selection.default)?;
+        if !default.fixed_addresses {
+            (selection.warn)(
+                "this system does not let Rebound turn off address randomization (Docker's default \
+                 seccomp profile is one cause). A seed may then give different runs; each flagged \
+                 seed is run twice to detect that.",
+            );
+        }
+        let overrides = (selection.overrides.into_iter())
+            .map(|(name, program)| Ok((name, probe(&program)?)))
+            .collect::<Result<_, ServerError>>()?;
+        let alternatives = (selection.alternatives.iter())
+            .map(|program| probe(program))
+            .collect::<Result<_, ServerError>>()?;
+        let binaries = VerifiedBinarySet {
+            alternatives,
+            default,
+            overrides,
+            logs: selection.logs,
+            breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
+            warn: selection.warn,
+            warned: Arc::new(Once::new()),
+        };
+        watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
+        Ok(binaries)
+    }
+
+    fn check_watchable(&self, lines: &WatchedLines) -> Result<(), ServerError> {
+        if self.all().all(|binary| binary.watched_lines.is_none()) {
+            return Err(ServerError::new(
+                "the binary that was read for line coverage has changed, or is not one of the servers; run the command again",
+            ));
+        }
+        if lines.offsets.len() > MAX_BREAKPOINTS {
+            return Err(ServerError::new(format!(
+                "the watched lines need {} breakpoints, and the limit is {MAX_BREAKPOINTS}; watch fewer files",
+                lines.offsets.len()
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns every binary that a process may run, the default first.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<VerifiedServerBinary>> {
+        let overrides = self.overrides.iter().map(|(_, binary)| binary);
+        [&self.default]
+            .into_iter()
+            .chain(&self.alternatives)
+            .chain(overrides)
+    }
+
+    /// Shows a warning, unless a run of these binaries has already shown one.
+    pub(crate) fn warn_once(&self, text: &str) {
+        self.warned.call_once(|| (self.warn)(text));
+    }
+
+    /// Returns the binary that is nearest to a version, or `None` if there is no choice.
+    pub(crate) fn nearest(&self, version: &str) -> Option<&Arc<VerifiedServerBinary>> {
+        let all = [&self.default].into_iter().chain(&self.alternatives);
+        let nearest = all.min_by_key(|binary| version_distance(version, &binary.build));
+        nearest.filter(|_| !self.alternatives.is_empty())
+    }
+
+    /// Returns the binary on which a node or Sentinel starts.
+    pub(crate) fn for_process(
+        &self,
+        plan: &Plan,
+        process: InstanceId,
+    ) -> Arc<VerifiedServerBinary> {
+        let name = &plan.names().party(process);
+        let own = match process {
+            InstanceId::Node(node) => &plan.written["nodes"][usize::from(node.0)]["behaviour"],
+            InstanceId::Sentinel(_) => &plan.written["sentinel"]["version"],
+        };
+        let version = own.as_str().or(plan.written["behaviour"].as_str());
+        let default = self
+            .nearest(version.unwrap_or(plan.behaviour.name))
+            .unwrap_or(&self.default);
+        let named = |name: &str| self.overrides.iter().rev().find(|(other, _)| other == name);
+        let found = named(name).or_else(|| named(name.split_once('/')?.0));
+        Arc::clone(found.map_or(default, |(_, binary)| binary))
+    }
+
+    /// Returns the breakpoint, unless an earlier run has taken it.
+    pub(crate) fn take_breakpoint(&self) -> Option<DebuggerAttachPoint> {
+        self.breakpoint
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+    }
+}
+
+impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
+    fn builds(&self) -> Vec<ServerBuild> {
+        let overrides = self.overrides.iter().map(|(name, binary)| {
+            let mut build = binary.build.clone();
+            build.node = Some(name.clone());
+            build
+        });
+        [self.default.build.clone()]
+            .into_iter()
+            .chain(self.alternatives.iter().map(|binary| binary.build.clone()))
+            .chain(overrides)
+            .collect()
+    }
+
+    fn options(&self) -> String {
+        let option = |prefix: &str, binary: &VerifiedServerBinary| {
+            let path = binary.given.display().to_string();
+            // Without a directory in front, such a path would be read as an option or as NODE=PATH.
+            let ambiguous = path.starts_with('-')
+                || path
+                    .split('/')
+                    .next()
+                    .is_some_and(|first| first.contains('='));
+            let directory = if ambiguous { "./" } else { "" };
+            format!(
+                "--server {} ",
+                shell_word(&format!("{prefix}{directory}{path}"))
+            )
+        };
+        let overrides =
+            (self.overrides.iter()).map(|(name, binary)| option(&format!("{name}="), binary));
+        let builds = self.builds();
+        let hashes: Vec<&str> = builds.iter().map(ServerBuild::short_hash).collect();
+        format!(
+            "{}{}--build {}",
+            ([&self.default].into_iter().chain(&self.alternatives))
+                .map(|binary| option("", binary))
+                .collect::<String>(),
+            overrides.collect::<String>(),
+            hashes.join(",")
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearest_build_is_of_the_same_product_and_then_of_the_nearest_number() {
+        let builds = [
+            ("redis", "7.0.15"),
+            ("redis", "8.2.1"),
+            ("valkey", "8.0.1"),
+            ("valkey", "9.1.0"),
+        ];
+        let nearest = |version| {
+            let distance = |(product, number): &(&str, &str)| {
+                let mut build = ServerBuild::default();
+                (build.product, build.version) = ((*product).to_owned(), (*number).to_owned());
+                version_distance(version, &build)
+            };
+            builds.into_iter().min_by_key(distance).unwrap().1
+        };
+        assert_eq!(
+            ["7.2.7", "8.1.3", "redis-8.0", "9.0"].map(nearest),
+            ["7.0.15", "8.0.1", "8.2.1", "9.1.0"]
+        );
+    }
+
+    #[test]
+    fn version_lines_of_both_products_are_recognized() {
+        assert_eq!(
+            parse_version("Valkey server v=9.1.0 sha=0:0"),
+            Some(("valkey", "9.1.0"))
+        );
+        assert_eq!(
+            parse_version("Server v=7.2.5 sha=0:0"),
+            Some(("valkey", "7.2.5"))
+        );
+        assert_eq!(
+            parse_version("Redis server v=7.0.15 sha=0:0"),
+            Some(("redis", "7.0.15"))
+        );
+        assert_eq!(parse_version("valkey-cli 9.1.0"), None);
+        assert_eq!(parse_version("Valkey server v=9$(x)"), None);
+    }
+}

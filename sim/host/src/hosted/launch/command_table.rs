@@ -1,0 +1,156 @@
+//! A server's commands, as its own `COMMAND` and `COMMAND DOCS` describe them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use rebound_engine::{Duration, Time};
+
+use super::directory::RunTempDir;
+use crate::hosted::admin::AdminConnection;
+use crate::kernel::{EmulatedKernel, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable};
+use crate::reply::{Resp, field, field_items};
+
+/// An argument in `COMMAND DOCS`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DocumentedArgument {
+    pub(crate) name: String,
+    /// The type, such as `key`, `integer`, `oneof` or `block`.
+    pub(crate) kind: String,
+    pub(crate) token: Option<String>,
+    pub(crate) is_optional: bool,
+    pub(crate) children: Vec<DocumentedArgument>,
+}
+
+/// A command or a subcommand.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ServerCommand {
+    /// Its flags and its ACL categories, such as `write` and `@dangerous`.
+    flags: BTreeSet<String>,
+    has_subcommands: bool,
+    /// The group in the documentation, such as `sorted-set`. Redis 6.2 has no documentation.
+    pub(crate) group: Option<String>,
+    pub(crate) arguments: Vec<DocumentedArgument>,
+}
+
+impl ServerCommand {
+    pub(crate) fn has_flag(&self, flag: &str) -> bool {
+        self.flags.contains(flag)
+    }
+
+    /// Returns whether the command has this option, or `true` if it is undocumented.
+    pub(crate) fn has_token(&self, token: &str) -> bool {
+        fn search(arguments: &[DocumentedArgument], token: &str) -> bool {
+            (arguments.iter())
+                .any(|one| one.token.as_deref() == Some(token) || search(&one.children, token))
+        }
+        self.group.is_none() || search(&self.arguments, token)
+    }
+}
+
+/// The commands by name. A name is in upper case, with a subcommand after a space.
+#[derive(Debug, Default)]
+pub(crate) struct ServerCommandTable(pub(crate) BTreeMap<String, ServerCommand>);
+
+fn name_of(name: &Resp) -> Option<String> {
+    Some(name.text()?.to_ascii_uppercase().replace('|', " "))
+}
+
+fn texts(list: Option<&[Resp]>) -> impl Iterator<Item = String> {
+    list.into_iter().flatten().filter_map(Resp::text)
+}
+
+fn arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
+    let listed = field_items(docs, "arguments").unwrap_or_default();
+    let parse = |fields: &[Resp]| DocumentedArgument {
+        name: field(fields, "name").unwrap_or_default(),
+        kind: field(fields, "type").unwrap_or_default(),
+        token: field(fields, "token"),
+        is_optional: texts(field_items(fields, "flags")).any(|flag| flag == "optional"),
+        children: arguments(fields),
+    };
+    listed.iter().filter_map(Resp::items).map(parse).collect()
+}
+
+impl ServerCommandTable {
+    /// Starts `program` under the simulated kernel, with its clock at `epoch`, and asks it.
+    pub(crate) fn query(
+        program: &Path,
+        sanitizer_runtime: Option<&Path>,
+        epoch: Duration,
+    ) -> Result<ServerCommandTable, String> {
+        const MAX_TURNS: usize = 1_000;
+        let directory = RunTempDir::create().map_err(|error| error.to_string())?;
+        let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
+            program,
+            sanitizer_runtime,
+            arguments: &["--bind", "127.0.0.1", "--jemalloc-bg-thread", "no"],
+            directory: directory.path(),
+            seed: 0,
+            files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
+            watch_files: false,
+        })
+        .map_err(|error| format!("it {error}"))?;
+        machine.set_wall_clock(epoch);
+        let mut connection = AdminConnection::new(6379, None);
+        connection.send(&["COMMAND"], ());
+        connection.send(&["COMMAND", "DOCS"], ());
+        let (mut now, mut replies) = (Time::ZERO, Vec::new());
+        for _ in 0..MAX_TURNS {
+            let result = machine.run(now, &mut |_| Duration::ZERO);
+            result.map_err(|error| format!("it {error}"))?;
+            for output in std::mem::take(&mut machine.files.output) {
+                if let KernelOutput::Wrote { socket, bytes, .. } = output {
+                    machine.files.acknowledge(socket, bytes.len());
+                    replies.extend(connection.receive(&bytes)?);
+                }
+            }
+            if let [((), commands), ((), docs)] = &replies[..] {
+                let mut table = ServerCommandTable::default();
+                table.add_commands(commands.items().ok_or("COMMAND failed")?);
+                table.add_docs(docs.items().unwrap_or_default());
+                return Ok(table);
+            }
+            connection.flush(&mut machine.files);
+            now = now.max(machine.next_turn());
+            if now == Time::NEVER {
+                break;
+            }
+        }
+        Err("it did not answer COMMAND".to_owned())
+    }
+
+    fn add_commands(&mut self, entries: &[Resp]) {
+        for entry in entries.iter().filter_map(Resp::items) {
+            let list = |index: usize| entry.get(index).and_then(Resp::items);
+            let subcommands = list(9).unwrap_or_default();
+            let command = ServerCommand {
+                flags: texts(list(2)).chain(texts(list(6))).collect(),
+                has_subcommands: !subcommands.is_empty(),
+                ..ServerCommand::default()
+            };
+            (self.0).extend(entry.first().and_then(name_of).map(|name| (name, command)));
+            self.add_commands(subcommands);
+        }
+    }
+
+    fn add_docs(&mut self, pairs: &[Resp]) {
+        for pair in pairs.chunks_exact(2) {
+            let docs = pair[1].items().unwrap_or_default();
+            if let Some(command) = name_of(&pair[0]).and_then(|name| self.0.get_mut(&name)) {
+                (command.group, command.arguments) = (field(docs, "group"), arguments(docs));
+            }
+            self.add_docs(field_items(docs, "subcommands").unwrap_or_default());
+        }
+    }
+
+    /// Returns the command that these words call, with its name.
+    pub(crate) fn find(&self, words: &[impl AsRef<[u8]>]) -> Option<(&String, &ServerCommand)> {
+        let word = |index: usize| std::str::from_utf8(words.get(index)?.as_ref()).ok();
+        let found = self.0.get_key_value(word(0)?)?;
+        if found.1.has_subcommands {
+            return self.0.get_key_value(&format!("{} {}", found.0, word(1)?));
+        }
+        Some(found)
+    }
+}

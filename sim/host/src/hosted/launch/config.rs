@@ -1,0 +1,243 @@
+//! Generates the configuration files of real servers in virtual time, and rejects scenarios that
+//! those files cannot express.
+
+use rebound_engine::Duration;
+use rebound_sim::real::simulated_ip;
+use rebound_sim::scenario::request::request;
+use rebound_sim::scenario::{Plan, SentinelPlan, ServerSetting};
+use rebound_sim::sentinel::{InstanceId, SentinelId};
+use rebound_sim::valkey::{
+    AddressBook, Command, Config, ConfigSetting, NodeId, Parameter, Persistence,
+};
+
+use super::binary::VerifiedServerBinary;
+use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
+use crate::config_files::{
+    cluster_settings, monitor_settings, node_settings, nodes_conf, sentinel_id,
+};
+use crate::hosted::addresses::{self, bus_port};
+
+pub(crate) const CONFIG_FILE: &str = "server.conf";
+/// The observer and the operator each hold a connection, which counts towards `maxclients`.
+const ADMIN_CONNECTIONS: u32 = 2;
+
+/// Returns the password of the nodes that have `requirepass`.
+pub(crate) fn password(plan: &Plan) -> &str {
+    plan.password.as_deref().unwrap_or("rebound")
+}
+
+/// Returns whether the runs of `plan` end with a reload, which needs the `DEBUG` command. Only
+/// `exercise` makes data that are varied enough to be worth it.
+pub(crate) fn reloads_aof(plan: &Plan) -> bool {
+    !plan.real.exercises.is_empty()
+}
+
+/// Quotes text for a configuration file.
+fn quoted(text: &str) -> String {
+    let escape = |byte: u8| {
+        if byte.is_ascii_alphanumeric() {
+            char::from(byte).to_string()
+        } else {
+            format!("\\x{byte:02x}")
+        }
+    };
+    format!("\"{}\"", text.bytes().map(escape).collect::<String>())
+}
+
+/// Returns the name and the contents of each file with which a process first starts.
+pub(crate) fn files(
+    plan: &Plan,
+    process: InstanceId,
+    binary: &VerifiedServerBinary,
+) -> Vec<(&'static str, String)> {
+    let address = addresses::of_process(plan, process);
+    let mut lines = vec![
+        format!("bind {}", address.ip()),
+        format!("port {}", address.port()),
+        "protected-mode no".to_owned(),
+        // jemalloc's thread would run at times that depend on the allocator's state.
+        "jemalloc-bg-thread no".to_owned(),
+        // The test cancels threads, and Rebound does not simulate that.
+        "crash-memcheck-enabled no".to_owned(),
+    ];
+    if !binary.is_at_least(7, 0) && matches!(process, InstanceId::Node(_)) {
+        // Later versions disable the command by default.
+        lines.push("rename-command MODULE \"\"".to_owned());
+    }
+    let mut files = Vec::new();
+    let own: &[ServerSetting] = match (process, &plan.sentinel) {
+        (InstanceId::Node(node), _) => {
+            lines.extend(node_lines(plan, node, binary));
+            files.extend(plan.cluster.as_ref().map(|cluster| {
+                let text = nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
+                    let address = addresses::of_process(plan, InstanceId::Node(other));
+                    format!("{address}@{}", bus_port(address.port()))
+                });
+                ("nodes.conf", text)
+            }));
+            plan.real
+                .node_settings
+                .get(usize::from(node.0))
+                .map_or(&[], Vec::as_slice)
+        }
+        (InstanceId::Sentinel(id), Some(sentinels)) => {
+            lines.extend(sentinel_lines(plan, sentinels, id));
+            &plan.real.sentinel_settings
+        }
+        (InstanceId::Sentinel(_), None) => &[],
+    };
+    lines.extend(own.iter().map(|(name, value)| format!("{name} {value}")));
+    files.push((CONFIG_FILE, lines.join("\n") + "\n"));
+    files
+}
+
+/// Raises the value of `CONFIG SET maxclients` as in the configuration file. Other commands are
+/// returned unchanged.
+pub(crate) fn reserve_admin_connections(command: Command) -> Command {
+    if let Command::ConfigSet(setting) = command
+        && setting.parameter == Parameter::Maxclients
+    {
+        let mut config = Config::default();
+        setting.apply(&mut config);
+        let limit = config.maxclients.saturating_add(ADMIN_CONNECTIONS);
+        ConfigSetting::read(setting.parameter, &limit.to_string())
+            .map_or(command, Command::ConfigSet)
+    } else {
+        command
+    }
+}
+
+fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<String> {
+    let own = &plan.nodes[usize::from(node.0)];
+    let config = Config {
+        maxclients: own.config.maxclients + ADMIN_CONNECTIONS,
+        ..own.config.clone()
+    };
+    let mut lines = node_settings(&config, binary.is_at_least(7, 0));
+    if config.save.is_none() {
+        lines.push("save \"\"".to_owned());
+        if config.persistence != Persistence::None {
+            // A save point that never comes due still makes `SHUTDOWN` save, as the model does.
+            lines.push("save 86400 1000000000".to_owned());
+        }
+    }
+    if config.persistence == Persistence::Everything {
+        lines.extend(["appendonly yes", "appendfsync always"].map(str::to_owned));
+    }
+    for (name, on) in [
+        ("requirepass", config.requirepass),
+        ("masterauth", config.primaryauth),
+    ] {
+        lines.extend(on.then(|| format!("{name} {}", quoted(password(plan)))));
+    }
+    if config.dual_channel_replication_enabled {
+        lines.push("dual-channel-replication-enabled yes".to_owned());
+    }
+    if reloads_aof(plan) && binary.is_at_least(7, 0) {
+        lines.push("enable-debug-command local".to_owned());
+    }
+    if padding_bytes(plan).is_some() {
+        lines.push("rdbcompression no".to_owned());
+        if has_load_step_setting(binary) {
+            lines.push(format!("{LOAD_STEP_SETTING} {LOAD_STEP}"));
+        }
+    }
+    if plan.cluster.is_some() {
+        lines.push("cluster-enabled yes".to_owned());
+        let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
+        lines.extend(cluster_settings(&config, since_8_1));
+        let endpoint = |node| plan.addresses.endpoint(node);
+        if (plan.addresses.nodes()).any(|(other, _)| endpoint(other) != AddressBook::of(other)) {
+            // The simulated machines have no resolver, and an IP address is a valid host name.
+            lines.push(format!(
+                "cluster-announce-hostname {}",
+                simulated_ip(endpoint(node))
+            ));
+            lines.push("cluster-preferred-endpoint-type hostname".to_owned());
+        }
+    } else if let Some(primary) = own.replica_of {
+        let (host, port) = addresses::endpoint(plan, AddressBook::of(primary));
+        lines.push(format!("replicaof {host} {port}"));
+    }
+    lines
+}
+
+fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<String> {
+    let at = |process| {
+        let address = addresses::of_process(plan, process);
+        format!("{} {}", address.ip(), address.port())
+    };
+    let nodes = (0..).map(NodeId).zip(&plan.nodes);
+    let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
+    let replicas = replicas.map(|(node, _)| node);
+    let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
+    let password = has_password.then(|| quoted(password(plan)));
+    let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
+    lines.extend(monitor_settings(
+        (sentinels, plan.sentinel_service()),
+        id,
+        replicas,
+        password,
+        at,
+    ));
+    lines
+}
+
+/// Returns why a scenario cannot run on real servers, if it cannot.
+pub(crate) fn obstacle(plan: &Plan) -> Option<String> {
+    /// Each node is a process, and in a cluster it has two connections with every other.
+    const MAX_NODES: usize = 100;
+    if plan.nodes.len() > MAX_NODES {
+        return Some(format!(
+            "it has {} nodes, and the limit is {MAX_NODES}; the model runs it without --server",
+            plan.nodes.len()
+        ));
+    }
+    for node in &plan.nodes {
+        let config = &node.config;
+        for (name, span) in [
+            ("repl-timeout", config.repl_timeout),
+            ("repl-diskless-sync-delay", config.repl_diskless_sync_delay),
+            ("min-replicas-max-lag", config.min_replicas_max_lag),
+            ("timeout", config.timeout),
+            ("shutdown-timeout", config.shutdown_timeout),
+        ] {
+            if !span.as_nanos().is_multiple_of(Duration::secs(1).as_nanos()) {
+                return Some(format!(
+                    "{name} of {} is {span}, and a server takes whole seconds",
+                    node.name
+                ));
+            }
+        }
+    }
+    plan.operators_commands().find_map(|command| {
+        let words = request(*command, plan.cluster.as_ref(), |addr| {
+            addresses::endpoint(plan, addr)
+        });
+        words.err().map(|why| {
+            format!(
+                "its operator runs {}, and {}",
+                command.kind().name(),
+                why.reason()
+            )
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn config_set_maxclients_leaves_room_for_the_admin_connections() {
+        let set = |parameter, text: &str| {
+            Command::ConfigSet(ConfigSetting::read(parameter, text).unwrap())
+        };
+        assert_eq!(
+            reserve_admin_connections(set(Parameter::Maxclients, "18")),
+            set(Parameter::Maxclients, "20")
+        );
+        let other = set(Parameter::ReplTimeout, "18");
+        assert_eq!(reserve_admin_connections(other), other);
+    }
+}

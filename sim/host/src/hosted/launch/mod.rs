@@ -1,0 +1,293 @@
+//! Starts and kills the server processes of a run, and owns their directories and clocks.
+
+mod affinity;
+mod binary;
+mod clock;
+pub(super) mod command_table;
+pub(super) mod config;
+mod crash_report;
+mod directory;
+mod disk_faults;
+pub(super) mod padding;
+mod sanitizer;
+mod server;
+
+use std::fs;
+use std::io;
+use std::ops::{Index, IndexMut};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, RandomChooser, StreamId, Time};
+use rebound_net::HostId;
+use rebound_sim::real::{Context, Effect, ServerError};
+use rebound_sim::scenario::{Plan, no_such};
+use rebound_sim::sentinel::InstanceId;
+
+use self::affinity::CpuPin;
+use self::binary::EPOCH;
+pub(crate) use self::binary::VerifiedBinarySet;
+pub(super) use self::clock::RunClock;
+use self::directory::RunTempDir;
+pub(super) use self::server::{RealServerInstance, StartedProcess, owner};
+use super::addresses;
+use crate::DebuggerAttachPoint;
+use crate::kernel::{FileId, OpenFileTable};
+
+/// The operating system resources of one run.
+struct RunOsResources {
+    seed: u64,
+    directory: RunTempDir,
+    _processor: Option<CpuPin>,
+}
+
+/// The nodes and Sentinels of one scenario, for one run after another.
+///
+/// A server is known by its index: the nodes come first, and then the Sentinels.
+pub(super) struct RealServers {
+    plan: Arc<Plan>,
+    binaries: VerifiedBinarySet,
+    servers: Vec<RealServerInstance>,
+    clock: RunClock,
+    breakpoint: Option<DebuggerAttachPoint>,
+    /// True once the user has had the chance to attach a debugger.
+    debugged: bool,
+    /// `None` between runs.
+    resources: Option<RunOsResources>,
+}
+
+impl RealServers {
+    pub(super) fn new(
+        binaries: VerifiedBinarySet,
+        plan: &Arc<Plan>,
+        chooser: &mut RandomChooser,
+    ) -> RealServers {
+        let nodes = plan
+            .addresses
+            .nodes()
+            .map(|(node, _)| InstanceId::Node(node));
+        let ids = nodes.chain(plan.sentinels().map(InstanceId::Sentinel));
+        let servers = ids.enumerate().map(|(index, id)| {
+            let binary = binaries.for_process(plan, id);
+            RealServerInstance::new(plan, index, id, binary, chooser)
+        });
+        RealServers {
+            servers: servers.collect(),
+            plan: Arc::clone(plan),
+            binaries,
+            clock: RunClock::new(EPOCH),
+            breakpoint: None,
+            debugged: false,
+            resources: None,
+        }
+    }
+
+    pub(super) fn binaries(&self) -> &VerifiedBinarySet {
+        &self.binaries
+    }
+
+    pub(super) fn clock(&self) -> RunClock {
+        self.clock
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.servers.len()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &RealServerInstance> {
+        self.servers.iter()
+    }
+
+    pub(super) fn index_of(&self, id: InstanceId) -> usize {
+        match id {
+            InstanceId::Node(node) => usize::from(node.0),
+            InstanceId::Sentinel(sentinel) => self.plan.nodes.len() + usize::from(sentinel.0),
+        }
+    }
+
+    /// Returns the hosts of a server in the simulated network, each with its port.
+    pub(super) fn hosts(&self, index: usize) -> impl Iterator<Item = (HostId, u16)> + use<> {
+        let (id, port) = (self[index].id(), self[index].address().port());
+        let bus = match id {
+            InstanceId::Node(node) if self.plan.cluster.is_some() => {
+                Some((self.plan.bus_host(node), addresses::bus_port(port)))
+            }
+            InstanceId::Node(_) | InstanceId::Sentinel(_) => None,
+        };
+        [(self.plan.names().party_host(id), port)]
+            .into_iter()
+            .chain(bus)
+    }
+
+    /// Returns the index of the server at a host of the simulated network, and the host's port.
+    pub(super) fn listener_at(&self, host: HostId) -> Option<(usize, u16)> {
+        let index = self.index_of(addresses::process_at(&self.plan, host)?);
+        let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
+        Some((index, port))
+    }
+
+    /// Calls `change` on the file table that `file` belongs to, unless its process is gone.
+    pub(super) fn with_files<T: Default>(
+        &mut self,
+        file: FileId,
+        change: impl FnOnce(&mut OpenFileTable) -> T,
+    ) -> T {
+        let kernel = self[owner(file)].kernel_mut();
+        kernel
+            .map(|kernel| change(&mut kernel.files))
+            .unwrap_or_default()
+    }
+
+    /// Prepares a run in which no process has started yet. `stream` chooses its wall clock.
+    pub(super) fn begin_run(
+        &mut self,
+        seed: u64,
+        stream: StreamId,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        self.end_run()?;
+        self.check_plan()?;
+        self.servers.iter_mut().for_each(RealServerInstance::reset);
+        self.breakpoint = self.binaries.take_breakpoint();
+        // Real clients may compute deadlines from their own clock.
+        let date = context
+            .external
+            .as_ref()
+            .and_then(|external| external.wall_clock());
+        let fraction = context
+            .chooser
+            .between(stream, "clock", Duration::ZERO, Duration::secs(1));
+        self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction);
+        self.resources = Some(RunOsResources {
+            seed,
+            directory: RunTempDir::create()?,
+            _processor: CpuPin::to_idlest_processor(),
+        });
+        Ok(())
+    }
+
+    fn check_plan(&self) -> Result<(), ServerError> {
+        let mut names: Vec<&str> = self.servers.iter().map(|server| server.name()).collect();
+        names.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
+        let mut overrides = self.binaries.overrides.iter();
+        if let Some((name, _)) = overrides.find(|(name, _)| !names.contains(&name.as_str())) {
+            let problem = no_such("node", "nodes", name, &names);
+            return Err(ServerError::new(format!(
+                "--server {name}=…: {} has {problem}",
+                self.plan.path
+            )));
+        }
+        config::obstacle(&self.plan).map_or(Ok(()), |why| {
+            Err(ServerError::new(format!(
+                "{} cannot run on real servers: {why}",
+                self.plan.path
+            )))
+        })
+    }
+
+    /// Makes the kernels' time `now` the scenario's time zero.
+    pub(super) fn end_warm_up(&mut self, now: Time) {
+        self.clock.end_warm_up(now);
+        self.servers
+            .iter_mut()
+            .for_each(RealServerInstance::end_warm_up);
+    }
+
+    /// Starts a process of the server at `index`. It runs no code of its own before its first turn.
+    pub(super) fn start(
+        &mut self,
+        index: usize,
+        chooser: &mut RandomChooser,
+    ) -> Result<StartedProcess, ServerError> {
+        let resources = self.resources.as_ref().expect("the run has begun");
+        let server = &mut self.servers[index];
+        let started = server.start(&self.plan, resources.directory.path(), chooser)?;
+        server.set_wall_clock(self.clock);
+        if let Some(kernel) = server.kernel_mut() {
+            kernel.debugged = self.debugged;
+        }
+        Ok(started)
+    }
+
+    /// Selects the binary for the version of the entry `restart` of [`Plan::restart_changes`].
+    pub(super) fn change_version(
+        &mut self,
+        index: usize,
+        restart: usize,
+        context: &mut Context<'_>,
+    ) {
+        let changes = self.plan.restart_changes().nth(restart);
+        let version = changes.and_then(|(_, changes)| changes.version.as_ref());
+        if let Some(binary) = version.and_then(|version| self.binaries.nearest(&version.name)) {
+            let text = format!("(the next process runs {})", binary.build.label());
+            context.effects.push(Effect::Log { text, hashed: true });
+            self.servers[index].set_binary(Arc::clone(binary));
+        }
+    }
+
+    /// Hands control to the user at the breakpoint.
+    pub(super) fn stop_if_due(&mut self, now: Time) {
+        let Some(breakpoint) = self.breakpoint.take_if(|breakpoint| breakpoint.at <= now) else {
+            return;
+        };
+        self.debugged = true;
+        let mut running = Vec::new();
+        for server in &mut self.servers {
+            if let Some(kernel) = server.kernel_mut() {
+                kernel.debugged = true;
+                running.extend(kernel.real_pid().map(|pid| (server.name().to_owned(), pid)));
+            }
+        }
+        (breakpoint.on_stop)(&running);
+    }
+
+    fn save_logs(&self, seed: u64) -> io::Result<()> {
+        let Some(parent) = &self.binaries.logs else {
+            return Ok(());
+        };
+        let name = rebound_sim::scenario::portable_file_name(&self.plan.name);
+        let directory = parent.join(format!("{name}-seed-{seed}"));
+        fs::create_dir_all(&directory)?;
+        (self.servers.iter()).try_for_each(|server| {
+            fs::write(directory.join(server.file_name() + ".log"), server.log())
+        })
+    }
+
+    /// Kills the processes, saves their logs and removes their directory.
+    pub(super) fn end_run(&mut self) -> Result<(), ServerError> {
+        for server in &mut self.servers {
+            server.kill();
+        }
+        let saved = self
+            .resources
+            .take()
+            .map_or(Ok(()), |resources| self.save_logs(resources.seed));
+        saved.map_err(|error| {
+            let directory = self.binaries.logs.clone().unwrap_or_default();
+            ServerError::new(format!(
+                "--logs {}: cannot write the logs: {error}",
+                directory.display()
+            ))
+        })
+    }
+}
+
+impl Drop for RealServers {
+    fn drop(&mut self) {
+        // A run is unfinished here only if it has failed, and that error has been reported.
+        let _ = self.end_run();
+    }
+}
+
+impl Index<usize> for RealServers {
+    type Output = RealServerInstance;
+
+    fn index(&self, index: usize) -> &RealServerInstance {
+        &self.servers[index]
+    }
+}
+
+impl IndexMut<usize> for RealServers {
+    fn index_mut(&mut self, index: usize) -> &mut RealServerInstance {
+        &mut self.servers[index]
+    }
+}

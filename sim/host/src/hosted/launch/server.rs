@@ -1,0 +1,532 @@
+//! One real node or Sentinel: its directory, its disk, its log and its current process.
+
+use std::fs;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
+use rebound_sim::real::{Context, Effect, ServerError};
+use rebound_sim::scenario::{DiskFault, Plan, truncate};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{Config, NodeId, Persistence};
+use rustix::io::Errno;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::binary::VerifiedServerBinary;
+use super::clock::RunClock;
+use super::config::{self, CONFIG_FILE};
+use super::directory::unwritable;
+use super::disk_faults::DiskFaultState;
+use super::padding::{
+    LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
+    may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
+};
+use super::{crash_report, sanitizer};
+use crate::hosted::addresses;
+use crate::hosted::admin::AdminConnection;
+use crate::kernel::{
+    DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId,
+    OpenFileTable, ProcessExit,
+};
+use crate::server_log::LogLine;
+
+/// A file's ID has the index of its server above this many bits.
+const FILE_BITS: u32 = 24;
+
+/// Returns the index of the server that a file belongs to.
+pub(crate) fn owner(file: FileId) -> usize {
+    (file.0 >> FILE_BITS) as usize
+}
+
+/// The random streams of a server.
+#[derive(Copy, Clone)]
+pub(crate) struct ServerRandomStreams {
+    pub(crate) boot: StreamId,
+    pub(crate) reads: StreamId,
+    pub(crate) disk: StreamId,
+}
+
+/// A running process, and the state that ends with it.
+struct ServerProcess {
+    kernel: EmulatedKernel,
+    /// The binary that it runs. The server's may already be that of the next process.
+    binary: Arc<VerifiedServerBinary>,
+    /// The lines of the crash report, once one has begun.
+    crash_report: Option<Vec<String>>,
+}
+
+/// The facts about a new process that its observer and the checks need.
+pub(crate) struct StartedProcess {
+    pub(crate) directory: PathBuf,
+    /// The text of its configuration file, which an earlier process may have rewritten.
+    pub(crate) config_text: String,
+    /// True if [`LOAD_STEP_SETTING`] was raised for the start, and must be set back.
+    pub(crate) needs_load_step: bool,
+}
+
+/// A node or Sentinel. It outlives its processes.
+pub(crate) struct RealServerInstance {
+    id: InstanceId,
+    name: String,
+    address: SocketAddrV4,
+    binary: Arc<VerifiedServerBinary>,
+    /// `address` and `binary` at the start of a run.
+    initial: (SocketAddrV4, Arc<VerifiedServerBinary>),
+    /// True if a restart has set the address, which then overrides the configuration file.
+    has_moved: bool,
+    config: Config,
+    password: Option<String>,
+    streams: ServerRandomStreams,
+    process: Option<ServerProcess>,
+    /// The offset of its wall clock from the other machines', in nanoseconds.
+    clock_error: i64,
+    log: String,
+    has_listened: bool,
+    reached_lines: Vec<u32>,
+    /// The disk while no process has it.
+    idle_disk: EmulatedDisk,
+    disk_faults: DiskFaultState,
+    first_file: FileId,
+    /// The first file ID of the next process. IDs are not reused, because messages for a dead
+    /// process's sockets may still be on their way.
+    next_file: FileId,
+    starts: u32,
+}
+
+impl RealServerInstance {
+    pub(super) fn new(
+        plan: &Plan,
+        index: usize,
+        id: InstanceId,
+        binary: Arc<VerifiedServerBinary>,
+        chooser: &mut RandomChooser,
+    ) -> RealServerInstance {
+        let name = plan.names().party(id);
+        let mut stream = |purpose| chooser.stream(RandomStreamName::new("server", &name, purpose));
+        let streams = ServerRandomStreams {
+            boot: stream("boot"),
+            reads: stream("reads"),
+            disk: stream("disk"),
+        };
+        let first_file = FileId((index as u32) << FILE_BITS);
+        let address = addresses::of_process(plan, id);
+        let config = match id {
+            InstanceId::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
+            InstanceId::Sentinel(_) => Config::default(),
+        };
+        RealServerInstance {
+            id,
+            name,
+            address,
+            initial: (address, Arc::clone(&binary)),
+            has_moved: false,
+            binary,
+            password: config
+                .requirepass
+                .then(|| config::password(plan).to_owned()),
+            config,
+            streams,
+            process: None,
+            clock_error: 0,
+            log: String::new(),
+            has_listened: false,
+            reached_lines: Vec::new(),
+            idle_disk: EmulatedDisk::default(),
+            disk_faults: DiskFaultState::default(),
+            first_file,
+            next_file: first_file,
+            starts: 0,
+        }
+    }
+
+    /// Prepares for a new run.
+    pub(super) fn reset(&mut self) {
+        self.process = None;
+        self.log.clear();
+        self.reached_lines.clear();
+        (self.address, self.binary) = self.initial.clone();
+        self.has_moved = false;
+        (self.idle_disk, self.disk_faults) = Default::default();
+        (self.clock_error, self.has_listened) = (0, false);
+        (self.next_file, self.starts) = (self.first_file, 0);
+    }
+
+    pub(crate) fn id(&self) -> InstanceId {
+        self.id
+    }
+
+    /// Returns its ID as a node, or `None` for a Sentinel.
+    pub(crate) fn node(&self) -> Option<NodeId> {
+        match self.id {
+            InstanceId::Node(node) => Some(node),
+            InstanceId::Sentinel(_) => None,
+        }
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn address(&self) -> SocketAddrV4 {
+        self.address
+    }
+
+    /// Returns the binary on which its next process starts.
+    pub(crate) fn binary(&self) -> &VerifiedServerBinary {
+        &self.binary
+    }
+
+    /// Returns the scenario's configuration of a node, or the defaults for a Sentinel.
+    pub(crate) fn config(&self) -> &Config {
+        &self.config
+    }
+
+    pub(crate) fn streams(&self) -> ServerRandomStreams {
+        self.streams
+    }
+
+    /// Returns the kernel of its process, or `None` if it has no process.
+    pub(crate) fn kernel(&self) -> Option<&EmulatedKernel> {
+        self.process.as_ref().map(|process| &process.kernel)
+    }
+
+    pub(crate) fn kernel_mut(&mut self) -> Option<&mut EmulatedKernel> {
+        self.process.as_mut().map(|process| &mut process.kernel)
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.process.is_some()
+    }
+
+    /// Returns whether its process is between two iterations of the event loop.
+    pub(crate) fn is_polling(&self) -> bool {
+        self.kernel().is_some_and(EmulatedKernel::is_polling)
+    }
+
+    /// Returns whether any of its processes has listened in this run.
+    pub(crate) fn has_listened(&self) -> bool {
+        self.has_listened
+    }
+
+    pub(crate) fn mark_listened(&mut self) {
+        self.has_listened = true;
+    }
+
+    /// Returns the IDs of the watched lines that its killed processes have reached in this run.
+    pub(crate) fn reached_lines(&self) -> &[u32] {
+        &self.reached_lines
+    }
+
+    /// Returns a loopback connection to it, which opens when it is first flushed.
+    pub(crate) fn admin_connection<T>(&self) -> AdminConnection<T> {
+        AdminConnection::new(self.address.port(), self.password.clone())
+    }
+
+    /// Gives its next process a new address.
+    pub(crate) fn move_to(&mut self, ip: Ipv4Addr) {
+        self.address.set_ip(ip);
+        self.has_moved = true;
+    }
+
+    pub(super) fn set_binary(&mut self, binary: Arc<VerifiedServerBinary>) {
+        self.binary = binary;
+    }
+
+    /// Returns the name as a file name.
+    pub(super) fn file_name(&self) -> String {
+        rebound_sim::scenario::portable_file_name(&self.name.replace('/', "."))
+    }
+
+    /// Writes the configuration before the first start. Before a later one, deletes the data if the
+    /// scenario says that none persist. A node without data gets the padding.
+    fn prepare_directory(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
+        if self.starts == 0 {
+            fs::create_dir(directory)?;
+            for (name, text) in config::files(plan, self.id, &self.binary) {
+                fs::write(directory.join(name), text)?;
+            }
+        } else if self.config.persistence == Persistence::None {
+            for entry in fs::read_dir(directory)? {
+                let path = entry?.path();
+                if path.is_dir() {
+                    fs::remove_dir_all(path)?;
+                } else if path.extension().is_none_or(|extension| extension != "conf") {
+                    fs::remove_file(path)?;
+                }
+            }
+        } else {
+            let load = startup_load(&self.config);
+            if load >= SLOW_LOAD && !has_load_step_setting(&self.binary) {
+                add_filler(&directory.join("dump.rdb"), load)?;
+            }
+            return Ok(());
+        }
+        if let (InstanceId::Node(_), Some(bytes)) = (self.id, padding_bytes(plan)) {
+            let snapshot = padded_snapshot(bytes, self.binary.is_at_least(7, 0));
+            for name in PADDED_FILES {
+                fs::write(directory.join(name), &snapshot)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts a process below the run's directory.
+    pub(super) fn start(
+        &mut self,
+        plan: &Plan,
+        run_directory: &Path,
+        chooser: &mut RandomChooser,
+    ) -> Result<StartedProcess, ServerError> {
+        if !self.binary.is_unchanged() {
+            return Err(self
+                .failure("has changed on disk since this command started; run the command again"));
+        }
+        let directory = run_directory.join(self.file_name());
+        self.prepare_directory(plan, &directory)
+            .map_err(|error| unwritable(&error))?;
+        self.starts += 1;
+        // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
+        let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
+        let seed = xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.starts));
+        let ip = self.address.ip().to_string();
+        // As in a pod, `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
+        let arguments: &[&str] = match self.id {
+            InstanceId::Node(_) if self.has_moved && plan.cluster.is_some() => {
+                &[CONFIG_FILE, "--bind", &ip, "--cluster-announce-ip", &ip]
+            }
+            InstanceId::Node(_) if self.has_moved => &[CONFIG_FILE, "--bind", &ip],
+            InstanceId::Node(_) => &[CONFIG_FILE],
+            InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
+        };
+        let polls_while_loading = self.node().is_some()
+            && padding_bytes(plan).is_some()
+            && has_load_step_setting(&self.binary);
+        // A server that polls for events while it loads also skips its first `replicationCron`.
+        let starts_at_once = polls_while_loading && startup_load(&self.config) < SLOW_LOAD;
+        let (option, never) = (format!("--{LOAD_STEP_SETTING}"), i32::MAX.to_string());
+        let mut arguments = arguments.to_vec();
+        if starts_at_once {
+            arguments.extend([option.as_str(), &never]);
+        }
+        let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
+            program: &self.binary.program,
+            arguments: &arguments,
+            sanitizer_runtime: self.binary.sanitizer_runtime.as_deref(),
+            directory: &directory,
+            seed,
+            files: OpenFileTable::new(*self.address.ip(), self.next_file),
+            watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
+        })
+        .map_err(|error| self.kernel_failure(&error))?;
+        if let Some(lines) = &self.binary.watched_lines {
+            kernel.set_breakpoints(&lines.offsets);
+        }
+        let config_text =
+            fs::read(directory.join(CONFIG_FILE)).map_err(|error| unwritable(&error))?;
+        self.disk_faults.forget_restart();
+        self.idle_disk.mount(&directory);
+        kernel.disk = std::mem::take(&mut self.idle_disk);
+        self.process = Some(ServerProcess {
+            kernel,
+            binary: Arc::clone(&self.binary),
+            crash_report: None,
+        });
+        Ok(StartedProcess {
+            directory,
+            config_text: String::from_utf8_lossy(&config_text).into_owned(),
+            needs_load_step: starts_at_once && may_resync_slowly(plan, &self.config),
+        })
+    }
+
+    /// Kills its process, if it has one.
+    pub(crate) fn kill(&mut self) {
+        let Some(mut process) = self.process.take() else {
+            return;
+        };
+        if let Some(lines) = &process.binary.watched_lines {
+            let hits = process.kernel.breakpoint_hits().zip(&lines.lines_at);
+            (self.reached_lines).extend(hits.filter(|(hit, _)| *hit).flat_map(|(_, ids)| ids));
+        }
+        self.idle_disk = std::mem::take(&mut process.kernel.disk);
+        self.next_file = process.kernel.files.next_id();
+    }
+
+    /// Makes the files of the warm-up durable, and marks its end in the log.
+    pub(super) fn end_warm_up(&mut self) {
+        self.disk_and_faults().0.write_back();
+        self.log += "--- The scenario starts here. ---\n";
+    }
+
+    /// Returns the time since 1970 that its machine shows at `now`.
+    pub(crate) fn wall_clock(&self, clock: RunClock, now: Time) -> Duration {
+        self.with_clock_error(clock.epoch() + clock.kernel_time(now).since(Time::ZERO))
+    }
+
+    fn with_clock_error(&self, exact: Duration) -> Duration {
+        // A thousand jumps of a week each stay far from both bounds.
+        Duration(exact.as_nanos().saturating_add_signed(self.clock_error))
+    }
+
+    pub(super) fn set_wall_clock(&self, clock: RunClock) {
+        if let Some(kernel) = self.kernel() {
+            kernel.set_wall_clock(self.with_clock_error(clock.epoch()));
+        }
+    }
+
+    /// Moves the wall clock of its machine.
+    pub(crate) fn jump_clock(&mut self, clock: RunClock, nanos: i64) {
+        self.clock_error += nanos;
+        self.set_wall_clock(clock);
+    }
+
+    /// Returns its machine's disk, whether or not a process has it.
+    pub(crate) fn disk(&self) -> &EmulatedDisk {
+        self.kernel().map_or(&self.idle_disk, |kernel| &kernel.disk)
+    }
+
+    fn disk_and_faults(&mut self) -> (&mut EmulatedDisk, &mut DiskFaultState) {
+        let disk = match &mut self.process {
+            Some(process) => &mut process.kernel.disk,
+            None => &mut self.idle_disk,
+        };
+        (disk, &mut self.disk_faults)
+    }
+
+    /// Destroys unsynced changes on its disk, and returns them. Its process must be dead.
+    pub(crate) fn lose_power(
+        &mut self,
+        clock: RunClock,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<DiskChangeId>, ServerError> {
+        let stream = self.streams.disk;
+        let (disk, faults) = self.disk_and_faults();
+        faults.lose_power(disk, stream, clock.kernel_time(context.now), context)
+    }
+
+    /// Begins or ends a fault of its disk.
+    pub(crate) fn change_disk(
+        &mut self,
+        fault: DiskFault,
+        begins: bool,
+        context: &mut Context<'_>,
+    ) {
+        let stream = self.streams.disk;
+        let (disk, faults) = self.disk_and_faults();
+        faults.change(disk, stream, fault, begins, context);
+    }
+
+    /// See [`DiskFaultState::excuse_exit`].
+    pub(crate) fn excuse_exit(
+        &mut self,
+        exit: ProcessExit,
+        report: Option<&[String]>,
+        is_loading_strictly: bool,
+        effects: &mut Vec<Effect>,
+    ) -> bool {
+        let (disk, faults) = self.disk_and_faults();
+        faults.excuse_exit(disk, exit, report, is_loading_strictly, effects)
+    }
+
+    /// Returns the raw log of all its processes in this run.
+    pub(super) fn log(&self) -> &str {
+        &self.log
+    }
+
+    /// Adds a line to the log, and to the crash report if one has begun. Returns the parsed line.
+    pub(crate) fn append_to_log<'a>(&mut self, raw: &'a str) -> LogLine<'a> {
+        self.log.extend([raw, "\n"]);
+        let line = LogLine::parse(raw);
+        if let Some(process) = &mut self.process {
+            if line.text.contains("BUG REPORT START") {
+                process.crash_report = Some(Vec::new());
+            } else if sanitizer::error_line(raw).is_some() {
+                process.crash_report.get_or_insert_default();
+            }
+            if let Some(report) = &mut process.crash_report {
+                report.push(line.text.to_owned());
+            }
+        }
+        line
+    }
+
+    /// Returns whether its process has begun a crash report.
+    pub(crate) fn is_crashing(&self) -> bool {
+        (self.process.as_ref()).is_some_and(|process| process.crash_report.is_some())
+    }
+
+    pub(crate) fn take_crash_report(&mut self) -> Option<Vec<String>> {
+        self.process.as_mut()?.crash_report.take()
+    }
+
+    /// Returns the effect that reports a crash, which the sentence `what` describes.
+    pub(crate) fn crash_effect(&self, what: &str, report: Option<Vec<String>>) -> Effect {
+        let why = match report.map(|report| self.crash_summary(&report)) {
+            Some(summary) if !summary.is_empty() => {
+                format!(
+                    "{what} Its crash report says: {summary} `rebound replay --kind log` prints all of it."
+                )
+            }
+            Some(_) => format!("{what} The story has its crash report."),
+            None => format!("{what} Its log ends: {}", self.log_tail()),
+        };
+        Effect::Crashed(why)
+    }
+
+    /// Returns the last lines of the log, as one line of text.
+    fn log_tail(&self) -> String {
+        let texts = self
+            .log
+            .lines()
+            .rev()
+            .map(|raw| LogLine::parse(raw).text.trim());
+        let mut last: Vec<String> = (texts.filter(|text| !text.is_empty()).take(4))
+            .map(|text| truncate(text, 200).to_string())
+            .collect();
+        last.reverse();
+        last.join(" | ")
+    }
+
+    /// Returns the reason and the stack in a crash report of the server or of its sanitizer.
+    pub(crate) fn crash_summary(&self, report: &[String]) -> String {
+        let binary = (self.process.as_ref()).map_or(&self.binary, |process| &process.binary);
+        sanitizer::summary(report, &binary.executable)
+            .unwrap_or_else(|| crash_report::summary(report))
+    }
+
+    /// Returns an error that names the server and its binary.
+    pub(crate) fn failure(&self, what: &str) -> ServerError {
+        ServerError::new(format!(
+            "the server {} ({}) {what}",
+            self.name,
+            self.binary.given.display()
+        ))
+    }
+
+    /// Like [`failure`](Self::failure), with the end of the log.
+    pub(crate) fn failure_with_log(&self, what: &str) -> ServerError {
+        match self.log_tail() {
+            tail if tail.is_empty() => self.failure(what),
+            tail => self.failure(&format!("{what}. Its log ends: {tail}")),
+        }
+    }
+
+    pub(crate) fn kernel_failure(&self, error: &EmulatedKernelError) -> ServerError {
+        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
+        if let EmulatedKernelError::Exhausted(cause) | EmulatedKernelError::Spawn(cause) = error
+            && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
+        {
+            unwritable(cause)
+        } else if let EmulatedKernelError::Spawn(cause) | EmulatedKernelError::Inspection(cause) =
+            error
+            && Errno::from_io_error(cause) == Some(Errno::MFILE)
+        {
+            self.failure(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
+        } else if let EmulatedKernelError::NotHosted { output, .. } = error {
+            self.failure(&format!("{error}; it printed {:?}", truncate(output, 400)))
+        } else {
+            self.failure_with_log(&error.to_string())
+        }
+    }
+}

@@ -1,0 +1,404 @@
+//! Derives a node's trace events from its successive [`NodeStatus`]es and from its log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{
+    Addr, ClusterEvent, ClusterHealth, DatasetOrigin, FailoverEnd, FailoverState,
+    ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Resync, Role,
+    ServerEvent,
+};
+
+use super::log::ParsedServerLogEvent;
+use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
+
+/// The trace's names for things that several nodes share.
+#[derive(Debug, Default)]
+pub(crate) struct ReplIdAndShardMap {
+    replids: BTreeMap<String, ReplId>,
+    /// For each node, the primary with which its shard was formed.
+    shards: Vec<NodeId>,
+}
+
+impl ReplIdAndShardMap {
+    pub(super) fn new(plan: &Plan) -> ReplIdAndShardMap {
+        ReplIdAndShardMap {
+            replids: BTreeMap::new(),
+            shards: plan
+                .addresses
+                .nodes()
+                .map(|(node, _)| plan.root_of(node))
+                .collect(),
+        }
+    }
+
+    /// Returns the number of a replication ID. A new one counts as made by `node`.
+    pub(crate) fn replid(&mut self, text: &str, node: NodeId) -> ReplId {
+        if let Some(known) = self.replids.get(text) {
+            return *known;
+        }
+        let made = self.replids.values().filter(|id| id.node() == node).count();
+        let id = ReplId::new(node, made as u32);
+        self.replids.insert(text.to_owned(), id);
+        id
+    }
+}
+
+/// The observed state of one server process.
+#[derive(Debug, Default)]
+pub(super) struct NodeStateTracker {
+    /// The last status outside of loading.
+    status: Option<NodeStatus>,
+    loading: bool,
+    health: Option<ClusterHealth>,
+    failover_target: Option<Addr>,
+    failover_reason: Option<FailoverEnd>,
+    in_manual_failover: bool,
+    syncing_replica: Option<NodeId>,
+    /// The replicas in a dual-channel resync that have yet to send `PSYNC` on the main channel.
+    dual_channel_replicas: BTreeSet<NodeId>,
+    lagging_replicas: u32,
+}
+
+impl NodeStateTracker {
+    pub(super) fn status(&self) -> Option<&NodeStatus> {
+        self.status.as_ref()
+    }
+
+    pub(super) fn into_status(self) -> Option<NodeStatus> {
+        self.status
+    }
+
+    pub(super) fn lagging_replicas(&self) -> u32 {
+        self.lagging_replicas
+    }
+
+    pub(super) fn replication(&self) -> ReplicationStatus {
+        self.status
+            .as_ref()
+            .map(|status| status.replication)
+            .unwrap_or_default()
+    }
+
+    pub(super) fn is_primary(&self) -> bool {
+        self.status.is_some() && self.replication().role == Role::Primary
+    }
+
+    /// Handles a fact from the log, and returns its event if it is one by itself.
+    pub(super) fn read_log_event(
+        &mut self,
+        plan: &Plan,
+        logged: ParsedServerLogEvent,
+    ) -> Option<ServerEvent> {
+        match logged {
+            ParsedServerLogEvent::Cluster(event) => {
+                if let ClusterEvent::ManualFailoverStarted { .. }
+                | ClusterEvent::ManualFailoverEnded { .. } = event
+                {
+                    self.in_manual_failover =
+                        matches!(event, ClusterEvent::ManualFailoverStarted { .. });
+                }
+                return Some(ServerEvent::Cluster(event));
+            }
+            ParsedServerLogEvent::Resync(how) => {
+                let replica = self.syncing_replica.take()?;
+                // The main channel is logged as a partial resync, but belongs to the full one.
+                if self.dual_channel_replicas.remove(&replica) && how == Resync::Partial {
+                    return None;
+                }
+                let peer = plan.node_host(replica);
+                return Some(ServerEvent::Resync { peer, how });
+            }
+            ParsedServerLogEvent::SnapshotRejected(rdb_version) => {
+                // A server without a status is starting, and has rejected its own file.
+                let event = ServerEvent::Process(ProcessEvent::SnapshotRejected { rdb_version });
+                return self.status.is_some().then_some(event);
+            }
+            ParsedServerLogEvent::FailoverRequested(target) => {
+                (self.failover_target, self.failover_reason) = (target, None);
+            }
+            ParsedServerLogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
+            ParsedServerLogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            ParsedServerLogEvent::SnapshotOffsetSent(replica) => {
+                self.dual_channel_replicas.insert(replica);
+            }
+            ParsedServerLogEvent::LaggingReplica => self.lagging_replicas += 1,
+        }
+        None
+    }
+
+    /// Handles a new status of node `me`, and returns the events that lead to it from the last.
+    pub(super) fn update(
+        &mut self,
+        plan: &Plan,
+        me: NodeId,
+        now: NodeStatus,
+        ids: &mut ReplIdAndShardMap,
+    ) -> Vec<ServerEvent> {
+        let mut events = Vec::new();
+        let was_loading = std::mem::replace(&mut self.loading, now.loading);
+        if now.loading {
+            let config = &plan.nodes[usize::from(me.0)].config;
+            let (from, takes) = match self.status {
+                None => (DatasetOrigin::Disk, config.dataset_load),
+                Some(_) => (DatasetOrigin::Primary, config.snapshot_load),
+            };
+            events.extend(
+                (!was_loading).then_some(ServerEvent::Process(ProcessEvent::Loads { from, takes })),
+            );
+            return events;
+        }
+        let before = self.status.take();
+        let mut health_after_demotion = None;
+        if let Some(view) = &now.cluster {
+            let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
+            let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
+            events.extend(changes.into_iter().flatten().map(ServerEvent::Cluster));
+            let health = self.health_event(view).map(ServerEvent::Cluster);
+            // `clusterUpdateState` runs after the demotion, in `clusterBeforeSleep` (8.0.1). In the
+            // reverse order, the node would count as a serving primary for an instant.
+            let was_primary = before.as_ref().is_some_and(|it| it.primary.is_none());
+            if was_primary && now.primary.is_some() {
+                health_after_demotion = health;
+            } else {
+                events.extend(health);
+            }
+            let primary = view.members.get(&me).and_then(|myself| myself.primary);
+            if let Some(formed_by) = primary.map(|primary| ids.shards[usize::from(primary.0)])
+                && std::mem::replace(&mut ids.shards[usize::from(me.0)], formed_by) != formed_by
+            {
+                events.push(ServerEvent::Cluster(ClusterEvent::ShardJoined {
+                    formed_by,
+                }));
+            }
+        }
+        let old_state = before.as_ref().map(|status| status.replication.failover);
+        let first_failover_event = events.len();
+        self.add_failover_events(old_state.unwrap_or_default(), &now, &mut events);
+        // The link or the role changes before a failover ends (`syncWithPrimary` and
+        // `abortFailover`, 8.0.1, replication.c). A crash that the end triggers drops later events.
+        let role_position = if now.replication.failover == FailoverState::NoFailover {
+            first_failover_event
+        } else {
+            events.len()
+        };
+        let shown = |status: &NodeStatus| {
+            (
+                status.replication.role,
+                status.replication.link,
+                status.primary,
+                status.replid.clone(),
+            )
+        };
+        if was_loading || before.as_ref().map(shown) != Some(shown(&now)) {
+            let role = ServerEvent::Role {
+                role: now.replication.role,
+                primary: now.primary,
+                link: now.replication.link,
+                replid: ids.replid(&now.replid, me),
+                offset: now.offset,
+                claim: now.claim(me),
+            };
+            events.insert(role_position, role);
+        }
+        events.extend(health_after_demotion);
+        // `resetManualFailover` logs nothing when the failover succeeds.
+        if before.is_some_and(|status| status.primary != now.primary)
+            && std::mem::take(&mut self.in_manual_failover)
+        {
+            let how = ManualFailoverOutcome::Over;
+            events.push(ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
+                how,
+            }));
+        }
+        self.status = Some(now);
+        events
+    }
+
+    /// As in the model, the reason for a down state is the one with which it began. A server can
+    /// stay down after that reason is gone, and does not report why.
+    fn health_event(&mut self, view: &ClusterView) -> Option<ClusterEvent> {
+        let state = match self.health {
+            _ if view.ok => ClusterHealth::Ok,
+            None => ClusterHealth::Starting,
+            Some(ClusterHealth::Ok) if view.covered => ClusterHealth::InMinority,
+            Some(ClusterHealth::Ok) => ClusterHealth::NotCovered,
+            Some(down) => down,
+        };
+        let before = self.health.replace(state).unwrap_or_default();
+        (before != state).then_some(ClusterEvent::State { state })
+    }
+
+    fn add_failover_events(
+        &mut self,
+        before: FailoverState,
+        now: &NodeStatus,
+        events: &mut Vec<ServerEvent>,
+    ) {
+        let state = now.replication.failover;
+        if state == before {
+            return;
+        }
+        // If the target has already caught up, both steps happen within one turn.
+        if (before, state) == (FailoverState::NoFailover, FailoverState::InProgress) {
+            events.push(ServerEvent::Failover {
+                state: FailoverState::WaitForSync,
+                target: self.failover_target,
+                how: FailoverEnd::Underway,
+            });
+        }
+        let usual = match state {
+            FailoverState::NoFailover => FailoverEnd::Success,
+            FailoverState::WaitForSync => FailoverEnd::Underway,
+            FailoverState::InProgress => {
+                self.failover_target = now.primary;
+                FailoverEnd::Underway
+            }
+        };
+        events.push(ServerEvent::Failover {
+            state,
+            target: self.failover_target,
+            how: self.failover_reason.take().unwrap_or(usual),
+        });
+    }
+}
+
+/// Returns the differences between two of `me`'s node tables.
+fn member_events(
+    me: NodeId,
+    before: &ClusterView,
+    now: &ClusterView,
+    status: &NodeStatus,
+) -> Vec<ClusterEvent> {
+    let unknown = ClusterNodesLine::default();
+    let gone = before
+        .members
+        .keys()
+        .filter(|peer| !now.members.contains_key(peer));
+    let mut events: Vec<ClusterEvent> = gone
+        .map(|&peer| ClusterEvent::NodeForgotten { peer })
+        .collect();
+    for (&peer, member) in &now.members {
+        let earlier = before.members.get(&peer).unwrap_or_else(|| {
+            events.push(ClusterEvent::NodeMet { peer });
+            &unknown
+        });
+        if (member.failed, member.possibly_failing) != (earlier.failed, earlier.possibly_failing) {
+            events.push(if member.failed {
+                ClusterEvent::Failed { peer }
+            } else if member.possibly_failing {
+                ClusterEvent::PossiblyFailing { peer }
+            } else {
+                ClusterEvent::Reachable { peer }
+            });
+        }
+        let count = member.slots_gained_since(earlier);
+        if count > 0 {
+            events.push(ClusterEvent::SlotsMoved {
+                to: peer,
+                epoch: member.epoch,
+                count,
+                claim: status.claim(me),
+            });
+        }
+    }
+    events
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::hosted::observe::log::node_event;
+
+    #[test]
+    fn a_dual_channel_resync_counts_once() {
+        let text = r#"{"name": "d", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "d.json").unwrap();
+        let asks = "Replica 192.0.2.2:6379 asks for synchronization";
+        let full = "Full resync requested by replica 192.0.2.2:6379";
+        let offset = "Sending to replica 192.0.2.2:6379 RDB end offset 0 and client-id 6";
+        let partial = "Partial resynchronization request from 192.0.2.2:6379 accepted.";
+        let mut tracker = NodeStateTracker::default();
+        let mut events = |lines: &[&str]| -> Vec<ServerEvent> {
+            (lines.iter())
+                .filter_map(|line| {
+                    tracker.read_log_event(&plan, node_event(&plan, NodeId(0), line)?)
+                })
+                .collect()
+        };
+        let resync = |how| ServerEvent::Resync {
+            peer: plan.node_host(NodeId(1)),
+            how,
+        };
+        assert_eq!(
+            events(&[asks, full, asks, offset, asks, partial]),
+            [resync(Resync::NoHistory)]
+        );
+        assert_eq!(events(&[asks, partial]), [resync(Resync::Partial)]);
+        // The replica starts over without having used the main channel.
+        assert_eq!(
+            events(&[asks, offset, asks, full]),
+            [resync(Resync::NoHistory)]
+        );
+    }
+
+    #[test]
+    fn a_node_that_stays_down_with_all_slots_served_is_in_no_minority() {
+        let mut tracker = NodeStateTracker::default();
+        let mut event = |ok: bool, covered: bool| {
+            tracker.health_event(&ClusterView {
+                ok,
+                covered,
+                ..ClusterView::default()
+            })
+        };
+        assert_eq!(event(true, true), None);
+        let state = ClusterHealth::NotCovered;
+        assert_eq!(event(false, false), Some(ClusterEvent::State { state }));
+        assert_eq!(event(false, true), None);
+    }
+
+    /// Returns the kinds of the events of a node that changes its role as its cluster recovers.
+    fn recovery_events(before: Role, after: Role) -> Vec<&'static str> {
+        let text = r#"{"name": "c", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "c.json").unwrap();
+        let status = |role: Role, ok: bool| NodeStatus {
+            replication: ReplicationStatus {
+                role,
+                ..ReplicationStatus::default()
+            },
+            primary: (role == Role::Replica).then_some(Addr(1)),
+            cluster: Some(ClusterView {
+                ok,
+                ..ClusterView::default()
+            }),
+            ..NodeStatus::default()
+        };
+        let mut ids = ReplIdAndShardMap::new(&plan);
+        let mut tracker = NodeStateTracker::default();
+        tracker.update(&plan, NodeId(0), status(before, false), &mut ids);
+        let events = tracker.update(&plan, NodeId(0), status(after, true), &mut ids);
+        let kind = |event: &ServerEvent| {
+            if matches!(event, ServerEvent::Role { .. }) {
+                "role"
+            } else if matches!(event, ServerEvent::Cluster(ClusterEvent::State { .. })) {
+                "health"
+            } else {
+                "other"
+            }
+        };
+        events.iter().map(kind).collect()
+    }
+
+    #[test]
+    fn the_cluster_state_changes_after_a_demotion_and_before_a_promotion() {
+        assert_eq!(
+            recovery_events(Role::Primary, Role::Replica),
+            ["role", "health"]
+        );
+        assert_eq!(
+            recovery_events(Role::Replica, Role::Primary),
+            ["health", "role"]
+        );
+    }
+}

@@ -1,0 +1,236 @@
+//! The observer of one process: its loopback connection, and the state that it has reported.
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{NodeId, ReplicationStatus, WriteId};
+
+use super::log;
+use super::node_state::{NodeStateTracker, ReplIdAndShardMap};
+use super::status::{self, NodeStatus};
+use crate::hosted::admin::AdminConnection;
+use crate::hosted::launch::RealServerInstance;
+use crate::kernel::{EmulatedKernel, FileId, OpenFileTable};
+use crate::reply::Resp;
+
+/// The purpose of a command that the observer has sent.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ObserverQuery {
+    /// `ROLE`, for a primary's offset at the start of a turn.
+    Offset,
+    /// A part of the status. The last part completes it.
+    Status { last: bool },
+    /// The query that tests whether a node has the write that the `WAIT` with this index covers.
+    WaitProbe(usize),
+    /// `GET` of a key to which the node had acknowledged this write before it restarted.
+    PromisedWrite(u32, WriteId),
+    /// A command whose reply is of no interest.
+    Ignored,
+    /// Any other command, whose reply is kept for [`ProcessObserver::take_replies`].
+    Other,
+    /// `INFO clients`, for the number of blocked clients.
+    BlockedClients,
+    /// `ROLE`, for a replica's offset, which decides whether its data are read.
+    ReplicaOffset,
+    /// A part of a snapshot of the data. The last part completes it.
+    Snapshot { last: bool },
+}
+
+/// The observed state of a server's current process. Without a process, it has no status.
+pub(crate) struct ProcessObserver {
+    id: InstanceId,
+    connection: AdminConnection<ObserverQuery>,
+    state: NodeStateTracker,
+    /// True if the status may have changed since the observer last asked for it.
+    status_is_stale: bool,
+    /// The parts of the status that have arrived.
+    status_text: String,
+    replies: Vec<Resp>,
+    streamed: u64,
+    sentinel_epoch: u32,
+}
+
+impl ProcessObserver {
+    pub(super) fn new(server: &RealServerInstance) -> ProcessObserver {
+        let mut connection = server.admin_connection();
+        connection.stays_open = server.node().is_some();
+        ProcessObserver {
+            id: server.id(),
+            connection,
+            state: NodeStateTracker::default(),
+            status_is_stale: false,
+            status_text: String::new(),
+            replies: Vec::new(),
+            streamed: 0,
+            sentinel_epoch: 0,
+        }
+    }
+
+    /// Returns a node's last status outside of loading.
+    pub(crate) fn status(&self) -> Option<&NodeStatus> {
+        self.state.status()
+    }
+
+    /// Returns the role, link and failover state in that status, or the default without one.
+    pub(crate) fn replication(&self) -> ReplicationStatus {
+        self.state.replication()
+    }
+
+    pub(crate) fn is_primary(&self) -> bool {
+        self.state.is_primary()
+    }
+
+    /// Returns whether no newer status is due or on its way.
+    pub(crate) fn is_current(&self) -> bool {
+        !self.status_is_stale && self.is_idle()
+    }
+
+    /// Returns the number of replicas that the node has found to be behind while it shuts down.
+    pub(crate) fn lagging_replicas(&self) -> u32 {
+        self.state.lagging_replicas()
+    }
+
+    /// Returns a Sentinel's `current_epoch`.
+    pub(crate) fn sentinel_epoch(&self) -> u32 {
+        self.sentinel_epoch
+    }
+
+    /// Returns the bytes that a replica has read from its primary since the last status query.
+    pub(crate) fn streamed(&self) -> u64 {
+        self.streamed
+    }
+
+    pub(crate) fn add_streamed(&mut self, bytes: u64) {
+        self.streamed += bytes;
+    }
+
+    pub(crate) fn socket(&self) -> Option<FileId> {
+        self.connection.socket()
+    }
+
+    /// Returns whether every query has been answered.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.connection.is_idle()
+    }
+
+    pub(crate) fn is_exempt_from_pauses(&self) -> bool {
+        self.connection.is_exempt_from_pauses()
+    }
+
+    pub(crate) fn set_exempt_from_pauses(&mut self, exempt: bool) {
+        self.connection.set_exempt_from_pauses(exempt);
+    }
+
+    /// Queues a query for the next [`flush`](Self::flush).
+    pub(crate) fn send(&mut self, words: &[impl AsRef<str>], purpose: ObserverQuery) {
+        self.connection.send(words, purpose);
+    }
+
+    pub(crate) fn send_without_reply(&mut self, words: &[&str]) {
+        self.connection.send_without_reply(words);
+    }
+
+    pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
+        self.connection.flush(files);
+    }
+
+    /// Takes bytes from the server and returns the replies that they complete.
+    pub(crate) fn receive(&mut self, bytes: &[u8]) -> Result<Vec<(ObserverQuery, Resp)>, String> {
+        self.connection.receive(bytes)
+    }
+
+    /// Forgets the connection, which the server has closed.
+    pub(crate) fn disconnect(&mut self) {
+        // The replies that are lost may have been those of a status.
+        self.status_is_stale |= !self.is_idle();
+        self.status_text.clear();
+        self.connection.reset();
+    }
+
+    pub(crate) fn keep_reply(&mut self, reply: Resp) {
+        self.replies.push(reply);
+    }
+
+    /// Returns the replies to [`ObserverQuery::Other`] since the last call.
+    pub(crate) fn take_replies(&mut self) -> Vec<Resp> {
+        std::mem::take(&mut self.replies)
+    }
+
+    /// Makes the next turn ask a node for its status. A Sentinel is observed only through its log.
+    pub(crate) fn mark_stale(&mut self) {
+        self.status_is_stale |= matches!(self.id, InstanceId::Node(_));
+    }
+
+    /// Asks for the status if it may have changed. Returns whether the server has a query to answer
+    /// and can do so now.
+    pub(crate) fn request_status(&mut self, plan: &Plan, kernel: &mut EmulatedKernel) -> bool {
+        if self.status_is_stale && self.is_idle() && kernel.is_polling() {
+            (self.status_is_stale, self.streamed) = (false, 0);
+            let queries = status::queries(plan);
+            for (number, query) in (1..).zip(queries) {
+                let last = number == queries.len();
+                self.send(query, ObserverQuery::Status { last });
+            }
+            self.flush(&mut kernel.files);
+        }
+        let has_unread = self
+            .socket()
+            .is_some_and(|socket| kernel.files.has_input(socket));
+        has_unread && kernel.is_polling()
+    }
+
+    /// Adds a reply to the status of `node`. Returns the status if this is the `last` part.
+    pub(super) fn add_status_part(
+        &mut self,
+        plan: &Plan,
+        node: NodeId,
+        reply: &Resp,
+        last: bool,
+    ) -> Option<NodeStatus> {
+        self.status_text += &reply.text().unwrap_or_default();
+        let text = last.then(|| std::mem::take(&mut self.status_text))?;
+        NodeStatus::parse(plan, node, &text)
+    }
+
+    /// Adopts a status of `node`, and returns the events that lead to it from the last.
+    pub(super) fn update(
+        &mut self,
+        plan: &Plan,
+        node: NodeId,
+        status: NodeStatus,
+        ids: &mut ReplIdAndShardMap,
+    ) -> impl Iterator<Item = Event> + use<> {
+        let events = self.state.update(plan, node, status, ids).into_iter();
+        events.map(move |event| Event::Node(node, event))
+    }
+
+    /// Forgets the node's observed state, and returns its last status.
+    pub(super) fn take_status(&mut self) -> Option<NodeStatus> {
+        std::mem::take(&mut self.state).into_status()
+    }
+
+    /// Returns the trace event that a notice or a warning in the log stands for.
+    pub(crate) fn read_log_line(&mut self, plan: &Plan, text: &str) -> Option<Event> {
+        match self.id {
+            InstanceId::Node(node) => {
+                let event = self
+                    .state
+                    .read_log_event(plan, log::node_event(plan, node, text)?)?;
+                Some(Event::Node(node, event))
+            }
+            InstanceId::Sentinel(by) => {
+                let (what, about) = log::sentinel_event(plan, by, text)?;
+                let announced = text
+                    .strip_prefix("+new-epoch ")
+                    .and_then(|epoch| epoch.parse().ok());
+                self.sentinel_epoch = announced.unwrap_or(self.sentinel_epoch);
+                Some(Event::Sentinel {
+                    by,
+                    what,
+                    about,
+                    epoch: self.sentinel_epoch,
+                })
+            }
+        }
+    }
+}

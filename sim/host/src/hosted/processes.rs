@@ -1,0 +1,106 @@
+//! The world's interface to real servers.
+
+use std::sync::Arc;
+
+use rebound_engine::{Duration, RandomChooser, Time};
+use rebound_net::HostId;
+use rebound_sim::real::{
+    Context, FinalNodeState, Input, RealServerProcesses, ServerError, ServerLauncher, SocketId,
+};
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::trace::ServerCoverage;
+
+use super::deployment::RealServerDeployment;
+use super::launch::{VerifiedBinarySet, owner};
+use super::{inspection, warm_up};
+use crate::kernel::FileId;
+
+impl ServerLauncher for VerifiedBinarySet {
+    fn prepare(
+        &self,
+        plan: &Arc<Plan>,
+        chooser: &mut RandomChooser,
+    ) -> Box<dyn RealServerProcesses> {
+        Box::new(HostedProcesses(RealServerDeployment::new(
+            self.clone(),
+            plan,
+            chooser,
+        )))
+    }
+}
+
+/// A deployment whose runs begin with the warm-up and end with the inspection.
+struct HostedProcesses(RealServerDeployment);
+
+impl HostedProcesses {
+    fn index_of(&self, process: InstanceId) -> usize {
+        self.0.servers().index_of(process)
+    }
+}
+
+impl RealServerProcesses for HostedProcesses {
+    fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError> {
+        self.0.begin_run(seed, context)?;
+        warm_up::run(&mut self.0, context)?;
+        self.0.end_warm_up(context.now);
+        Ok(())
+    }
+
+    fn handle(
+        &mut self,
+        process: InstanceId,
+        input: Input,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        self.0.handle(self.index_of(process), input, context)
+    }
+
+    fn accept(&mut self, host: HostId, peer: HostId, cookie: u32) -> Option<SocketId> {
+        self.0.accept(host, peer, cookie)
+    }
+
+    fn turn(
+        &mut self,
+        process: InstanceId,
+        context: &mut Context<'_>,
+    ) -> Result<Duration, ServerError> {
+        self.0.stop_if_due(context.now);
+        self.0.run_turn(self.index_of(process), context)
+    }
+
+    fn next_turn(&self, process: InstanceId) -> Time {
+        self.0.next_turn(self.index_of(process))
+    }
+
+    fn is_backlog_full(&self, host: HostId) -> bool {
+        let servers = self.0.servers();
+        servers.listener_at(host).is_some_and(|(index, port)| {
+            servers[index]
+                .kernel()
+                .is_some_and(|kernel| kernel.files.is_backlog_full(port))
+        })
+    }
+
+    fn has_unread_input(&self, socket: SocketId) -> bool {
+        let socket = FileId(socket.0);
+        let kernel = self.0.servers()[owner(socket)].kernel();
+        kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
+    }
+
+    fn kill(&mut self, process: InstanceId) {
+        self.0.kill(self.index_of(process));
+    }
+
+    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
+        self.0.stop_if_due(context.now);
+        self.0.end_scenario();
+        let finals = inspection::run(&mut self.0, context)?;
+        self.0.end_run()?;
+        Ok(finals)
+    }
+
+    fn coverage(&self) -> ServerCoverage {
+        self.0.coverage()
+    }
+}

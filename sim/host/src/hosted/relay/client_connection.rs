@@ -1,0 +1,296 @@
+//! The server's end of one client connection, which pairs the server's replies with requests.
+
+use std::collections::VecDeque;
+
+use rebound_engine::Duration;
+use rebound_net::HostId;
+use rebound_sim::client::ConnSlot;
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::external_clients::ReplyingRealServer;
+use rebound_sim::valkey::{
+    Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, ReplOp,
+    ReplicationStatus, Reply, Request, RequestTag, ServerEvent,
+};
+
+use super::replies::{DecodedReplyBatch, ReplyOutcome};
+use super::translation::{can_write, is_refusal, operation, pushed, translate, verdict};
+use crate::hosted::addresses;
+use crate::kernel::FileId;
+use crate::reply::{Resp, answer};
+use crate::resp::RespDecoder;
+
+/// A request that awaits its reply.
+#[derive(Copy, Clone, Debug)]
+struct PendingRequest {
+    request: Request,
+    /// For `PUBLISH`, the number that the message carries.
+    message: MessageId,
+}
+
+/// The server's end of a client's connection.
+#[derive(Debug)]
+pub(super) struct ServerSideClientConnection {
+    socket: FileId,
+    /// The server, unless it is a Sentinel.
+    node: Option<NodeId>,
+    client: HostId,
+    /// The number by which real clients know the connection.
+    slot: ConnSlot,
+    decoder: RespDecoder,
+    /// `None` stands for the `AUTH` that Rebound sends for the client.
+    pending: VecDeque<Option<PendingRequest>>,
+    /// The writes of the open transaction.
+    queued: Vec<ReplOp>,
+    /// Delivered bytes that the server has not read.
+    unread: usize,
+    /// True if the server has read the first pending request and is holding it.
+    postponed: bool,
+    /// True if the first pending request is a `BLPOP` that has passed the gates and blocks.
+    blocked: bool,
+}
+
+impl ServerSideClientConnection {
+    pub(super) fn new(
+        socket: FileId,
+        node: Option<NodeId>,
+        client: HostId,
+        slot: ConnSlot,
+    ) -> ServerSideClientConnection {
+        ServerSideClientConnection {
+            socket,
+            node,
+            client,
+            slot,
+            decoder: RespDecoder::default(),
+            pending: VecDeque::new(),
+            queued: Vec::new(),
+            unread: 0,
+            postponed: false,
+            blocked: false,
+        }
+    }
+
+    /// Records the delivery of an `AUTH` of `bytes` bytes, whose reply the client does not expect.
+    pub(super) fn add_auth(&mut self, bytes: usize) {
+        self.pending.push_back(None);
+        self.unread += bytes;
+    }
+
+    /// Records the delivery of a request of `bytes` bytes.
+    pub(super) fn add_request(&mut self, request: Request, message: MessageId, bytes: usize) {
+        self.pending
+            .push_back(Some(PendingRequest { request, message }));
+        self.unread += bytes;
+    }
+
+    /// Records that the server has read `bytes` bytes.
+    pub(super) fn mark_read(&mut self, bytes: usize) {
+        self.unread = self.unread.saturating_sub(bytes);
+    }
+
+    pub(super) fn is_blocked(&self) -> bool {
+        self.blocked
+    }
+
+    /// Returns how many of its unanswered requests can write.
+    pub(super) fn open_writes(&self) -> usize {
+        self.pending
+            .iter()
+            .flatten()
+            .filter(|pending| can_write(pending.request.command))
+            .count()
+    }
+
+    /// Returns the first pending request, if it is a `BLPOP` that the server has read.
+    pub(super) fn waiting_pop(&self) -> Option<Request> {
+        let request = (*self.pending.front()?)?.request;
+        let is_read = self.blocked || self.unread == 0;
+        (is_read && request.command.kind().is_blocking_pop()).then_some(request)
+    }
+
+    fn gate_event(
+        &self,
+        request: Request,
+        verdict: GateVerdict,
+        replication: ReplicationStatus,
+    ) -> ServerEvent {
+        ServerEvent::Gate {
+            peer: self.client,
+            number: request
+                .tag
+                .number()
+                .filter(|_| request.command != Command::Asking),
+            command: request.command.kind(),
+            verdict,
+            belief: replication,
+        }
+    }
+
+    /// Records that the first pending request blocks, if it is a `BLPOP`, and returns its event.
+    pub(super) fn block(&mut self, replication: ReplicationStatus) -> Option<ServerEvent> {
+        // `waiting_pop` counts a blocked request as read, whatever has arrived behind it.
+        self.blocked = true;
+        let request = self.waiting_pop();
+        self.blocked = request.is_some();
+        Some(self.gate_event(request?, GateVerdict::Passed, replication))
+    }
+
+    /// Returns the event for a request that a node has read and has not answered in the same turn.
+    /// Only a client pause does that to a command that does not block.
+    pub(super) fn postpone(&mut self, replication: ReplicationStatus) -> Option<ServerEvent> {
+        let request = (*self.pending.front()?)?.request;
+        if self.unread > 0 || self.postponed || request.command.kind().is_blocking_pop() {
+            return None;
+        }
+        self.postponed = true;
+        Some(self.gate_event(
+            request,
+            GateVerdict::Postponed(Gate::ClientPause),
+            replication,
+        ))
+    }
+
+    /// Translates what the server has written, and sends it to the client. Returns how many of the
+    /// answered requests could write.
+    ///
+    /// # Errors
+    /// If the bytes are not a reply that a client can be given.
+    pub(super) fn send_output(
+        &mut self,
+        plan: &Plan,
+        bytes: &[u8],
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) -> Result<usize, String> {
+        if context.external.is_some() {
+            self.send_to_real_client(plan, bytes, replies, context);
+            return Ok(0);
+        }
+        self.decoder.push(bytes);
+        let mut answered_writes = 0;
+        while let Some(frame) = self.decoder.next_frame()? {
+            let (tag, reply) = match pushed(plan, &frame, context) {
+                Some(Some(message)) => (RequestTag::PUSHED, message),
+                Some(None) => continue,
+                None if is_refusal(&frame) => {
+                    (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients))
+                }
+                None => match self.pending.pop_front() {
+                    Some(Some(pending)) => {
+                        answered_writes += usize::from(can_write(pending.request.command));
+                        let reply = self.read_reply(plan, pending, &frame, replies, context)?;
+                        (pending.request.tag, reply)
+                    }
+                    // The reply to `AUTH`.
+                    Some(None) | None => continue,
+                },
+            };
+            context.effects.push(self.reply_effect(tag, reply));
+        }
+        Ok(answered_writes)
+    }
+
+    fn reply_effect(&self, tag: RequestTag, reply: Reply) -> Effect {
+        Effect::Send(
+            self.socket.0.into(),
+            Message::Reply { tag, reply },
+            Duration::ZERO,
+        )
+    }
+
+    /// Passes a server's bytes to real clients, which pair the replies with their requests.
+    fn send_to_real_client(
+        &self,
+        plan: &Plan,
+        bytes: &[u8],
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) {
+        let replication = replies.replication_at_reply(true);
+        let read_error = |text: &str| {
+            let address = |host: &str, _| addresses::lookup(plan, host);
+            let reply = answer(
+                CommandKind::Unknown,
+                &Resp::Error(text.to_owned()),
+                replication,
+                address,
+            );
+            // Any other error is the application's own, and not a failover's.
+            reply.ok().filter(|reply| {
+                verdict(*reply) != GateVerdict::Passed
+                    || text.starts_with("UNBLOCKED")
+                    || text.starts_with("EXECABORT")
+            })
+        };
+        let server = ReplyingRealServer::new(self.node, &read_error);
+        let relayed = (context.external.as_mut())
+            .map(|external| external.server_wrote(self.slot, bytes, &server));
+        for (request, reply) in relayed.into_iter().flatten() {
+            replies.count_reply(false);
+            if let Some(request) = request {
+                let event = self.gate_event(request, verdict(reply), replication);
+                replies.push(ReplyOutcome::Event(event));
+            }
+            let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
+            context.effects.push(self.reply_effect(tag, reply));
+        }
+    }
+
+    /// Translates the reply to a request and records what it shows.
+    fn read_reply(
+        &mut self,
+        plan: &Plan,
+        pending: PendingRequest,
+        frame: &Resp,
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) -> Result<Reply, String> {
+        let command = pending.request.command;
+        let replication = replies.replication_at_reply(matches!(frame, Resp::Error(_)));
+        let reply =
+            translate(plan, command.kind(), frame, replication, context).ok_or_else(|| {
+                format!(
+                    "the reply {} to {} is not understood",
+                    frame.json(),
+                    command.kind().name()
+                )
+            })?;
+        replies.count_reply(std::mem::take(&mut self.postponed));
+        if self.node.is_none() {
+            return Ok(reply);
+        }
+        // A blocked pop got its event when it blocked.
+        if !std::mem::take(&mut self.blocked) {
+            let event = self.gate_event(pending.request, verdict(reply), replication);
+            replies.push(ReplyOutcome::Event(event));
+        }
+        let peer = self.client;
+        let succeeded = !matches!(reply, Reply::Error(_) | Reply::Redirect(_) | Reply::Nil);
+        if reply == Reply::Queued {
+            self.queued.extend(operation(command));
+        } else if let Command::Exec | Command::Discard = command {
+            for op in self
+                .queued
+                .drain(..)
+                .filter(|_| succeeded && command == Command::Exec)
+            {
+                replies.push(ReplyOutcome::Executed(peer, op));
+            }
+        } else if let (Command::Publish(channel), true) = (command, succeeded) {
+            let message = pending.message;
+            replies.push(ReplyOutcome::Event(ServerEvent::Published {
+                peer,
+                channel,
+                message,
+            }));
+        } else if let Some(op) = operation(command)
+            && succeeded
+            // A `DEL` that finds no key changes nothing, and is not replicated.
+            && (reply != Reply::Int(0) || !matches!(op, ReplOp::Del(..)))
+        {
+            replies.push(ReplyOutcome::Executed(peer, op));
+        }
+        Ok(reply)
+    }
+}

@@ -1,0 +1,189 @@
+//! The connections from the scenario's clients to real servers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rebound_net::HostId;
+use rebound_sim::client::ConnSlot;
+use rebound_sim::real::Context;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Command, MessageId, ReplicationStatus, Request, ServerEvent};
+
+use super::blocked_pops::{OtherBlockedClients, count_blocked_pops};
+use super::client_connection::ServerSideClientConnection;
+use super::replies::DecodedReplyBatch;
+use super::translation::{can_write, words};
+use crate::hosted::launch::{RealServers, config, owner};
+use crate::kernel::FileId;
+use crate::resp::encode;
+
+/// The requests that one process has yet to answer.
+#[derive(Clone, Debug, Default)]
+struct OpenRequests {
+    /// The number of those that can write.
+    writes: usize,
+    /// The connections whose `BLPOP` it has read, and has either blocked or postponed.
+    waiting_pops: BTreeSet<FileId>,
+}
+
+/// The client connections of all servers in one run.
+pub(super) struct ClientConnections {
+    plan: Arc<Plan>,
+    connections: BTreeMap<FileId, Box<ServerSideClientConnection>>,
+    /// By the index of the server.
+    open_requests: Vec<OpenRequests>,
+    /// The number of the last message that a client has published.
+    last_message: MessageId,
+}
+
+impl ClientConnections {
+    pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> ClientConnections {
+        ClientConnections {
+            plan: Arc::clone(plan),
+            connections: BTreeMap::new(),
+            open_requests: vec![OpenRequests::default(); server_count],
+            last_message: MessageId(0),
+        }
+    }
+
+    pub(super) fn contains(&self, socket: FileId) -> bool {
+        self.connections.contains_key(&socket)
+    }
+
+    pub(super) fn has_open_writes(&self, index: usize) -> bool {
+        self.open_requests[index].writes > 0
+    }
+
+    /// Adds the connection that a server has got from `client`.
+    pub(super) fn accept(
+        &mut self,
+        servers: &mut RealServers,
+        socket: FileId,
+        client: HostId,
+        slot: ConnSlot,
+    ) {
+        let server = &servers[owner(socket)];
+        let mut connection = ServerSideClientConnection::new(socket, server.node(), client, slot);
+        // Real clients authenticate themselves.
+        if server.config().requirepass && self.plan.visit.is_none() {
+            let bytes = encode(&["AUTH", config::password(&self.plan)]);
+            connection.add_auth(bytes.len());
+            servers.with_files(socket, |files| files.receive(socket, &bytes, None));
+        }
+        self.connections.insert(socket, Box::new(connection));
+    }
+
+    /// Forgets a connection that its server has closed.
+    pub(super) fn remove(&mut self, socket: FileId) {
+        if let Some(connection) = self.connections.remove(&socket) {
+            self.open_requests[owner(socket)].writes -= connection.open_writes();
+        }
+    }
+
+    /// Forgets the connections of the server at `index`.
+    pub(super) fn remove_all(&mut self, index: usize) {
+        self.connections.retain(|socket, _| owner(*socket) != index);
+        self.open_requests[index] = OpenRequests::default();
+    }
+
+    /// Encodes a request of the model's clients that has arrived at a server.
+    pub(super) fn encode_request(
+        &mut self,
+        servers: &RealServers,
+        socket: FileId,
+        request: Request,
+        context: &Context<'_>,
+    ) -> Option<Vec<u8>> {
+        let server = Some(&servers[owner(socket)]).filter(|server| server.is_running())?;
+        let connection = self.connections.get_mut(&socket)?;
+        let (command, value_size) = (request.command, server.config().value_size as usize);
+        self.last_message.0 += u32::from(matches!(command, Command::Publish(_)));
+        let bytes = encode(&words(
+            &self.plan,
+            value_size,
+            context.now,
+            command,
+            self.last_message,
+        )?);
+        connection.add_request(request, self.last_message, bytes.len());
+        self.open_requests[owner(socket)].writes += usize::from(can_write(command));
+        Some(bytes)
+    }
+
+    /// Records that a server has read `bytes` bytes from a client.
+    pub(super) fn mark_read(&mut self, socket: FileId, bytes: usize) {
+        if let Some(connection) = self.connections.get_mut(&socket) {
+            connection.mark_read(bytes);
+        }
+        self.track_pop(socket);
+    }
+
+    /// See [`ServerSideClientConnection::send_output`].
+    pub(super) fn send_output(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        if let Some(connection) = self.connections.get_mut(&socket) {
+            let answered_writes = connection.send_output(&self.plan, bytes, replies, context)?;
+            self.open_requests[owner(socket)].writes -= answered_writes;
+        }
+        self.track_pop(socket);
+        Ok(())
+    }
+
+    /// See [`ServerSideClientConnection::postpone`].
+    pub(super) fn postpone(
+        &mut self,
+        socket: FileId,
+        replication: ReplicationStatus,
+    ) -> Option<ServerEvent> {
+        self.connections.get_mut(&socket)?.postpone(replication)
+    }
+
+    /// Tracks whether the connection waits in a `BLPOP` that is not yet known to block.
+    fn track_pop(&mut self, socket: FileId) {
+        let Some(connection) = self.connections.get(&socket) else {
+            return;
+        };
+        let waiting_pops = &mut self.open_requests[owner(socket)].waiting_pops;
+        if connection.waiting_pop().is_some() && !connection.is_blocked() {
+            waiting_pops.insert(socket);
+        } else {
+            waiting_pops.remove(&socket);
+        }
+    }
+
+    /// Returns whether the server at `index` has read a `BLPOP` that is not yet known to block.
+    pub(super) fn has_waiting_pops(&mut self, index: usize) -> bool {
+        let waiting_pops = &mut self.open_requests[index].waiting_pops;
+        waiting_pops.retain(|socket| self.connections.contains_key(socket));
+        !waiting_pops.is_empty()
+    }
+
+    /// Marks the waiting pops of the server at `index` as blocked, if its reply to `INFO clients`
+    /// counts all of them. Returns their events.
+    pub(super) fn confirm_pops(
+        &mut self,
+        index: usize,
+        info: &str,
+        others: OtherBlockedClients,
+        replication: ReplicationStatus,
+    ) -> Vec<ServerEvent> {
+        let waiting_pops = &mut self.open_requests[index].waiting_pops;
+        let connections = (self.connections.iter())
+            .filter(|(socket, _)| owner(**socket) == index)
+            .map(|(_, connection)| &**connection);
+        let known = connections
+            .clone()
+            .filter(|connection| connection.is_blocked());
+        if count_blocked_pops(info, connections, others) < known.count() + waiting_pops.len() {
+            return Vec::new();
+        }
+        (std::mem::take(waiting_pops).into_iter())
+            .filter_map(|socket| self.connections.get_mut(&socket)?.block(replication))
+            .collect()
+    }
+}

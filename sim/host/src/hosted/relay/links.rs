@@ -1,0 +1,430 @@
+//! Carries TCP connections between real servers over the simulated network.
+//!
+//! The simulated network carries a small [`Message`] for each segment. The bytes wait at the
+//! receiving end and are released as the messages arrive, which TCP keeps in order.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddrV4;
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
+use rebound_sim::real::{ConnectDestination, Effect};
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::{Plan, Trigger, TriggerMessage};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{
+    AddressBook, Command, FailoverState, LinkState, Message, NodeId, Reply, Request, RequestTag,
+};
+use rustix::io::Errno;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::atomicity::TransactionFraming;
+use super::stream_arrivals::StreamArrivals;
+use crate::hosted::addresses;
+use crate::hosted::launch::{RealServers, owner};
+use crate::hosted::observe::{Observers, ReplIdAndShardMap};
+use crate::kernel::FileId;
+use crate::reply::{Resp, answer};
+
+/// A long write arrives in pieces of this size, one byte per nanosecond.
+const SEGMENT_BYTES: usize = 16 << 10;
+
+/// One end of a connection between servers.
+#[derive(Debug, Default)]
+struct PeerConnectionEnd {
+    /// The other end, once the connection has been accepted.
+    peer: Option<FileId>,
+    /// On the initiator's end: the host that dials.
+    origin: Option<HostId>,
+    /// On the initiator's end: the host that has accepted.
+    target: Option<HostId>,
+    /// The payloads of the messages on their way to this end.
+    arriving: VecDeque<Vec<u8>>,
+    /// While the world has no connection for this end: the effects that wait for it.
+    held: Option<Vec<Effect>>,
+    /// True if the world has been told that this end lacks `TCP_NODELAY`.
+    nagle: bool,
+    /// True if both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
+    in_handshake: bool,
+    /// True if `PSYNC` has been answered.
+    replicates: bool,
+    /// True if the `PSYNC` carried `FAILOVER`.
+    fails_over: bool,
+    /// On a replica's end: the stream that has arrived during the run while its link was up.
+    stream: StreamArrivals,
+    /// On a primary's end: the transactions in the stream that it has sent.
+    framing: TransactionFraming,
+}
+
+/// Describes bytes of a replication handshake as the model's message, for stories and triggers.
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) -> Option<Message> {
+    // Pipelined replies, and a backlog behind `+CONTINUE`, count as the first part.
+    let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
+    let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
+    let tag = RequestTag::own(0);
+    if lines[0].starts_with('*') {
+        let count = lines[0][1..].parse().ok()?;
+        let words: Vec<&str> = lines.into_iter().skip(2).step_by(2).take(count).collect();
+        let command = match words[..] {
+            ["PING"] => Command::Ping,
+            ["AUTH", ..] => Command::Auth,
+            ["REPLCONF", "listening-port", _] => Command::ReplConfAddress(AddressBook::of(sender)),
+            ["REPLCONF", option, ..] if option != "ACK" => Command::ReplConfCapa,
+            ["PSYNC", replid, offset, ref rest @ ..] => Command::Psync {
+                replid: (replid != "?").then(|| ids.replid(replid, sender)),
+                offset: offset.parse::<u64>().unwrap_or(0).into(),
+                failover: rest == ["FAILOVER"],
+                epoch: None,
+            },
+            _ => return None,
+        };
+        return Some(Message::Request(Request { tag, command }));
+    }
+    let reply = match lines[0].split(' ').collect::<Vec<_>>()[..] {
+        ["+PONG"] => Reply::Pong,
+        ["+OK"] => Reply::Ok,
+        ["+DUALCHANNELSYNC"] => Reply::DualChannelSync,
+        ["+CONTINUE", replid] => Reply::Continue {
+            replid: ids.replid(replid, sender),
+            epoch: None,
+        },
+        ["+FULLRESYNC", replid, offset] => Reply::FullResync {
+            replid: ids.replid(replid, sender),
+            offset: offset.parse::<u64>().ok()?.into(),
+            epoch: None,
+        },
+        _ => {
+            let error = Resp::Error(lines[0].strip_prefix('-')?.to_owned());
+            answer(Command::Ping.kind(), &error, Default::default(), |_, _| {
+                None
+            })
+            .ok()?
+        }
+    };
+    Some(Message::Reply { tag, reply })
+}
+
+impl PeerConnectionEnd {
+    /// Advances the handshake by a message in either direction. Returns the message's name if a
+    /// step can wait for it.
+    fn pass(&mut self, message: Message) -> Option<TriggerMessage> {
+        if let Message::Request(Request {
+            command: Command::Psync { failover, .. },
+            ..
+        }) = message
+        {
+            self.fails_over = failover;
+            return failover.then_some(TriggerMessage::PsyncFailover);
+        }
+        let Message::Reply { reply, .. } = message else {
+            return None;
+        };
+        if let Reply::Continue { .. } | Reply::FullResync { .. } = reply {
+            (self.in_handshake, self.replicates) = (false, true);
+        }
+        std::mem::take(&mut self.fails_over).then_some(TriggerMessage::PsyncFailoverReply)
+    }
+}
+
+/// The connections between servers in one run.
+pub(super) struct PeerLinks {
+    plan: Arc<Plan>,
+    ends: BTreeMap<FileId, PeerConnectionEnd>,
+}
+
+impl PeerLinks {
+    pub(super) fn new(plan: &Arc<Plan>) -> PeerLinks {
+        PeerLinks {
+            plan: Arc::clone(plan),
+            ends: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn contains(&self, socket: FileId) -> bool {
+        self.ends.contains_key(&socket)
+    }
+
+    /// Returns the other end of a connection, once it has been accepted.
+    pub(super) fn peer_of(&self, socket: FileId) -> Option<FileId> {
+        self.ends.get(&socket)?.peer
+    }
+
+    /// Handles a server's `connect`.
+    pub(super) fn dial(
+        &mut self,
+        servers: &mut RealServers,
+        socket: FileId,
+        to: SocketAddrV4,
+        effects: &mut Vec<Effect>,
+    ) {
+        let id = servers[owner(socket)].id();
+        let ip = *to.ip();
+        let Some((mut to, on_bus)) = addresses::destination(&self.plan, to) else {
+            return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
+        };
+        if let ConnectDestination::Host(host) = to
+            && let Some(node) = self.plan.node_at(host)
+            && *servers[usize::from(node.0)].address().ip() != ip
+            && let Some(address) = addresses::addr_of(&self.plan, ip)
+        {
+            to = ConnectDestination::Vacated(host, address);
+        }
+        let from = match id {
+            InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
+            InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(id),
+        };
+        let link = PeerConnectionEnd {
+            origin: Some(from),
+            in_handshake: !on_bus && matches!(id, InstanceId::Node(_)),
+            ..PeerConnectionEnd::default()
+        };
+        self.ends.insert(socket, link);
+        effects.push(Effect::Dial {
+            socket: socket.0.into(),
+            from,
+            to,
+        });
+    }
+
+    /// Pairs an initiator with an accepting socket at `host`, which `open` creates if the two are
+    /// not connected from the warm-up.
+    pub(super) fn accept(
+        &mut self,
+        initiator: FileId,
+        host: HostId,
+        open: impl FnOnce() -> Option<FileId>,
+    ) -> Option<FileId> {
+        let PeerConnectionEnd {
+            peer, in_handshake, ..
+        } = *self.ends.get(&initiator)?;
+        if let Some(socket) = peer {
+            return self.ends.contains_key(&socket).then_some(socket);
+        }
+        let socket = open()?;
+        let link = self.ends.get_mut(&initiator)?;
+        (link.peer, link.target) = (Some(socket), Some(host));
+        let accepted = PeerConnectionEnd {
+            peer: Some(initiator),
+            in_handshake,
+            ..PeerConnectionEnd::default()
+        };
+        self.ends.insert(socket, accepted);
+        Some(socket)
+    }
+
+    /// Holds back the output of all connections until the world has made them again.
+    pub(super) fn detach_all(&mut self) {
+        for link in self.ends.values_mut() {
+            (link.held, link.nagle) = (Some(Vec::new()), false);
+        }
+    }
+
+    /// Asks the world for the connections that a server opened during the warm-up.
+    pub(super) fn redial(&self, server: usize, effects: &mut Vec<Effect>) {
+        for (socket, link) in self
+            .ends
+            .iter()
+            .filter(|(socket, _)| owner(**socket) == server)
+        {
+            if let (Some(from), Some(target)) = (link.origin, link.target) {
+                let (socket, to) = (socket.0.into(), ConnectDestination::Host(target));
+                effects.push(Effect::Dial { socket, from, to });
+            }
+        }
+    }
+
+    /// Releases what an end has held back, now that the world has its connection.
+    pub(super) fn attach(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
+        let held = self.ends.get_mut(&socket).and_then(|link| link.held.take());
+        effects.extend(held.into_iter().flatten());
+    }
+
+    /// Sends what a server has written, with or without `TCP_NODELAY`.
+    pub(super) fn send(
+        &mut self,
+        servers: &RealServers,
+        observers: &mut Observers,
+        socket: FileId,
+        bytes: &[u8],
+        nodelay: bool,
+        effects: &mut Vec<Effect>,
+    ) {
+        let server = &servers[owner(socket)];
+        let failing_over =
+            observers[owner(socket)].replication().failover != FailoverState::NoFailover;
+        for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
+            let Some(link) = self.ends.get_mut(&socket) else {
+                return;
+            };
+            let mut message = Message::Bytes {
+                len: segment.len() as u32,
+                sum: xxh3_64(segment) as u32,
+            };
+            if let Some(node) = server.node()
+                && link.in_handshake
+                && let Some(described) = handshake_message(segment, node, observers.ids())
+            {
+                message = described;
+                let ping = matches!(
+                    message,
+                    Message::Request(Request {
+                        command: Command::Ping,
+                        ..
+                    })
+                );
+                let awaited = link
+                    .pass(message)
+                    .or((ping && failing_over).then_some(TriggerMessage::HandshakePing));
+                effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
+            }
+            if link.replicates
+                && link.origin.is_none()
+                && !self.plan.real.exercises.is_empty()
+                && link.framing.finds_split(segment)
+            {
+                let why = format!(
+                    "{} replicated the writes of one transaction or script without MULTI and \
+                     EXEC, so a replica can keep only a part of them.",
+                    server.name()
+                );
+                effects.push(Effect::Violation(Cause::SplitTransaction, why));
+            }
+            let after = Duration((index * SEGMENT_BYTES) as u64);
+            let outbox = link.held.as_mut().unwrap_or(effects);
+            if link.nagle == nodelay {
+                link.nagle = !nodelay;
+                outbox.push(Effect::NoDelay(socket.0.into(), nodelay));
+            }
+            outbox.push(Effect::Send(socket.0.into(), message, after));
+            if let Some(peer) = link.peer.and_then(|peer| self.ends.get_mut(&peer)) {
+                peer.arriving.push_back(segment.to_vec());
+            }
+        }
+    }
+
+    /// Ends one direction of a connection. The network's FIN would end both, so an empty segment
+    /// stands for it.
+    pub(super) fn half_close(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
+        let Some(link) = self.ends.get_mut(&socket) else {
+            return;
+        };
+        let fin = Message::Bytes { len: 0, sum: 0 };
+        let outbox = link.held.as_mut().unwrap_or(effects);
+        outbox.push(Effect::Send(socket.0.into(), fin, Duration::ZERO));
+        if let Some(peer) = link.peer.and_then(|peer| self.ends.get_mut(&peer)) {
+            peer.arriving.push_back(Vec::new());
+        }
+    }
+
+    /// Returns the bytes of a message that has arrived at an end.
+    pub(super) fn arrive(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &Observers,
+        socket: FileId,
+        message: Message,
+        now: Time,
+        effects: &mut Vec<Effect>,
+    ) -> Option<Vec<u8>> {
+        let link = self.ends.get_mut(&socket)?;
+        if let (Some(node), Some(name)) = (servers[owner(socket)].node(), link.pass(message)) {
+            effects.push(Effect::Trigger(Trigger::Receives(node, name)));
+        }
+        let bytes = link.arriving.pop_front()?;
+        if bytes.is_empty() {
+            servers.with_files(socket, |files| files.end_input(socket));
+            return None;
+        }
+        if servers.clock().in_scenario()
+            && link.replicates
+            && link.origin.is_some()
+            && let Some(status) = observers[owner(socket)].status()
+            && status.replication.link == LinkState::Up
+        {
+            let next = link.arriving.front();
+            let ends_command = next.is_none_or(|next| next.starts_with(b"*"));
+            link.stream
+                .add(now, status.offset, bytes.len(), ends_command);
+        }
+        Some(bytes)
+    }
+
+    /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
+    pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
+        let mut own = (self.ends.iter()).filter(|(socket, _)| owner(**socket) == index);
+        own.find_map(|(_, link)| link.stream.first_beyond(offset))
+    }
+
+    /// Opens the peer's window by what a server has read. The acknowledgement takes no time.
+    pub(super) fn acknowledge(
+        &self,
+        servers: &mut RealServers,
+        observers: &mut Observers,
+        socket: FileId,
+        count: usize,
+        effects: &mut Vec<Effect>,
+    ) {
+        let Some(link) = self.ends.get(&socket) else {
+            return;
+        };
+        if link.replicates && link.origin.is_some() {
+            observers[owner(socket)].add_streamed(count as u64);
+        }
+        if let Some(peer) = link.peer
+            && servers.with_files(peer, |files| files.acknowledge(peer, count))
+        {
+            effects.push(Effect::Wake(servers[owner(peer)].id()));
+        }
+    }
+
+    /// Forgets an end that its server has closed or lost.
+    pub(super) fn remove(&mut self, servers: &mut RealServers, socket: FileId) {
+        let peer = self.ends.remove(&socket).and_then(|link| link.peer);
+        // The network cannot tell a peer that it has no connection for.
+        if let Some(peer) =
+            peer.filter(|peer| self.ends.get(peer).is_some_and(|link| link.held.is_some()))
+        {
+            servers.with_files(peer, |files| files.fail(peer, Errno::CONNRESET));
+        }
+    }
+
+    /// Forgets all ends of the server at `index`.
+    pub(super) fn remove_all(&mut self, servers: &mut RealServers, index: usize) {
+        let own = self.ends.keys().filter(|socket| owner(**socket) == index);
+        for socket in own.copied().collect::<Vec<_>>() {
+            self.remove(servers, socket);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::resp::encode;
+
+    #[test]
+    fn the_failover_handshake_fires_its_triggers() {
+        let (mut ids, mut link) = (
+            ReplIdAndShardMap::default(),
+            PeerConnectionEnd {
+                in_handshake: true,
+                ..PeerConnectionEnd::default()
+            },
+        );
+        let mut pass =
+            |bytes: &[u8]| link.pass(handshake_message(bytes, NodeId(0), &mut ids).unwrap());
+        assert_eq!(pass(&encode(&["PING"])), None);
+        assert_eq!(pass(b"+PONG\r\n"), None);
+        assert_eq!(
+            pass(&encode(&["PSYNC", "abc", "15", "FAILOVER"])),
+            Some(TriggerMessage::PsyncFailover)
+        );
+        assert_eq!(
+            pass(b"+CONTINUE def\r\n*1\r\n$4\r\nping\r\n"),
+            Some(TriggerMessage::PsyncFailoverReply)
+        );
+        assert!(link.replicates && !link.in_handshake);
+        assert_eq!(handshake_message(b"\n", NodeId(0), &mut ids), None);
+    }
+}

@@ -1,0 +1,295 @@
+//! Carries bytes between the servers' kernels and the simulated network.
+//!
+//! A socket belongs either to a connection between two servers ([`links`]), whose bytes pass
+//! unchanged, or to a client ([`clients`]), whose messages are translated to and from RESP.
+
+mod atomicity;
+mod blocked_pops;
+mod client_connection;
+mod clients;
+mod links;
+mod operator;
+mod replies;
+mod stream_arrivals;
+mod translation;
+
+use std::sync::Arc;
+
+use rebound_engine::{Probability, Time};
+use rebound_net::{CloseReason, ConnectFailure, HostId};
+use rebound_sim::client::ConnSlot;
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Message, ReplOp, ReplicationStatus, ServerEvent};
+use rustix::io::Errno;
+use xxhash_rust::xxh3::xxh3_64;
+
+pub(super) use self::blocked_pops::OtherBlockedClients;
+use self::clients::ClientConnections;
+use self::links::PeerLinks;
+pub(super) use self::operator::{OperatorCommand, OperatorCommandSource, OperatorConnection};
+pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
+use super::addresses;
+use super::launch::{RealServers, owner};
+use super::observe::Observers;
+use crate::kernel::{FileId, KernelOutput};
+
+/// The probability that a delivery is split across two reads.
+const SPLIT_READ: Probability = Probability::per_million(10_000);
+
+/// The bytes that a message has put into a server's socket.
+pub(super) struct Delivery {
+    pub(super) bytes: Vec<u8>,
+    /// The change that they ask for, if they are a write of the model's clients.
+    pub(super) write: Option<ReplOp>,
+}
+
+/// The network connections of all servers in one run.
+pub(super) struct Relay {
+    plan: Arc<Plan>,
+    links: PeerLinks,
+    clients: ClientConnections,
+}
+
+impl Relay {
+    pub(super) fn new(plan: &Arc<Plan>, servers: &RealServers) -> Relay {
+        Relay {
+            plan: Arc::clone(plan),
+            links: PeerLinks::new(plan),
+            clients: ClientConnections::new(plan, servers.len()),
+        }
+    }
+
+    /// Returns the index of the server at the other end of a connection, if a server is there.
+    pub(super) fn peer_of(&self, socket: FileId) -> Option<usize> {
+        self.links.peer_of(socket).map(owner)
+    }
+
+    /// Returns whether the server at `index` has yet to answer a client's write.
+    pub(super) fn has_open_writes(&self, index: usize) -> bool {
+        self.clients.has_open_writes(index)
+    }
+
+    /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
+    pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
+        self.links.stream_arrived_beyond(index, offset)
+    }
+
+    /// Holds back the output of the warm-up's connections until the world has made them again.
+    pub(super) fn end_warm_up(&mut self) {
+        self.links.detach_all();
+    }
+
+    /// Asks the world for the connections that the server at `index` opened during the warm-up.
+    pub(super) fn redial(&self, index: usize, effects: &mut Vec<Effect>) {
+        self.links.redial(index, effects);
+    }
+
+    /// Forgets the connections of the server at `index`, whose process is dead.
+    pub(super) fn process_killed(&mut self, servers: &mut RealServers, index: usize) {
+        self.clients.remove_all(index);
+        self.links.remove_all(servers, index);
+    }
+
+    /// Queues a connection from `peer` at the listener of `host`, and returns the server's socket.
+    /// `cookie` is the socket of a server that dials, or the connection slot of a client.
+    pub(super) fn accept(
+        &mut self,
+        servers: &mut RealServers,
+        host: HostId,
+        peer: HostId,
+        cookie: u32,
+    ) -> Option<FileId> {
+        let (index, port) = servers.listener_at(host)?;
+        let from = match addresses::process_at(&self.plan, peer) {
+            Some(id) => *servers[servers.index_of(id)].address().ip(),
+            None => addresses::of_host(&self.plan, peer),
+        };
+        let mut open = || servers[index].kernel_mut()?.files.incoming(port, from);
+        if self.plan.client_at(peer).is_none() {
+            return self.links.accept(FileId(cookie), host, open);
+        }
+        let socket = open()?;
+        self.clients.accept(servers, socket, peer, ConnSlot(cookie));
+        Some(socket)
+    }
+
+    /// Completes a server's `connect`.
+    pub(super) fn connected(
+        &mut self,
+        servers: &mut RealServers,
+        socket: FileId,
+        effects: &mut Vec<Effect>,
+    ) {
+        servers.with_files(socket, |files| files.connected(socket));
+        // A socket of the warm-up got its options before the world had its connection.
+        if let Some(options) = servers.with_files(socket, |files| files.keepalive(socket)) {
+            effects.push(Effect::Keepalive(socket.0.into(), Some(options)));
+        }
+        self.links.attach(socket, effects);
+    }
+
+    /// Fails a server's `connect`.
+    pub(super) fn connect_failed(
+        &mut self,
+        servers: &mut RealServers,
+        socket: FileId,
+        why: ConnectFailure,
+    ) {
+        let errno = if why == ConnectFailure::Refused {
+            Errno::CONNREFUSED
+        } else {
+            Errno::TIMEDOUT
+        };
+        servers.with_files(socket, |files| files.fail(socket, errno));
+        self.links.remove(servers, socket);
+    }
+
+    /// Tells a socket that its connection has ended. The relay keeps the connection until the server
+    /// closes the socket, because the server may first read what has arrived.
+    pub(super) fn closed(servers: &mut RealServers, socket: FileId, how: CloseReason) {
+        servers.with_files(socket, |files| match how {
+            CloseReason::Fin => files.finish(socket),
+            CloseReason::Reset => files.fail(socket, Errno::CONNRESET),
+            CloseReason::TimedOut => files.fail(socket, Errno::TIMEDOUT),
+        });
+    }
+
+    /// Puts the bytes of a message into a server's socket.
+    pub(super) fn deliver(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &Observers,
+        socket: FileId,
+        message: Message,
+        context: &mut Context<'_>,
+    ) -> Option<Delivery> {
+        let (bytes, write) = if let Message::Request(request) = message
+            && self.clients.contains(socket)
+        {
+            match &mut context.external {
+                Some(external) => (external.request_bytes(request), None),
+                None => (
+                    self.clients
+                        .encode_request(servers, socket, request, context)?,
+                    translation::operation(request.command),
+                ),
+            }
+        } else {
+            let (now, effects) = (context.now, &mut *context.effects);
+            (
+                self.links
+                    .arrive(servers, observers, socket, message, now, effects)?,
+                None,
+            )
+        };
+        let stream = servers[owner(socket)].streams().reads;
+        let splits =
+            servers.clock().in_scenario() && context.chooser.happens(stream, "split", SPLIT_READ);
+        // A second draw would shift the stream, so the bytes choose the place.
+        let place = splits.then(|| xxh3_64(&bytes) as usize % bytes.len().max(1));
+        servers.with_files(socket, |files| files.receive(socket, &bytes, place));
+        Some(Delivery { bytes, write })
+    }
+
+    /// Turns the half-close of a connection that is no link into a close, because a client closes
+    /// its own end in response. Returns any other output as it is.
+    pub(super) fn close_if_client_sees_end(
+        &self,
+        servers: &mut RealServers,
+        output: KernelOutput,
+    ) -> KernelOutput {
+        if let KernelOutput::HalfClosed(socket) = output
+            && !self.links.contains(socket)
+        {
+            servers.with_files(socket, |files| files.finish(socket));
+            return KernelOutput::Closed(socket);
+        }
+        output
+    }
+
+    /// Passes on what the server at `index` has done with a network socket.
+    ///
+    /// # Errors
+    /// If it has written bytes that a client cannot be given.
+    pub(super) fn send_output(
+        &mut self,
+        servers: &mut RealServers,
+        observers: &mut Observers,
+        index: usize,
+        output: KernelOutput,
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        let effects = &mut *context.effects;
+        match output {
+            KernelOutput::Listening { port, up } => {
+                servers[index].mark_listened();
+                let host = servers.hosts(index).find(|(_, own)| *own == port);
+                effects.extend(host.map(|(host, _)| Effect::Listen(host, up)));
+            }
+            KernelOutput::Connect { socket, to } => self.links.dial(servers, socket, to, effects),
+            KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains(socket) => {
+                self.clients.send_output(socket, &bytes, replies, context)?;
+                // A client reads whatever arrives.
+                servers.with_files(socket, |files| files.acknowledge(socket, bytes.len()));
+            }
+            KernelOutput::Wrote {
+                socket,
+                bytes,
+                nodelay,
+            } => {
+                self.links
+                    .send(servers, observers, socket, &bytes, nodelay, effects);
+            }
+            KernelOutput::Read { socket, count } if self.clients.contains(socket) => {
+                self.clients.mark_read(socket, count);
+            }
+            KernelOutput::Read { socket, count } => {
+                self.links
+                    .acknowledge(servers, observers, socket, count, effects);
+            }
+            KernelOutput::Keepalive(socket, options) => {
+                effects.push(Effect::Keepalive(socket.0.into(), options));
+            }
+            KernelOutput::HalfClosed(socket) => self.links.half_close(socket, effects),
+            KernelOutput::Reset(socket) => effects.push(Effect::Abort(socket.0.into())),
+            KernelOutput::Closed(socket) => {
+                self.clients.remove(socket);
+                self.links.remove(servers, socket);
+                effects.push(Effect::Close(socket.0.into()));
+            }
+            KernelOutput::Disk(_)
+            | KernelOutput::Log(_)
+            | KernelOutput::Received { .. }
+            | KernelOutput::Renamed
+            | KernelOutput::Exited { .. } => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the event for a client's request that a node has read from `socket` and is holding.
+    pub(super) fn postpone(
+        &mut self,
+        socket: FileId,
+        replication: ReplicationStatus,
+    ) -> Option<ServerEvent> {
+        self.clients.postpone(socket, replication)
+    }
+
+    /// Returns whether the server at `index` has read a `BLPOP` that is not yet known to block.
+    pub(super) fn has_waiting_pops(&mut self, index: usize) -> bool {
+        self.clients.has_waiting_pops(index)
+    }
+
+    /// Returns the events of the pops that a node's reply to `INFO clients` proves to be blocked.
+    pub(super) fn confirm_pops(
+        &mut self,
+        index: usize,
+        info: &str,
+        others: OtherBlockedClients,
+        replication: ReplicationStatus,
+    ) -> Vec<ServerEvent> {
+        self.clients.confirm_pops(index, info, others, replication)
+    }
+}

@@ -1,0 +1,243 @@
+//! The operator's connection to one server, which carries the commands of a scenario's steps.
+
+use rebound_sim::inspection::RawCommandReply;
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::{Plan, is_unprintable, truncate};
+use rebound_sim::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
+
+use super::translation::translate;
+use crate::hosted::addresses;
+use crate::hosted::admin::AdminConnection;
+use crate::hosted::launch::{RealServerInstance, config};
+use crate::hosted::observe::ProcessObserver;
+use crate::kernel::{FileId, OpenFileTable};
+use crate::reply::Resp;
+
+/// The part of a scenario that a command comes from.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum OperatorCommandSource {
+    /// A `command` step on a node.
+    Modelled(CommandKind),
+    /// A `command` step on a Sentinel.
+    Sentinel(SentinelCommand),
+    /// A `send` step, with the command's index in the plan.
+    Raw(u32),
+}
+
+/// A command that awaits its reply on the operator's connection.
+#[derive(Clone, Debug)]
+pub(crate) struct OperatorCommand {
+    source: OperatorCommandSource,
+    words: Vec<String>,
+}
+
+impl OperatorCommand {
+    pub(crate) fn new(source: OperatorCommandSource, words: Vec<String>) -> OperatorCommand {
+        OperatorCommand { source, words }
+    }
+
+    /// Returns the commands that carry out a step on a Sentinel.
+    pub(crate) fn for_sentinel(
+        plan: &Plan,
+        command: SentinelCommand,
+    ) -> impl Iterator<Item = OperatorCommand> + use<> {
+        let service = plan.sentinel_service();
+        let mut commands = vec![command.words(service, |addr| addresses::endpoint(plan, addr))];
+        // The new entry lacks the password that Rebound had configured for the old one.
+        if matches!(command, SentinelCommand::Monitor(..))
+            && plan.nodes.iter().any(|node| node.config.requirepass)
+        {
+            let words = [
+                "SENTINEL",
+                "SET",
+                service,
+                "auth-pass",
+                config::password(plan),
+            ];
+            commands.push(words.map(str::to_owned).to_vec());
+        }
+        let source = OperatorCommandSource::Sentinel(command);
+        commands
+            .into_iter()
+            .map(move |words| OperatorCommand::new(source, words))
+    }
+
+    pub(crate) fn words(&self) -> &[String] {
+        &self.words
+    }
+
+    /// Returns whether it is a `CLIENT PAUSE` that would also hold back the observer's `INFO`.
+    fn pauses_all_clients(&self) -> bool {
+        let is = |index: usize, word: &str| {
+            self.words
+                .get(index)
+                .is_some_and(|own| own.eq_ignore_ascii_case(word))
+        };
+        is(0, "CLIENT") && is(1, "PAUSE") && !is(3, "WRITE")
+    }
+
+    /// Records the reply of the server `id` to this command.
+    pub(crate) fn record_reply(
+        &self,
+        plan: &Plan,
+        id: InstanceId,
+        observer: &ProcessObserver,
+        reply: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        match (self.source, id) {
+            (OperatorCommandSource::Modelled(kind), InstanceId::Node(node)) => {
+                record_node_reply(plan, node, observer, kind, reply, context);
+            }
+            (OperatorCommandSource::Sentinel(command), InstanceId::Sentinel(by)) => {
+                record_sentinel_reply(plan, by, observer, command, reply, context);
+            }
+            (OperatorCommandSource::Raw(number), _) => {
+                record_raw_reply(plan, number, reply, context)
+            }
+            (OperatorCommandSource::Modelled(_), InstanceId::Sentinel(_))
+            | (OperatorCommandSource::Sentinel(_), InstanceId::Node(_)) => {}
+        }
+    }
+}
+
+/// The operator's connection to a server's current process.
+pub(crate) struct OperatorConnection(AdminConnection<OperatorCommand>);
+
+impl OperatorConnection {
+    pub(crate) fn new(server: &RealServerInstance) -> OperatorConnection {
+        let mut connection = server.admin_connection();
+        connection.stays_open = server.node().is_some();
+        OperatorConnection(connection)
+    }
+
+    pub(crate) fn socket(&self) -> Option<FileId> {
+        self.0.socket()
+    }
+
+    /// Sends a command. Before a pause of all clients, it exempts the process's `observer`.
+    pub(crate) fn send(
+        &mut self,
+        command: OperatorCommand,
+        observer: &mut ProcessObserver,
+        files: &mut OpenFileTable,
+    ) {
+        if command.pauses_all_clients() {
+            observer.set_exempt_from_pauses(true);
+            observer.flush(files);
+        }
+        self.0.send(&command.words.clone(), command);
+        self.flush(files);
+    }
+
+    /// Delivers the commands that have waited for the server to listen.
+    pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
+        self.0.flush(files);
+    }
+
+    /// Takes bytes from the server and returns the replies that they complete.
+    pub(crate) fn receive(&mut self, bytes: &[u8]) -> Result<Vec<(OperatorCommand, Resp)>, String> {
+        self.0.receive(bytes)
+    }
+
+    /// Forgets the connection, which the server has closed.
+    pub(crate) fn disconnect(&mut self) {
+        self.0.reset();
+    }
+}
+
+/// Records a node's reply to a command that the model knows.
+fn record_node_reply(
+    plan: &Plan,
+    node: NodeId,
+    observer: &ProcessObserver,
+    command: CommandKind,
+    frame: &Resp,
+    context: &mut Context<'_>,
+) {
+    let reply =
+        translate(plan, command, frame, observer.replication(), context).unwrap_or(Reply::Ok);
+    if let (Reply::Error(ErrorKind::Other), Resp::Error(error)) = (reply, frame) {
+        let text = format!(
+            "(the reply to the operator's {} is -{error})",
+            command.name()
+        );
+        context.effects.push(Effect::Log { text, hashed: true });
+    }
+    let event = ServerEvent::Operator {
+        command,
+        reply,
+        claim: observer.status().and_then(|status| status.claim(node)),
+    };
+    context
+        .effects
+        .push(Effect::Record(Event::Node(node, event)));
+}
+
+/// Records a Sentinel's reply if it is an error. The log shows the effects of other replies.
+fn record_sentinel_reply(
+    plan: &Plan,
+    by: SentinelId,
+    observer: &ProcessObserver,
+    command: SentinelCommand,
+    reply: &Resp,
+    context: &mut Context<'_>,
+) {
+    let Resp::Error(error) = reply else {
+        return;
+    };
+    let name = CommandKind::Sentinel.name();
+    let text = format!("(the reply to the operator's {name} is -{error})");
+    context.effects.push(Effect::Log { text, hashed: true });
+    context.effects.push(match sentinel_refusal(error) {
+        Some(what) => Effect::Record(Event::Sentinel {
+            by,
+            what,
+            about: InstanceId::Sentinel(by),
+            epoch: observer.sentinel_epoch(),
+        }),
+        None => Effect::SentinelError(command, printable(plan, error)),
+    });
+}
+
+/// Turns a server's text into one short line, with node names in place of addresses.
+fn printable(plan: &Plan, text: &str) -> String {
+    let line = addresses::with_names(plan, text).replace(is_unprintable, " ");
+    truncate(&line, 400)
+}
+
+fn record_raw_reply(plan: &Plan, number: u32, reply: &Resp, context: &mut Context<'_>) {
+    let command = &plan.real.commands[number as usize];
+    let text = format!(
+        "(the reply to the operator's {command} is {})",
+        printable(plan, &reply.json().to_string())
+    );
+    // Some replies, such as that of `INFO`, have figures of the real machine.
+    context.effects.push(Effect::Log {
+        text,
+        hashed: false,
+    });
+    let error = if let Resp::Error(error) = reply {
+        Some(printable(plan, error))
+    } else {
+        None
+    };
+    let reply = RawCommandReply::new(context.now, number, error);
+    context.effects.push(Effect::Replied(reply));
+}
+
+/// Returns the event for a Sentinel's error, if the model has one with the same first two words.
+fn sentinel_refusal(error: &str) -> Option<SentinelEvent> {
+    let refusals = [
+        SentinelEvent::RefusedInProgress,
+        SentinelEvent::RefusedNoGoodReplica,
+        SentinelEvent::RefusedDuplicate,
+        SentinelEvent::RefusedNoSuchName,
+    ];
+    refusals.into_iter().find(|refusal| {
+        let words = refusal.name()[1..].split(' ');
+        words.take(2).eq(error.split(' ').take(2))
+    })
+}

@@ -1,0 +1,70 @@
+//! The outcome of the replies that a server has written to its clients during one turn.
+
+use rebound_net::HostId;
+use rebound_sim::valkey::{ReplOp, ReplicationStatus, Role, ServerEvent};
+
+/// A fact that a reply shows.
+pub(crate) enum ReplyOutcome {
+    Event(ServerEvent),
+    /// The node has executed a write of this client.
+    Executed(HostId, ReplOp),
+}
+
+/// The decoded replies of one turn.
+pub(crate) struct DecodedReplyBatch {
+    /// The server's state before and after the turn.
+    replication: [ReplicationStatus; 2],
+    outcomes: Vec<ReplyOutcome>,
+    count: u64,
+    /// The number of postponed commands that have run.
+    released: u32,
+}
+
+impl DecodedReplyBatch {
+    pub(crate) fn new(before: ReplicationStatus, after: ReplicationStatus) -> DecodedReplyBatch {
+        DecodedReplyBatch {
+            replication: [before, after],
+            outcomes: Vec::new(),
+            count: 0,
+            released: 0,
+        }
+    }
+
+    /// Returns the server's state before and after the turn.
+    pub(crate) fn replication(&self) -> [ReplicationStatus; 2] {
+        self.replication
+    }
+
+    /// Returns the server's state when it made a reply. A node that was promoted in this turn can
+    /// have refused a command only before that.
+    pub(super) fn replication_at_reply(&self, refused: bool) -> ReplicationStatus {
+        let [before, after] = self.replication;
+        let promoted = (before.role, after.role) == (Role::Replica, Role::Primary);
+        if promoted && refused { before } else { after }
+    }
+
+    /// Returns the number of replies.
+    pub(crate) fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Counts a reply, which may be to a command that a pause had postponed.
+    pub(super) fn count_reply(&mut self, was_postponed: bool) {
+        self.count += 1;
+        self.released += u32::from(was_postponed);
+    }
+
+    pub(super) fn push(&mut self, outcome: ReplyOutcome) {
+        self.outcomes.push(outcome);
+    }
+
+    pub(crate) fn drain_outcomes(&mut self) -> impl Iterator<Item = ReplyOutcome> {
+        self.outcomes.drain(..)
+    }
+
+    /// Returns the event for the postponed commands that have run since the last call.
+    pub(crate) fn take_released(&mut self) -> Option<ServerEvent> {
+        let commands = std::mem::take(&mut self.released);
+        (commands > 0).then_some(ServerEvent::Released { commands })
+    }
+}

@@ -1,0 +1,101 @@
+//! Runs a server's kernel with the delays that the scenario gives to snapshots and file writes, and
+//! suspends a thread that meets a trigger's condition.
+
+use rebound_engine::Duration;
+use rebound_sim::real::Context;
+use rebound_sim::scenario::{Plan, RealServerTrigger};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{Config, LinkState};
+
+use crate::hosted::addresses;
+use crate::hosted::launch::config::CONFIG_FILE;
+use crate::hosted::launch::padding::{
+    PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load,
+};
+use crate::hosted::launch::{RealServerInstance, RunClock};
+use crate::hosted::observe::ProcessObserver;
+use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
+use crate::server_log::LogLine;
+
+fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerDiskOrLogEvent<'_>) -> bool {
+    // A temporary file counts when it is renamed, because a restart ignores it until then.
+    let names = |file: &str, wanted: &str| {
+        let is_temporary = ["temp", "tmp", ".conf."]
+            .iter()
+            .any(|mark| file.contains(mark));
+        file.contains(wanted) && !is_temporary
+    };
+    match (condition, activity) {
+        (RealServerTrigger::Logs(wanted), ServerDiskOrLogEvent::Logged(raw)) => {
+            let text = LogLine::parse(raw).text;
+            text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
+        }
+        (RealServerTrigger::Writes(wanted), ServerDiskOrLogEvent::Writing(file))
+        | (RealServerTrigger::Wrote(wanted), ServerDiskOrLogEvent::Wrote(file)) => {
+            names(file, wanted)
+        }
+        _ => false,
+    }
+}
+
+/// Returns the time that a process takes to read a whole snapshot in its present state.
+fn load_time(config: &Config, observer: &ProcessObserver) -> Duration {
+    match observer.status() {
+        None => startup_load(config),
+        // These nodes read a snapshot only to send it.
+        Some(_) if observer.is_primary() => Duration::ZERO,
+        Some(_) if observer.replication().link == LinkState::Up => Duration::ZERO,
+        Some(_) => config.snapshot_load,
+    }
+}
+
+/// Runs the process of `server` until all its threads wait. Adds the numbers of the plan's conditions
+/// that it meets to `met`. The warm-up has neither delays nor conditions.
+pub(super) fn run_kernel(
+    plan: &Plan,
+    server: &mut RealServerInstance,
+    observer: &ProcessObserver,
+    clock: RunClock,
+    met: &mut Vec<u16>,
+    context: &mut Context<'_>,
+) -> Result<(), EmulatedKernelError> {
+    let (id, disk, in_scenario) = (server.id(), server.streams().disk, clock.in_scenario());
+    let load = load_time(server.config(), observer);
+    let save = if in_scenario {
+        server.config().snapshot_save
+    } else {
+        Duration::ZERO
+    };
+    let kernel = server.kernel_mut().expect("a turn needs a process");
+    kernel.fork_delay = save;
+    kernel.child_output = (save >= SLOW_SAVE).then(|| padding_bytes(plan)).flatten();
+    let chooser = &mut *context.chooser;
+    let mut delays = |activity: ServerDiskOrLogEvent<'_>| {
+        if !in_scenario {
+            return Duration::ZERO;
+        }
+        let mut delay = Duration::ZERO;
+        for (number, (whose, condition)) in (0..).zip(&plan.real.conditions) {
+            if *whose == id && meets(plan, condition, activity) {
+                met.push(number);
+                // Any delay suspends the thread, so that the step runs before its next call.
+                delay = Duration(1);
+            }
+        }
+        match (activity, id, &plan.sentinel) {
+            (ServerDiskOrLogEvent::Read { name, bytes, size }, ..)
+                if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
+                    && load >= SLOW_LOAD =>
+            {
+                Duration(load.as_nanos() / size.max(1) * bytes)
+            }
+            (
+                ServerDiskOrLogEvent::Writing(CONFIG_FILE),
+                InstanceId::Sentinel(_),
+                Some(sentinels),
+            ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),
+            _ => delay,
+        }
+    };
+    kernel.run(clock.kernel_time(context.now), &mut delays)
+}

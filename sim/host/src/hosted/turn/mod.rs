@@ -1,0 +1,565 @@
+//! One event-loop iteration of a real server: running it, observing it, and routing its output.
+//!
+//! Observation uses only the server's own commands, on a loopback connection. Any change of role,
+//! link or failover state writes a log line, so after a turn that has logged, the server runs one
+//! more iteration at the same virtual instant to answer `INFO`. Triggers therefore fire before the
+//! turn's output reaches the network. The warm-up has no triggers, and polls the status instead.
+
+mod delays;
+
+use rebound_engine::Duration;
+use rebound_sim::real::{Context, Effect, ServerError};
+use rebound_sim::scenario::{Plan, Trigger};
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{ProcessEvent, ServerEvent, WriteDuplicateStatus};
+
+use super::addresses;
+use super::checks::Checks;
+use super::exercise::{ExerciseReply, ExerciseState};
+use super::launch::{RealServerInstance, RealServers};
+use super::observe::status::NodeStatus;
+use super::observe::{ObserverQuery, Observers, ProcessObserver};
+use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnection, Relay, ReplyOutcome};
+use crate::kernel::{EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit};
+use crate::reply::Resp;
+
+/// The most extra iterations in one turn. Opening the observer's connection takes one.
+const MAX_OBSERVATIONS: usize = 4;
+
+/// The output of a turn that is handled only once the server's new state is known.
+#[derive(Default)]
+struct DeferredServerOutput {
+    /// The output for the network, and the changes to the disk in their order with it.
+    network: Vec<KernelOutput>,
+    statuses: Vec<NodeStatus>,
+    operator_replies: Vec<(OperatorCommand, Resp)>,
+    exercise_replies: Vec<ExerciseReply>,
+    /// The conditions that were met. Each has suspended the thread that met it.
+    conditions: Vec<u16>,
+    exit: Option<ProcessExit>,
+}
+
+impl DeferredServerOutput {
+    /// Returns whether the server must not run again in this turn.
+    fn has_stopped(&self) -> bool {
+        self.exit.is_some() || !self.conditions.is_empty()
+    }
+}
+
+/// The parts of a deployment that one turn of the server at `index` uses.
+pub(super) struct Turn<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) index: usize,
+    pub(super) servers: &'a mut RealServers,
+    pub(super) observers: &'a mut Observers,
+    pub(super) relay: &'a mut Relay,
+    pub(super) operator: &'a mut OperatorConnection,
+    pub(super) checks: &'a mut Checks,
+    pub(super) exercise: &'a mut ExerciseState,
+}
+
+impl Turn<'_> {
+    fn server(&mut self) -> &mut RealServerInstance {
+        &mut self.servers[self.index]
+    }
+
+    fn observer(&mut self) -> &mut ProcessObserver {
+        &mut self.observers[self.index]
+    }
+
+    /// Returns the process's kernel with its observer and the operator's connection.
+    fn process(
+        &mut self,
+    ) -> (
+        &mut EmulatedKernel,
+        &mut ProcessObserver,
+        &mut OperatorConnection,
+    ) {
+        let kernel = self.servers[self.index]
+            .kernel_mut()
+            .expect("a turn needs a process");
+        (kernel, &mut self.observers[self.index], self.operator)
+    }
+
+    fn kernel(&mut self) -> &mut EmulatedKernel {
+        self.process().0
+    }
+
+    /// Returns whether the server would answer a new query of the observer in its next iteration.
+    fn can_be_asked(&mut self) -> bool {
+        self.observer().is_idle() && self.server().is_polling()
+    }
+
+    fn protocol_failure(&self, why: &str) -> ServerError {
+        self.servers[self.index].failure(&format!("broke the protocol: {why}"))
+    }
+
+    /// Runs the turn and returns its virtual duration.
+    pub(super) fn run(mut self, context: &mut Context<'_>) -> Result<Duration, ServerError> {
+        if !self.server().is_running() {
+            return Ok(Duration::ZERO);
+        }
+        let index = self.index;
+        self.exercise
+            .begin_turn(self.servers, self.observers, index, context.now);
+        let (before, was_primary) = (self.observer().replication(), self.observer().is_primary());
+        let start = self
+            .servers
+            .clock()
+            .kernel_time(context.now)
+            .max(self.kernel().now());
+        // The kernel reports the observer first, so the offset is that before this turn's writes.
+        let asks_offset = was_primary && self.relay.has_open_writes(index) && self.can_be_asked();
+        if asks_offset {
+            self.observer().send(&["ROLE"], ObserverQuery::Offset);
+        }
+        let mut deferred = DeferredServerOutput::default();
+        self.iterate(asks_offset, &mut deferred, context)?;
+        self.observe(&mut deferred, context)?;
+
+        let mut replies = DecodedReplyBatch::new(before, self.observer().replication());
+        self.flush(was_primary, &mut deferred, &mut replies, context)?;
+        // Only now has the relay seen which pops the server has read without answering them.
+        if !deferred.has_stopped() && self.relay.has_waiting_pops(index) && self.can_be_asked() {
+            self.observer()
+                .send(&["INFO", "clients"], ObserverQuery::BlockedClients);
+            self.iterate(false, &mut deferred, context)?;
+            self.flush(was_primary, &mut deferred, &mut replies, context)?;
+        }
+        self.checks.end_turn(self.servers, index, context.effects);
+        self.exercise
+            .end_turn(self.servers, self.observers, index, context);
+
+        // A loop that reads the clock advances it by an amount that depends on the real processor.
+        let computed = if matches!(deferred.exit, Some(ProcessExit::Spun(_))) {
+            Duration::ZERO
+        } else {
+            self.kernel().now().since(start)
+        };
+        let config = self.server().config();
+        let duration = config.turn_time + config.service_time.times(replies.count()) + computed;
+        let triggers = deferred.conditions.into_iter().map(Trigger::Real);
+        context.effects.extend(triggers.map(Effect::Trigger));
+        if let Some(exit) = deferred.exit {
+            self.handle_exit(exit, context)?;
+        }
+        Ok(duration)
+    }
+
+    /// Runs the extra iterations in which the server answers the observer.
+    fn observe(
+        &mut self,
+        deferred: &mut DeferredServerOutput,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        for round in 1..=MAX_OBSERVATIONS {
+            if deferred.has_stopped() {
+                break;
+            }
+            let (plan, index) = (self.plan, self.index);
+            let (kernel, observer, _) = self.process();
+            let has_query = observer.request_status(plan, kernel) || {
+                let is_exercised = self.exercise.is_running(index);
+                // The last round is kept for the status, which the iteration before may have changed.
+                round < MAX_OBSERVATIONS
+                    && self.checks.sample_data(
+                        self.servers,
+                        self.observers,
+                        index,
+                        is_exercised,
+                        context.now,
+                    )
+            };
+            if !has_query {
+                break;
+            }
+            self.iterate(false, deferred, context)?;
+        }
+        Ok(())
+    }
+
+    /// Runs one iteration of the event loop. Handles the log and the observer's replies at once.
+    fn iterate(
+        &mut self,
+        asked_offset: bool,
+        deferred: &mut DeferredServerOutput,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let (index, clock) = (self.index, self.servers.clock());
+        let (kernel, observer, operator) = self.process();
+        operator.flush(&mut kernel.files);
+        observer.flush(&mut kernel.files);
+        kernel.files.first = observer.socket();
+        let (server, observer) = (&mut self.servers[index], &self.observers[index]);
+        let result = delays::run_kernel(
+            self.plan,
+            server,
+            observer,
+            clock,
+            &mut deferred.conditions,
+            context,
+        );
+
+        let mut outputs = std::mem::take(&mut self.kernel().files.output);
+        self.checks
+            .begin_iteration(self.servers, index, context.now);
+        for output in outputs.drain(..) {
+            let output = self.relay.close_if_client_sees_end(self.servers, output);
+            self.checks
+                .output(self.servers, self.relay, index, &output, context);
+            self.route_output(output, asked_offset, deferred, context)
+                .map_err(|why| self.protocol_failure(&why))?;
+        }
+        self.checks
+            .end_iteration(self.servers, index, context.effects);
+        match result {
+            // A crash handler may do anything, and the crash is what the user wants to hear about.
+            Err(_) if self.server().is_crashing() => deferred.exit = Some(ProcessExit::Unknown),
+            Err(EmulatedKernelError::Spinning(seconds))
+                if clock.in_scenario() && self.server().has_listened() =>
+            {
+                deferred.exit = Some(ProcessExit::Spun(seconds));
+            }
+            Err(error) => return Err(self.server().kernel_failure(&error)),
+            Ok(()) => {}
+        }
+        let (kernel, _, operator) = self.process();
+        // The list keeps its capacity for the next iteration.
+        outputs.append(&mut kernel.files.output);
+        kernel.files.output = outputs;
+        // Commands that waited for the server to listen make it ready for another turn.
+        operator.flush(&mut kernel.files);
+        Ok(())
+    }
+
+    fn route_output(
+        &mut self,
+        output: KernelOutput,
+        asked_offset: bool,
+        deferred: &mut DeferredServerOutput,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        let (observer, operator) = (self.observer().socket(), self.operator.socket());
+        let exercise = self.exercise.clients(self.index);
+        match output {
+            KernelOutput::Log(line) => self.handle_log_line(&line, context),
+            // A cluster node can change its view without logging, but then it saves `nodes.conf`.
+            KernelOutput::Renamed if self.servers.clock().in_scenario() => {
+                self.observer().mark_stale()
+            }
+            KernelOutput::Renamed | KernelOutput::Received { .. } => {}
+            KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
+                self.kernel().files.acknowledge(socket, bytes.len());
+                for (query, reply) in self.observer().receive(&bytes)? {
+                    self.handle_observer_reply(query, reply, asked_offset, deferred, context);
+                }
+            }
+            KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == operator => {
+                self.kernel().files.acknowledge(socket, bytes.len());
+                deferred
+                    .operator_replies
+                    .extend(self.operator.receive(&bytes)?);
+                self.observer().mark_stale();
+            }
+            KernelOutput::Wrote { socket, bytes, .. } if exercise.owns(socket) => {
+                deferred
+                    .exercise_replies
+                    .extend(exercise.receive(socket, &bytes)?);
+                self.kernel().files.acknowledge(socket, bytes.len());
+            }
+            KernelOutput::Closed(socket) if exercise.owns(socket) => exercise.close(socket),
+            KernelOutput::Closed(socket) if Some(socket) == observer => {
+                self.checks.observer_disconnected(self.index);
+                self.observer().disconnect();
+            }
+            KernelOutput::Closed(socket) if Some(socket) == operator => {
+                self.checks.operator_disconnected(self.index);
+                self.operator.disconnect();
+            }
+            KernelOutput::Exited { child: false, exit } => deferred.exit = Some(exit),
+            KernelOutput::Exited { child: true, exit } => {
+                // `SIGKILL` and `SIGUSR1` are how a server cancels a child.
+                let is_fatal =
+                    matches!(exit, ProcessExit::Signal(..9 | 11..) | ProcessExit::Unknown);
+                // A sanitizer reports an error and then exits with a code.
+                let report = self.server().take_crash_report();
+                if is_fatal || (report.is_some() && matches!(exit, ProcessExit::Code(_))) {
+                    let what = format!("A child process of {} {exit}.", self.server().name());
+                    context
+                        .effects
+                        .push(self.server().crash_effect(&what, report));
+                }
+            }
+            KernelOutput::Listening { .. }
+            | KernelOutput::Connect { .. }
+            | KernelOutput::Keepalive(..)
+            | KernelOutput::Wrote { .. }
+            | KernelOutput::Read { .. }
+            | KernelOutput::Disk(_)
+            | KernelOutput::HalfClosed(_)
+            | KernelOutput::Reset(_)
+            | KernelOutput::Closed(_) => {
+                deferred.network.push(output);
+            }
+        }
+        Ok(())
+    }
+
+    fn handle_log_line(&mut self, raw: &str, context: &mut Context<'_>) {
+        let server = &mut self.servers[self.index];
+        let line = server.append_to_log(raw);
+        if line.text.is_empty() {
+            return;
+        }
+        let source = if line.from_child && server.has_listened() {
+            "child: "
+        } else {
+            ""
+        };
+        context.effects.push(Effect::Log {
+            text: format!("{source}{}", addresses::with_names(self.plan, line.text)),
+            // A crash report has registers and raw memory, which can differ between two runs.
+            hashed: !server.is_crashing(),
+        });
+        if !line.is_notice || server.is_crashing() {
+            return;
+        }
+        let observer = &mut self.observers[self.index];
+        if self.servers.clock().in_scenario() {
+            observer.mark_stale();
+            self.checks.logged(self.index);
+        }
+        let event = observer.read_log_line(self.plan, line.text);
+        context.effects.extend(event.map(Effect::Record));
+    }
+
+    fn handle_observer_reply(
+        &mut self,
+        query: ObserverQuery,
+        reply: Resp,
+        asked_offset: bool,
+        deferred: &mut DeferredServerOutput,
+        context: &mut Context<'_>,
+    ) {
+        let Some(node) = self.server().node() else {
+            return;
+        };
+        match query {
+            // A reply that a pause has delayed may come after other writes, and is no lower bound.
+            ObserverQuery::Offset => {
+                if let Resp::Array(fields) = reply
+                    && let [_, Resp::Int(offset), ..] = fields[..]
+                    && asked_offset
+                {
+                    self.checks.primary_offset(node, offset.unsigned_abs());
+                }
+            }
+            ObserverQuery::Status { last } => {
+                if let Some(status) =
+                    self.observers
+                        .receive_status(node, &reply, last, context.effects)
+                {
+                    self.checks
+                        .status(self.servers, self.observers, node, &status);
+                    deferred
+                        .statuses
+                        .extend((!status.loading).then_some(status));
+                }
+            }
+            ObserverQuery::BlockedClients => {
+                let (info, replication) = (
+                    reply.text().unwrap_or_default(),
+                    self.observer().replication(),
+                );
+                let others = self.exercise.clients(self.index).count_blocked();
+                for event in self
+                    .relay
+                    .confirm_pops(self.index, &info, others, replication)
+                {
+                    context
+                        .effects
+                        .push(Effect::Record(Event::Node(node, event)));
+                }
+            }
+            ObserverQuery::WaitProbe(_)
+            | ObserverQuery::ReplicaOffset
+            | ObserverQuery::Snapshot { .. }
+            | ObserverQuery::PromisedWrite(..) => {
+                self.checks.observer_reply(
+                    self.servers,
+                    self.observers,
+                    node,
+                    query,
+                    reply,
+                    context,
+                );
+            }
+            ObserverQuery::Ignored => {}
+            ObserverQuery::Other => self.observer().keep_reply(reply),
+        }
+    }
+
+    /// Handles the output that had to wait for the server's new state.
+    fn flush(
+        &mut self,
+        was_primary: bool,
+        deferred: &mut DeferredServerOutput,
+        replies: &mut DecodedReplyBatch,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let (index, id, node) = (self.index, self.server().id(), self.server().node());
+        // A write belongs before a demotion in the same turn, and after a promotion.
+        if !was_primary {
+            self.place_node(deferred, context);
+        }
+        for (command, reply) in deferred.operator_replies.drain(..) {
+            command.record_reply(self.plan, id, &self.observers[index], &reply, context);
+            if let Some(node) = node {
+                self.checks.operator_reply(
+                    self.servers,
+                    self.observers,
+                    node,
+                    &command,
+                    &reply,
+                    context,
+                );
+            }
+        }
+        let first_network_effect = context.effects.len();
+        let (mut events, mut read_sockets) = (Vec::new(), Vec::new());
+        for output in deferred.network.drain(..) {
+            if let KernelOutput::Disk(event) = &output {
+                self.checks
+                    .disk_changed(&self.servers[index], &self.observers[index], event);
+            } else if let KernelOutput::Read { socket, .. } = output {
+                read_sockets.push(socket);
+            }
+            (self.relay.send_output(
+                self.servers,
+                self.observers,
+                index,
+                output,
+                replies,
+                context,
+            ))
+            .map_err(|why| self.protocol_failure(&why))?;
+            self.judge_replies(replies, &mut events, context);
+        }
+        for reply in deferred.exercise_replies.drain(..) {
+            self.exercise.handle_reply(
+                self.servers,
+                self.observers,
+                self.checks,
+                index,
+                reply,
+                context,
+            );
+        }
+        self.place_node(deferred, context);
+        let Some(node) = node else {
+            return Ok(());
+        };
+        let record = |event| Effect::Record(Event::Node(node, event));
+        // The trace shows a command's verdict before the reply that carries it.
+        let events = replies.take_released().into_iter().chain(events);
+        context.effects.splice(
+            first_network_effect..first_network_effect,
+            events.map(record),
+        );
+        // A server that has stopped within an iteration may still answer what it has read.
+        if self.server().is_polling() {
+            let [_, after] = replies.replication();
+            let postponed = read_sockets
+                .into_iter()
+                .filter_map(|socket| self.relay.postpone(socket, after));
+            context.effects.extend(postponed.map(record));
+        }
+        Ok(())
+    }
+
+    /// Tells the checks of the writes in a node's latest replies, and collects the replies' events.
+    fn judge_replies(
+        &mut self,
+        replies: &mut DecodedReplyBatch,
+        events: &mut Vec<ServerEvent>,
+        context: &Context<'_>,
+    ) {
+        let (node, replication) = (self.server().node(), replies.replication());
+        for outcome in replies.drain_outcomes() {
+            match (outcome, node) {
+                (_, None) => {}
+                (ReplyOutcome::Event(event), Some(_)) => events.push(event),
+                (ReplyOutcome::Executed(peer, op), Some(node)) => {
+                    let duplicate = self.checks.write_acknowledged(
+                        self.servers,
+                        self.observers,
+                        node,
+                        op,
+                        replication,
+                        context.now,
+                    );
+                    if let (WriteDuplicateStatus::Again { changed }, Some(write)) =
+                        (duplicate, op.write())
+                    {
+                        events.push(ServerEvent::Repeated {
+                            peer,
+                            write,
+                            changed,
+                        });
+                    }
+                }
+            }
+        }
+    }
+
+    /// Places the node in its replication history by the statuses that have not been used for that.
+    fn place_node(&mut self, deferred: &mut DeferredServerOutput, context: &Context<'_>) {
+        if let Some(node) = self.server().node() {
+            for status in deferred.statuses.drain(..) {
+                self.checks.place_node(node, &status, context.now);
+            }
+        }
+    }
+
+    /// Handles the end of a server's own process.
+    fn handle_exit(
+        &mut self,
+        exit: ProcessExit,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let in_scenario = self.servers.clock().in_scenario();
+        let (server, observer) = (&mut self.servers[self.index], &self.observers[self.index]);
+        let report = server.take_crash_report();
+        if !in_scenario || !server.has_listened() {
+            let summary = report.map(|report| server.crash_summary(&report));
+            return Err(match summary {
+                Some(summary) => server.failure(&format!("crashed at start-up: {summary}")),
+                None => server.failure_with_log(&format!("{exit} at start-up")),
+            });
+        }
+        let is_loading_strictly = observer.status().is_none_or(|status| status.loading)
+            && !self.checks.durability().loads_truncated_aof(self.index);
+        if server.excuse_exit(
+            exit,
+            report.as_deref(),
+            is_loading_strictly,
+            context.effects,
+        ) {
+            context.effects.push(Effect::Exited(false));
+            return Ok(());
+        }
+        let orderly = exit == ProcessExit::Code(0) && report.is_none();
+        if !orderly {
+            let what = format!("{} {exit}.", server.name());
+            context.effects.push(server.crash_effect(&what, report));
+        } else if let Some(node) = server.node() {
+            let lagging = observer.lagging_replicas();
+            let event = ServerEvent::Process(ProcessEvent::ShutsDown { lagging });
+            context
+                .effects
+                .push(Effect::Record(Event::Node(node, event)));
+        }
+        context.effects.push(Effect::Exited(orderly));
+        Ok(())
+    }
+}
