@@ -9,8 +9,19 @@ pub type InfoFields<'a> = BTreeMap<&'a str, &'a str>;
 
 /// Splits a reply into its fields.
 pub fn fields(text: &str) -> InfoFields<'_> {
-    let lines = text.lines().map(str::trim_end);
-    lines.filter_map(|line| line.split_once(':')).collect()
+    text.lines().filter_map(field).collect()
+}
+
+/// Splits one line into its name and its value.
+#[doc(hidden)]
+pub fn field(line: &str) -> Option<(&str, &str)> {
+    line.trim_end().split_once(':')
+}
+
+/// Returns the value of `key` in a field that is a list, such as `ip=10.0.0.1,port=6379`.
+#[doc(hidden)]
+pub fn member<'a>(list: &'a str, key: &str) -> Option<&'a str> {
+    (list.split(',')).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
 }
 
 /// Parses the value of `master_failover_state`. An unknown value counts as no failover.

@@ -20,6 +20,8 @@
 //! configures the servers, connects them to the simulated network, and derives trace events from
 //! their replies and logs. Both need Linux on x86-64; elsewhere `behaviour` returns an error.
 
+#[doc(hidden)]
+pub mod cluster_nodes;
 pub mod config_files;
 pub mod coverage;
 mod debug_info;

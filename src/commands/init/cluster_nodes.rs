@@ -1,10 +1,10 @@
-//! Parser for the output of `CLUSTER NODES` and for `nodes.conf`.
+//! Reads and validates the output of `CLUSTER NODES`, or a `nodes.conf`.
 
-use rebound_sim::valkey::HASH_SLOTS;
+use rebound_host::cluster_nodes::ClusterNodesLine;
 
 use super::directive::{InputLine, InputLineError, is_skipped};
 
-/// A line of `CLUSTER NODES` (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c:5552).
+/// A valid line of `CLUSTER NODES`.
 pub struct ClusterNodesEntry {
     pub id: String,
     /// Empty if the node has not learnt its own address.
@@ -43,26 +43,15 @@ pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ClusterNodesEntry>, I
 }
 
 fn entry(text: &str) -> Option<ClusterNodesEntry> {
-    let words: Vec<&str> = text.split_ascii_whitespace().collect();
-    let [id, address, flags, primary, _, _, _, _, slots @ ..] = &words[..] else {
-        return None;
-    };
-    let (ip, port) = address.split(['@', ',']).next()?.rsplit_once(':')?;
-    let (migrations, ranges): (Vec<&str>, Vec<&str>) =
-        slots.iter().partition(|word| word.starts_with('['));
+    let line = ClusterNodesLine::parse(text).filter(|line| is_node_id(line.id))?;
+    let (ip, port) = line.address()?;
     Some(ClusterNodesEntry {
-        id: is_node_id(id).then(|| (*id).to_owned())?,
+        id: line.id.to_owned(),
         ip: ip.to_owned(),
-        port: port.parse().ok()?,
-        flags: flags.split(',').map(str::to_owned).collect(),
-        primary: (*primary != "-").then(|| (*primary).to_owned()),
-        slots: ranges.into_iter().map(range).collect::<Option<_>>()?,
-        is_migrating: !migrations.is_empty(),
+        port,
+        flags: line.flags().map(str::to_owned).collect(),
+        primary: line.primary.map(str::to_owned),
+        slots: line.slot_ranges().collect::<Option<_>>()?,
+        is_migrating: line.is_migrating(),
     })
-}
-
-fn range(word: &str) -> Option<(u16, u16)> {
-    let (first, last) = word.split_once('-').unwrap_or((word, word));
-    let (first, last) = (first.parse().ok()?, last.parse().ok()?);
-    (first <= last && last < HASH_SLOTS).then_some((first, last))
 }

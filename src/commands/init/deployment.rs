@@ -1,12 +1,13 @@
 //! Merges the input files of `rebound init` into one description of the user's deployment.
 
+use rebound_host::info::member;
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{MONITORED, no_such, quoted};
 
 use super::clients::mode_of;
 use super::cluster_nodes::ClusterNodesEntry;
 use super::directive::InputLineError;
-use super::info::{InfoOutput, member};
+use super::info::InfoOutput;
 use super::input::{InitInput, InitInputContent};
 use super::options::{Arguments, DeploymentMode};
 use super::report::{InitInputFileEntry, SettingImportReport};

@@ -1,4 +1,6 @@
-//! Parser for the output of `INFO`, from a server or a Sentinel.
+//! The deployment as it appears in the output of `INFO`, from a server or a Sentinel.
+
+use rebound_host::info;
 
 use super::directive::{ConfigDirective, InputLine};
 
@@ -26,16 +28,11 @@ const LANDMARKS: [&str; 7] = [
 /// The fields of one `INFO` reply.
 pub struct InfoOutput(Vec<ConfigDirective>);
 
-/// Returns the value of `key` in a list such as `ip=10.0.0.1,port=6379`.
-pub fn member<'t>(list: &'t str, key: &str) -> Option<&'t str> {
-    (list.split(',')).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
-}
-
 impl InfoOutput {
     /// Parses the reply. Returns `None` if the text is something else.
     pub fn parse(lines: &[InputLine<'_>]) -> Option<InfoOutput> {
         let fields = lines.iter().filter_map(|(line, text)| {
-            let (name, value) = text.trim().split_once(':')?;
+            let (name, value) = info::field(text.trim_start())?;
             Some(ConfigDirective::new(*line, name, value))
         });
         let info = InfoOutput(fields.collect());

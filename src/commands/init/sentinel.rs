@@ -1,11 +1,12 @@
 //! The Sentinels' view of one monitored primary, from `sentinel.conf` or a Sentinel's `INFO`.
 
+use rebound_host::info::member;
 use rebound_sim::scenario::{is_sentinel_setting, quoted, setting_name};
 use serde_json::{Map, Value};
 
 use super::catalog;
 use super::directive::{ConfigDirective, InputLineError, is_name};
-use super::info::{InfoOutput, member};
+use super::info::InfoOutput;
 use super::report::{SettingImportReport, SettingTreatment};
 use super::settings::node_name;
 

@@ -1,11 +1,11 @@
 //! Builds the node list for `rebound init` from its input files, and adds any missing nodes.
 
+use rebound_host::info::member;
 use rebound_sim::scenario::MAX_NODES;
 use rebound_sim::valkey::HASH_SLOTS;
 
 use super::cluster_nodes::ClusterNodesEntry;
 use super::deployment::ImportedDeployment;
-use super::info::member;
 use super::settings::{ImportedSettings, node_name};
 use crate::render::text::format::count;
 

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use rebound_host::cluster_nodes::ClusterNodesLine;
+use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
@@ -39,20 +41,17 @@ pub(super) fn nodes(context: &LiveRunState, text: &str) -> BTreeMap<String, Clus
 
 fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, ClusterNodesEntry> {
     let lines = text.lines().filter_map(|line| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let [id, _, flags, primary, _, _, epoch, link, slots @ ..] = words.as_slice() else {
-            return None;
-        };
+        let line = ClusterNodesLine::parse(line)?;
         let named = |id: &str| ids.get(id).cloned().unwrap_or_else(|| id.to_owned());
-        let flags = flags.split(',').filter(|flag| *flag != "myself");
+        let flags = line.flags().filter(|flag| *flag != "myself");
         let view = ClusterNodesEntry(
             flags.collect::<Vec<_>>().join(","),
-            named(primary),
-            epoch.parse().ok()?,
-            (*link).to_owned(),
-            slots.join(" "),
+            named(line.primary.unwrap_or("-")),
+            line.epoch()?,
+            line.link.to_owned(),
+            line.slot_words().collect::<Vec<_>>().join(" "),
         );
-        Some((named(id), view))
+        Some((named(line.id), view))
     });
     lines.collect()
 }
@@ -76,15 +75,17 @@ fn health(info: &Map<String, Value>) -> ClusterHealth {
 /// Parses a log line about the start or end of the write pause of a manual failover, which no poll
 /// shows.
 pub(super) fn parse_pause_line(text: &str) -> Option<ClusterEvent> {
-    if let Some(rest) = text.strip_prefix("Manual failover requested by replica ") {
-        let id = rest.split([' ', '.']).next()?;
-        let number = u16::from_str_radix(id.trim_start_matches('0'), 16).ok()?;
-        let replica = NodeId(number.checked_sub(1)?);
+    let event = NodeLogEvent::parse(text)?;
+    if let NodeLogEvent::Cluster(ClusterLogEvent::ManualFailoverRequested(replica)) = event {
+        let replica = replica.resolve(|id| {
+            let number = u16::from_str_radix(id, 16).ok()?;
+            number.checked_sub(1).map(NodeId)
+        })?;
         return Some(ClusterEvent::ManualFailoverStarted { replica });
     }
-    let how = if text.starts_with("Manual failover timed out") {
+    let how = if event == NodeLogEvent::Cluster(ClusterLogEvent::ManualFailoverTimedOut) {
         ManualFailoverOutcome::TimedOut
-    } else if text.starts_with("Before turning into a replica") {
+    } else if event == NodeLogEvent::Replication(ReplicationLogEvent::Demoted) {
         ManualFailoverOutcome::Over
     } else {
         return None;

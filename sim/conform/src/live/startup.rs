@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use rebound_host::config_files::millis;
+use rebound_host::info;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};
 
@@ -146,9 +147,8 @@ async fn sees_cluster(
     Some(as_planned && is_up)
 }
 
-fn field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
-    info.lines()
-        .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+fn field<'a>(reply: &'a str, name: &str) -> Option<&'a str> {
+    info::fields(reply).remove(name)
 }
 
 /// Returns whether all replicas in a primary's `INFO` are online and have acknowledged `wanted`,
@@ -158,9 +158,12 @@ fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option
     let written = field(info, "master_repl_offset")?.parse().ok()?;
     let offsets: Option<Vec<u64>> = (0..replicas)
         .map(|number| {
-            let (_, rest) = field(info, &format!("slave{number}"))?.split_once("state=online,")?;
-            let offset = rest.strip_prefix("offset=")?.split(',').next()?;
-            offset.parse().ok()
+            let replica = field(info, &format!("slave{number}"))?;
+            let is_online = info::member(replica, "state") == Some("online");
+            info::member(replica, "offset")
+                .filter(|_| is_online)?
+                .parse()
+                .ok()
         })
         .collect();
     Some(offsets.is_some_and(|offsets| {

@@ -12,6 +12,7 @@
 use std::fmt;
 
 use rebound_engine::{Duration, Time};
+use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Role, ServerEvent};
 
 use crate::recording::node_table::NodeTable;
@@ -75,7 +76,7 @@ pub fn recorded(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<Fai
             continue;
         };
         let progress = &mut in_progress[usize::from(node.0)];
-        let Some(what) = parse_log_line(text, *progress) else {
+        let Some(what) = logged_milestone(text, *progress) else {
             continue;
         };
         match what {
@@ -94,29 +95,28 @@ pub fn recorded(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<Fai
     found
 }
 
-fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMilestoneKind> {
-    let begins = |with| text.starts_with(with);
-    Some(if begins("FAILOVER requested") {
-        FailoverMilestoneKind::Requested
-    } else if text.ends_with(", failing over.") {
-        FailoverMilestoneKind::InProgress
-    } else if begins("FAILOVER") && text.contains(" aborted: ") {
-        let (_, why) = text.split_once(" aborted: ")?;
-        FailoverMilestoneKind::Over(match why {
-            "Failover manually aborted" => FailoverEnd::Aborted,
-            "Replica never caught up before timeout" => FailoverEnd::TimedOut,
-            _ => FailoverEnd::Rejected,
-        })
-    } else if in_progress
-        && (begins("Successful partial resynchronization with") || begins("Full resync from"))
-    {
-        FailoverMilestoneKind::Over(FailoverEnd::Success)
-    } else if text.contains(" MODE enabled (") {
-        FailoverMilestoneKind::Promoted
-    } else if begins("REPLICAOF") && text.contains(" enabled (") {
-        FailoverMilestoneKind::Demoted
-    } else {
-        return None;
+fn logged_milestone(text: &str, in_progress: bool) -> Option<FailoverMilestoneKind> {
+    use ReplicationLogEvent as Logged;
+    Some(match ReplicationLogEvent::parse(text)? {
+        Logged::FailoverRequested(_) => FailoverMilestoneKind::Requested,
+        Logged::FailoverBegins { .. } => FailoverMilestoneKind::InProgress,
+        Logged::FailoverAborted(why) => FailoverMilestoneKind::Over(why),
+        Logged::PartialResyncSucceeded | Logged::FullResyncBegins => {
+            in_progress.then_some(FailoverMilestoneKind::Over(FailoverEnd::Success))?
+        }
+        Logged::PrimaryModeEnabled => FailoverMilestoneKind::Promoted,
+        Logged::ReplicaOfEnabled => FailoverMilestoneKind::Demoted,
+        Logged::ReplicationIdShifted(_)
+        | Logged::Demoted
+        | Logged::Connecting { .. }
+        | Logged::PartialResyncRequested(_)
+        | Logged::SnapshotDownloaded
+        | Logged::FullResyncFinished
+        | Logged::SyncRequested(_)
+        | Logged::ResyncDecided(_)
+        | Logged::SnapshotOffsetSent(_)
+        | Logged::LaggingReplica
+        | Logged::SnapshotRejected(_) => return None,
     })
 }
 
@@ -230,10 +230,10 @@ mod tests {
             ("Full resync from primary: 0:0", None),
         ];
         for (text, mark) in all {
-            assert_eq!(parse_log_line(text, false), mark, "{text}");
+            assert_eq!(logged_milestone(text, false), mark, "{text}");
         }
         assert_eq!(
-            parse_log_line("Full resync from primary: 0:0", true),
+            logged_milestone("Full resync from primary: 0:0", true),
             Some(FailoverMilestoneKind::Over(FailoverEnd::Success))
         );
     }

@@ -5,6 +5,7 @@
 //! the model may take its own time to reach each condition.
 
 use rebound_engine::{Duration, Time};
+use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
@@ -459,11 +460,16 @@ fn configured_primary(
             continue;
         }
         if let RecordedEvent::Log { line } = &line.event {
-            if line.starts_with("Before turning into a replica") {
+            let event = ReplicationLogEvent::parse(line);
+            if event == Some(ReplicationLogEvent::Demoted) {
                 return None;
             }
-            let to = line.strip_prefix("Connecting to ");
-            if let Some((_, port)) = to.and_then(|to| to.rsplit_once(':')) {
+            if let Some(ReplicationLogEvent::Connecting {
+                to,
+                is_reconnection: false,
+            }) = event
+                && let Some((_, port)) = to.rsplit_once(':')
+            {
                 return servers.at_port(port.parse().ok()?);
             }
         }

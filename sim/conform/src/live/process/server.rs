@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::SystemTime;
 
+use rebound_host::server_log::LogLine;
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{Command, NodeId, Persistence};
 use rustix::process::{Signal, kill_process};
@@ -259,10 +260,8 @@ const QUARTER: u64 = 15 * 60;
 /// Splits a log line such as `12:M 24 Nov 2026 18:00:00.123 * Ready` into its time within the
 /// quarter of an hour and its text.
 fn split_timestamp(line: &str) -> Option<(std::time::Duration, &str)> {
-    let mut parts = line.splitn(7, ' ');
-    parts.next().filter(|first| first.contains(':'))?;
-    let (time, text) = (parts.nth(3)?, parts.nth(1)?);
-    let (seconds, millis) = time.split_once('.')?;
+    let LogLine { text, time, .. } = LogLine::parse(line);
+    let (seconds, millis) = time?.split_once('.')?;
     let mut seconds = seconds.rsplit(':').map(|part| part.parse::<u64>().ok());
     let (seconds, minutes) = (seconds.next()??, seconds.next()??);
     let at = (minutes * 60 + seconds) % QUARTER;

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
+use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, NodeMention, ReplicationLogEvent};
+use rebound_sim::valkey::{CannotFailOver, HashSlot};
 
 use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, ShardWriteTimes};
 use crate::observe::statistics::Millis;
@@ -10,134 +11,79 @@ use crate::recording::{
     ClusterNodesEntry, FailedCommandAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
 };
 
-/// The beginnings of log lines that name a milestone without further details.
-const PLAIN_LINES: [(&str, ClusterMilestoneKind); 15] = {
-    use ClusterMilestoneKind::{
-        Accepts, Demoted, Down, Expires, GoesOn, Moves, Promoted, StartsOver, TimesOut, Up,
+/// A log line that is about a milestone, and has a node ID, number or reason that is unknown.
+struct UnparsedLine;
+
+/// Returns the milestone that a log line stands for, given the node names by cluster node ID.
+fn logged_milestone(
+    text: &str,
+    ids: &BTreeMap<&str, String>,
+) -> Result<Option<ClusterMilestoneKind>, UnparsedLine> {
+    use {ClusterLogEvent as Logged, ClusterMilestoneKind as Kind};
+    let event = match NodeLogEvent::parse(text) {
+        None => return Ok(None),
+        Some(NodeLogEvent::Replication(event)) => return Ok(replication_milestone(event)),
+        Some(NodeLogEvent::Cluster(event)) => event,
     };
-    [
-        ("Cluster state changed: ok", Up),
-        ("Cluster state changed: fail", Down),
-        ("Replica rank updated to ", Moves),
-        ("Failed primary rank updated to ", Moves),
-        ("Myself become the best ranked replica", Moves),
-        (
-            "Currently unable to failover: Failover attempt expired",
-            Expires,
-        ),
-        ("Manual failover user request accepted", Accepts),
-        ("Forced failover user request accepted", Accepts),
-        ("Forced failover primary request accepted", Accepts),
-        ("Taking over the primary", Accepts),
-        ("Manual failover timed out", TimesOut),
-        ("Setting secondary replication ID to ", Promoted),
-        ("Before turning into a replica", Demoted),
-        ("Successful partial resynchronization with primary", GoesOn),
-        ("Full resync from primary", StartsOver),
-    ]
-};
-
-/// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
-/// `replication.c`, 8.0 to 9.2.
-const LOG_PARSERS: [(&str, LogParser); 13] = [
-    ("NODE ", |log| {
-        log.peer(0).map(ClusterMilestoneKind::Suspects)
-    }),
-    ("FAIL message received from ", |log| {
-        log.peer(1).map(ClusterMilestoneKind::Fails)
-    }),
-    ("Marking node ", |log| {
-        log.peer(0).map(ClusterMilestoneKind::Fails)
-    }),
-    ("Clear FAIL state for node ", |log| {
-        log.peer(0).map(ClusterMilestoneKind::TakesBack)
-    }),
-    ("Start of election delayed for ", |log| {
-        Some(ClusterMilestoneKind::Plans {
-            delay: log.number("delayed for ")? as Millis,
-            rank: log.number("(rank #")?,
-            primaries: log.number("primary rank #").unwrap_or(0),
-        })
-    }),
-    ("Starting a failover election for epoch ", |log| {
-        log.number("for epoch ").map(ClusterMilestoneKind::Asks)
-    }),
-    ("Failover auth granted to ", |log| {
-        let (to, epoch) = (log.peer(0)?, log.number("for epoch ")?);
-        Some(ClusterMilestoneKind::Votes(to, epoch))
-    }),
-    ("Failover auth denied to ", |log| {
-        Some(ClusterMilestoneKind::Refuses(log.peer(0)?, log.refusal()?))
-    }),
-    ("configEpoch set to ", |log| {
-        log.number("set to ").map(ClusterMilestoneKind::Wins)
-    }),
-    ("New configEpoch set to ", |log| {
-        log.number("set to ").map(ClusterMilestoneKind::TakesEpoch)
-    }),
-    ("configEpoch collision with node ", |log| {
-        log.number("set to ").map(ClusterMilestoneKind::TakesEpoch)
-    }),
-    ("Failover election in progress for epoch ", |log| {
-        Some(ClusterMilestoneKind::GivesUp(
-            if log.text.contains("manual failover") {
-                ElectionReset::ManualFailover
-            } else if log.text.contains("a claim from node") {
-                ElectionReset::EpochTaken
-            } else {
-                ElectionReset::Refused
-            },
-        ))
-    }),
-    ("Manual failover requested by replica ", |log| {
-        log.peer(0).map(ClusterMilestoneKind::Pauses)
-    }),
-];
-
-/// Parses a log line. Returns `None` if a node ID, number or reason in it is unknown.
-type LogParser = fn(&ClusterLogLine<'_>) -> Option<ClusterMilestoneKind>;
-
-/// Phrases with which the log explains a denied vote.
-const REFUSALS: [(&str, VoteRefusal); 8] = [
-    ("its primary is up", VoteRefusal::PrimaryIsUp),
-    ("already voted", VoteRefusal::AlreadyVoted),
-    (
-        "can't vote about this primary before",
-        VoteRefusal::VotedLately,
-    ),
-    ("not safe to vote", VoteRefusal::JustStarted),
-    ("it is a primary", VoteRefusal::NotAReplica),
-    ("I don't know its primary", VoteRefusal::NotAReplica),
-    ("): slot ", VoteRefusal::OldSlots),
-    ("): reqEpoch (", VoteRefusal::OldEpoch),
-];
-
-/// A log line, with the node names by cluster node ID.
-struct ClusterLogLine<'a> {
-    text: &'a str,
-    ids: &'a BTreeMap<&'a str, String>,
+    let name = |peer: NodeMention<'_>| peer.resolve(|id| ids.get(id).cloned()).ok_or(UnparsedLine);
+    Ok(Some(match event {
+        Logged::StateChanged { is_ok: true } => Kind::Up,
+        Logged::StateChanged { is_ok: false } => Kind::Down,
+        Logged::PossiblyFailing(peer) => Kind::Suspects(name(peer)?),
+        Logged::Failed(peer) => Kind::Fails(name(peer)?),
+        Logged::FailCleared(peer) => Kind::TakesBack(name(peer)?),
+        Logged::ElectionPlanned {
+            delay,
+            rank,
+            primary_rank,
+            ..
+        } => Kind::Plans {
+            delay: (delay.as_nanos() / 1_000_000) as Millis,
+            rank,
+            primaries: primary_rank,
+        },
+        Logged::ElectionMoved => Kind::Moves,
+        Logged::ElectionStarted(epoch) => Kind::Asks(epoch),
+        Logged::ElectionReset(_, why) => Kind::GivesUp(why),
+        Logged::CannotFailOver(CannotFailOver::Expired) => Kind::Expires,
+        Logged::Voted(to, epoch) => Kind::Votes(name(to)?, epoch),
+        Logged::VoteRefused { to, why, .. } => Kind::Refuses(name(to)?, why),
+        Logged::EpochSet { epoch, .. } => Kind::Wins(epoch),
+        Logged::EpochTaken { epoch, .. } => Kind::TakesEpoch(epoch),
+        Logged::ManualFailoverAccepted { .. } => Kind::Accepts,
+        Logged::ManualFailoverRequested(replica) => Kind::Pauses(name(replica)?),
+        Logged::ManualFailoverTimedOut => Kind::TimesOut,
+        Logged::Malformed => return Err(UnparsedLine),
+        Logged::ElectionWon
+        | Logged::CannotFailOver(_)
+        | Logged::ShardFailedOver
+        | Logged::PausedOffsetReceived(_)
+        | Logged::CaughtUp
+        | Logged::MigrationFinished { .. } => return Ok(None),
+    }))
 }
 
-impl ClusterLogLine<'_> {
-    /// Returns the name of the `nth` node that the line mentions.
-    fn peer(&self, nth: usize) -> Option<String> {
-        let words = self.text.split(|c: char| !c.is_ascii_alphanumeric());
-        words
-            .filter_map(|word| self.ids.get(word))
-            .nth(nth)
-            .cloned()
-    }
-
-    /// Returns the number that follows `before`.
-    fn number(&self, before: &str) -> Option<u64> {
-        let (_, rest) = self.text.split_once(before)?;
-        let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-        digits.parse().ok()
-    }
-
-    fn refusal(&self) -> Option<VoteRefusal> {
-        let known = REFUSALS.iter().find(|(words, _)| self.text.contains(words));
-        known.map(|(_, why)| *why)
+fn replication_milestone(event: ReplicationLogEvent<'_>) -> Option<ClusterMilestoneKind> {
+    use ReplicationLogEvent as Logged;
+    match event {
+        Logged::ReplicationIdShifted(_) => Some(ClusterMilestoneKind::Promoted),
+        Logged::Demoted => Some(ClusterMilestoneKind::Demoted),
+        Logged::PartialResyncSucceeded => Some(ClusterMilestoneKind::GoesOn),
+        Logged::FullResyncBegins => Some(ClusterMilestoneKind::StartsOver),
+        Logged::FailoverRequested(_)
+        | Logged::FailoverBegins { .. }
+        | Logged::FailoverAborted(_)
+        | Logged::PrimaryModeEnabled
+        | Logged::ReplicaOfEnabled
+        | Logged::Connecting { .. }
+        | Logged::PartialResyncRequested(_)
+        | Logged::SnapshotDownloaded
+        | Logged::FullResyncFinished
+        | Logged::SyncRequested(_)
+        | Logged::ResyncDecided(_)
+        | Logged::SnapshotOffsetSent(_)
+        | Logged::LaggingReplica
+        | Logged::SnapshotRejected(_) => None,
     }
 }
 
@@ -181,19 +127,12 @@ impl ClusterHistory {
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match &line.event {
                 RecordedEvent::Log { line: text } if at > -CLOCK_SKEW => {
-                    // Logs before 8.0 say "master".
-                    let text = &text.replace("master", "primary");
-                    let starts = |start: &str| text.starts_with(start);
-                    if let Some((_, what)) = PLAIN_LINES.into_iter().find(|(s, _)| starts(s)) {
-                        record(what);
-                        continue;
-                    }
-                    let Some((_, parse)) = LOG_PARSERS.iter().find(|(s, _)| starts(s)) else {
-                        continue;
-                    };
-                    match parse(&ClusterLogLine { text, ids: &ids }) {
-                        Some(what) => record(what),
-                        None => unparsed.push((line.t, format!("{}: {text}", line.who))),
+                    match logged_milestone(text, &ids) {
+                        Ok(Some(what)) => record(what),
+                        Ok(None) => {}
+                        Err(UnparsedLine) => {
+                            unparsed.push((line.t, format!("{}: {text}", line.who)))
+                        }
                     }
                 }
                 RecordedEvent::Nodes { d } => {

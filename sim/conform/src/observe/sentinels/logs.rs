@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_host::server_log::{SentinelLogEvent, SentinelLogSubject};
 use rebound_sim::sentinel::SentinelEvent;
 
 use super::history::{SentinelHistory, SentinelLogEntry};
@@ -90,28 +91,11 @@ impl SentinelLogNameMap {
     /// Parses a logged event into its kind and its subject. An event without a subject concerns the
     /// Sentinel itself.
     pub(crate) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {
-        let mut words = text.split(' ');
-        let first = words.next()?;
-        let what = SentinelEvent::events().find(|event| event.name() == first)?;
-        let words: Vec<&str> = words.collect();
-        let at = |index: usize| {
-            let port = words.get(index)?.parse().ok()?;
-            self.ports.get(&port).cloned()
-        };
-        let about = if what == SentinelEvent::SwitchPrimary {
-            // `m host port host port`: the new address is the second one.
-            at(4)
-        } else if what == SentinelEvent::VoteForLeader {
-            self.ids.get(*words.first()?).cloned()
-        } else if matches!(
-            what,
-            SentinelEvent::NewEpoch | SentinelEvent::TiltBegins | SentinelEvent::TiltEnds
-        ) {
-            None
-        } else {
-            // `sentinel id host port @ …`, `master m host port`, `slave name host port @ …`.
-            at(3)
-        };
-        Some((what, about))
+        let event = SentinelLogEvent::parse(text)?;
+        let about = event.subject.and_then(|subject| match subject {
+            SentinelLogSubject::Address(_, port) => self.ports.get(&port),
+            SentinelLogSubject::Id(id) => self.ids.get(id),
+        });
+        Some((event.kind, about.cloned()))
     }
 }

@@ -6,6 +6,7 @@ mod clocks;
 use std::collections::BTreeMap;
 
 use rebound_engine::{Duration, Time};
+use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::NodeId;
 
 use crate::recording::node_table::NodeTable;
@@ -158,10 +159,14 @@ fn loading(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId,
         if let (Some(node), RecordedEvent::Log { line: text }) =
             (servers.node(&line.who), &line.event)
         {
+            let event = ReplicationLogEvent::parse(text);
             // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
-            if text.starts_with("Full resync from") || text.contains("detected RDB download") {
+            if let Some(
+                ReplicationLogEvent::FullResyncBegins | ReplicationLogEvent::SnapshotDownloaded,
+            ) = event
+            {
                 since.insert(node, instant(line.t));
-            } else if text.ends_with("sync: Finished with success")
+            } else if event == Some(ReplicationLogEvent::FullResyncFinished)
                 && let Some(from) = since.remove(&node)
             {
                 // Log timestamps are rounded down.

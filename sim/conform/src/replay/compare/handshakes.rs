@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
+use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
@@ -83,9 +84,10 @@ fn count_refused(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
     let mut count = 0;
     for line in cx.recording.iter().filter(|line| line.who == name) {
         if let RecordedEvent::Log { line } = &line.event {
-            let dials = line.starts_with("Connecting to") || line.starts_with("Reconnecting to");
-            if dials {
-                towards = line.ends_with(&port);
+            if let Some(ReplicationLogEvent::Connecting { to, .. }) =
+                ReplicationLogEvent::parse(line)
+            {
+                towards = to.ends_with(&port);
             } else if line.ends_with("Connection refused") && towards {
                 count += 1;
             }

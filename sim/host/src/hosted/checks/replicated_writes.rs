@@ -14,7 +14,7 @@ use rebound_sim::valkey::{
     WriteDuplicateStatus, WriteId, WriteLossCause,
 };
 
-use crate::hosted::observe::status::{ClusterNodesLine, NodeStatus};
+use crate::hosted::observe::status::{ClusterMember, NodeStatus};
 use crate::kernel::DiskChangeId;
 
 #[derive(Copy, Clone, Debug)]
@@ -52,7 +52,7 @@ struct NodeReplPosition {
     /// The most that its AOF holds, if a power loss has shortened it.
     aof_end: Option<ReplHistoryPosition>,
     /// Its own line of `CLUSTER NODES` in the last status.
-    myself: ClusterNodesLine,
+    myself: ClusterMember,
     dropped: Vec<DroppedWrites>,
 }
 
@@ -518,9 +518,9 @@ mod tests {
     /// another shard.
     fn resharded(role: Role, own: &[u32], other: &[u32]) -> ReplicatedWriteTracker {
         let mut tracker = replicating();
-        let line = |slots: &[u32]| ClusterNodesLine {
+        let line = |slots: &[u32]| ClusterMember {
             slots: slots.iter().map(|slot| (*slot, *slot)).collect(),
-            ..ClusterNodesLine::default()
+            ..ClusterMember::default()
         };
         for (own, other) in [(line(&two_slots()), line(&[])), (line(own), line(other))] {
             let mut status = status(role, "a", 400, None);

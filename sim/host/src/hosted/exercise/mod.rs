@@ -30,7 +30,7 @@ use self::step::{ExercisedProcess, NodeExercise};
 use super::checks::Checks;
 use super::launch::RealServers;
 use super::observe::Observers;
-use super::observe::status::ClusterNodesLine;
+use super::observe::status::ClusterMember;
 
 /// The hash tags from which a cluster node chooses.
 const HASH_TAGS: u32 = 256;
@@ -131,7 +131,7 @@ impl ExerciseState {
 
     /// Returns the hash tags in use among the slots of `owner`. If there are none, it takes those of
     /// its lowest and highest slots, so that a migration from either end moves some keys.
-    fn tags_of(&mut self, owner: &ClusterNodesLine) -> Vec<u32> {
+    fn tags_of(&mut self, owner: &ClusterMember) -> Vec<u32> {
         let is_owned = |tag: &u32| owner.has_slot(slot_of(*tag));
         if !owner.slots.is_empty() && !self.tags.keys().any(is_owned) {
             let mut owned: Vec<u32> = (0..HASH_TAGS).filter(is_owned).collect();

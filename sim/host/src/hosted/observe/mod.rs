@@ -1,6 +1,6 @@
 //! Watches the servers from outside, through their logs and one loopback connection each.
 
-pub(super) mod log;
+mod log;
 mod node_state;
 mod process;
 pub(super) mod status;

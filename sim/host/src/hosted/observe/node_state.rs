@@ -9,8 +9,8 @@ use rebound_sim::valkey::{
     ServerEvent,
 };
 
-use super::log::ParsedServerLogEvent;
-use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
+use super::log::LogOnlyEvent;
+use super::status::{ClusterMember, ClusterView, NodeStatus};
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
@@ -84,14 +84,14 @@ impl NodeStateTracker {
         self.status.is_some() && self.replication().role == Role::Primary
     }
 
-    /// Handles a fact from the log, and returns its event if it is one by itself.
+    /// Handles an event from the log, and returns its trace event if it has one by itself.
     pub(super) fn read_log_event(
         &mut self,
         plan: &Plan,
-        logged: ParsedServerLogEvent,
+        logged: LogOnlyEvent,
     ) -> Option<ServerEvent> {
         match logged {
-            ParsedServerLogEvent::Cluster(event) => {
+            LogOnlyEvent::Cluster(event) => {
                 if let ClusterEvent::ManualFailoverStarted { .. }
                 | ClusterEvent::ManualFailoverEnded { .. } = event
                 {
@@ -100,7 +100,7 @@ impl NodeStateTracker {
                 }
                 return Some(ServerEvent::Cluster(event));
             }
-            ParsedServerLogEvent::Resync(how) => {
+            LogOnlyEvent::Resync(how) => {
                 let replica = self.syncing_replica.take()?;
                 // The main channel is logged as a partial resync, but belongs to the full one.
                 if self.dual_channel_replicas.remove(&replica) && how == Resync::Partial {
@@ -109,20 +109,20 @@ impl NodeStateTracker {
                 let peer = plan.node_host(replica);
                 return Some(ServerEvent::Resync { peer, how });
             }
-            ParsedServerLogEvent::SnapshotRejected(rdb_version) => {
+            LogOnlyEvent::SnapshotRejected(rdb_version) => {
                 // A server without a status is starting, and has rejected its own file.
                 let event = ServerEvent::Process(ProcessEvent::SnapshotRejected { rdb_version });
                 return self.status.is_some().then_some(event);
             }
-            ParsedServerLogEvent::FailoverRequested(target) => {
+            LogOnlyEvent::FailoverRequested(target) => {
                 (self.failover_target, self.failover_reason) = (target, None);
             }
-            ParsedServerLogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
-            ParsedServerLogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
-            ParsedServerLogEvent::SnapshotOffsetSent(replica) => {
+            LogOnlyEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
+            LogOnlyEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            LogOnlyEvent::SnapshotOffsetSent(replica) => {
                 self.dual_channel_replicas.insert(replica);
             }
-            ParsedServerLogEvent::LaggingReplica => self.lagging_replicas += 1,
+            LogOnlyEvent::LaggingReplica => self.lagging_replicas += 1,
         }
         None
     }
@@ -270,7 +270,7 @@ fn member_events(
     now: &ClusterView,
     status: &NodeStatus,
 ) -> Vec<ClusterEvent> {
-    let unknown = ClusterNodesLine::default();
+    let unknown = ClusterMember::default();
     let gone = before
         .members
         .keys()

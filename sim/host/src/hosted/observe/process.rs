@@ -12,6 +12,7 @@ use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::RealServerInstance;
 use crate::kernel::{EmulatedKernel, FileId, OpenFileTable};
 use crate::reply::Resp;
+use crate::server_log::SentinelLogEvent;
 
 /// The purpose of a command that the observer has sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -219,15 +220,12 @@ impl ProcessObserver {
                 Some(Event::Node(node, event))
             }
             InstanceId::Sentinel(by) => {
-                let (what, about) = log::sentinel_event(plan, by, text)?;
-                let announced = text
-                    .strip_prefix("+new-epoch ")
-                    .and_then(|epoch| epoch.parse().ok());
-                self.sentinel_epoch = announced.unwrap_or(self.sentinel_epoch);
+                let event = SentinelLogEvent::parse(text)?;
+                self.sentinel_epoch = event.new_epoch.unwrap_or(self.sentinel_epoch);
                 Some(Event::Sentinel {
                     by,
-                    what,
-                    about,
+                    what: event.kind,
+                    about: log::sentinel_subject(plan, event).unwrap_or(self.id),
                     epoch: self.sentinel_epoch,
                 })
             }

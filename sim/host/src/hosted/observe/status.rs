@@ -7,6 +7,7 @@ use rebound_sim::valkey::{
     Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, HashSlot, NodeId, ReplicationStatus,
 };
 
+use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::addresses;
 use crate::info;
 use crate::reply::Resp;
@@ -57,12 +58,12 @@ pub(crate) struct ClusterView {
     pub(crate) ok: bool,
     /// True if every slot has an owner that has not failed.
     pub(crate) covered: bool,
-    pub(crate) members: BTreeMap<NodeId, ClusterNodesLine>,
+    pub(crate) members: BTreeMap<NodeId, ClusterMember>,
 }
 
-/// A line of `CLUSTER NODES`.
+/// A node as a line of `CLUSTER NODES` describes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ClusterNodesLine {
+pub(crate) struct ClusterMember {
     pub(crate) possibly_failing: bool,
     pub(crate) failed: bool,
     pub(crate) primary: Option<NodeId>,
@@ -73,26 +74,23 @@ pub(crate) struct ClusterNodesLine {
     pub(crate) is_importing: bool,
 }
 
-impl ClusterNodesLine {
-    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, ClusterNodesLine)> {
-        let fields: Vec<&str> = line.split(' ').collect();
-        let [id, _, flags, primary, _, _, epoch, _, slots @ ..] = &fields[..] else {
-            return None;
+impl ClusterMember {
+    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, ClusterMember)> {
+        let line = ClusterNodesLine::parse(line)?;
+        let ranges = line.slot_ranges().flatten();
+        let member = ClusterMember {
+            possibly_failing: line.has_flag("fail?"),
+            failed: line.has_flag("fail"),
+            primary: line
+                .primary
+                .and_then(|id| addresses::node_with_id(plan, id)),
+            epoch: line.epoch()?,
+            slots: ranges
+                .map(|(first, last)| (first.into(), last.into()))
+                .collect(),
+            is_importing: line.is_importing(),
         };
-        let range = |text: &&str| {
-            let (first, last) = text.split_once('-').unwrap_or((text, text));
-            first.parse().ok().zip(last.parse().ok())
-        };
-        let flagged = |name: &str| flags.split(',').any(|flag| flag == name);
-        let member = ClusterNodesLine {
-            possibly_failing: flagged("fail?"),
-            failed: flagged("fail"),
-            primary: addresses::node_with_id(plan, primary),
-            epoch: epoch.parse().ok()?,
-            slots: slots.iter().filter_map(range).collect(),
-            is_importing: slots.iter().any(|slot| slot.contains("-<-")),
-        };
-        Some((addresses::node_with_id(plan, id)?, member))
+        Some((addresses::node_with_id(plan, line.id)?, member))
     }
 
     pub(crate) fn slot_count(&self) -> u32 {
@@ -107,7 +105,7 @@ impl ClusterNodesLine {
     }
 
     /// Returns how many of its slots `earlier` did not have.
-    pub(crate) fn slots_gained_since(&self, earlier: &ClusterNodesLine) -> u32 {
+    pub(crate) fn slots_gained_since(&self, earlier: &ClusterMember) -> u32 {
         let pairs =
             (self.slots.iter()).flat_map(|own| earlier.slots.iter().map(move |other| (own, other)));
         let overlaps =
@@ -122,21 +120,16 @@ impl NodeStatus {
         let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
-        let members: BTreeMap<NodeId, ClusterNodesLine> = text
+        let members: BTreeMap<NodeId, ClusterMember> = text
             .lines()
-            .filter_map(|line| ClusterNodesLine::parse(plan, line))
+            .filter_map(|line| ClusterMember::parse(plan, line))
             .collect();
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
         let in_cluster = members.get(&me).and_then(|myself| myself.primary);
         let primary = field("master_host").and_then(|host| addresses::lookup(plan, host));
-        let keys = field("db0").and_then(|counts| {
-            counts
-                .strip_prefix("keys=")?
-                .split(',')
-                .next()?
-                .parse()
-                .ok()
-        });
+        let keys = field("db0").and_then(|counts| info::member(counts, "keys")?.parse().ok());
+        let replicas = fields.iter().filter(|(name, _)| name.starts_with("slave"));
+        let online = replicas.filter(|(_, list)| info::member(list, "state") == Some("online"));
         let previous = field("master_replid2").zip(number("second_repl_offset"));
         Some(NodeStatus {
             replication: info::replication_status(&fields, in_cluster.is_some())?,
@@ -144,7 +137,7 @@ impl NodeStatus {
             replid: field("master_replid")?.to_owned(),
             offset: number("master_repl_offset")?,
             previous: previous.map(|(replid, next)| (replid.to_owned(), next.saturating_sub(1))),
-            online_replicas: text.matches(",state=online,").count(),
+            online_replicas: online.count(),
             loading: number("loading") == Some(1),
             has_aof: number("aof_enabled") == Some(1),
             keys: keys.unwrap_or(0),
@@ -158,7 +151,7 @@ impl NodeStatus {
     }
 
     /// Returns the line of `CLUSTER NODES` about `node`.
-    pub(crate) fn member(&self, node: NodeId) -> Option<&ClusterNodesLine> {
+    pub(crate) fn member(&self, node: NodeId) -> Option<&ClusterMember> {
         self.cluster.as_ref()?.members.get(&node)
     }
 
@@ -201,9 +194,9 @@ mod tests {
         );
         let primary = &status.cluster.unwrap().members[&NodeId(0)];
         assert!(primary.possibly_failing && !primary.failed);
-        let earlier = ClusterNodesLine {
+        let earlier = ClusterMember {
             slots: vec![(5, 15)],
-            ..ClusterNodesLine::default()
+            ..ClusterMember::default()
         };
         assert_eq!(
             (primary.slot_count(), primary.slots_gained_since(&earlier)),

@@ -1,5 +1,6 @@
 //! Extracts a manual failover's events from the recorded logs and client commands of real servers.
 
+use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
 use serde_json::Value;
@@ -10,39 +11,6 @@ use super::run::{
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
 use crate::recording::{RecordedEvent, RecordingFileLine, end_time, run_name};
-
-/// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
-/// `replication.c`, 8.0 to 9.1.
-const LOG: [(&str, &str, &str); 16] = [
-    ("Manual failover user request accepted", "", "accepted"),
-    ("Forced failover user request accepted", "", "accepted"),
-    ("Taking over the primary", "", "won"),
-    ("Manual failover requested by replica", "", "paused"),
-    (
-        "Received replication offset for paused primary manual failover",
-        "failover: ",
-        "told-offset",
-    ),
-    ("All primary replication stream processed", "", "caught-up"),
-    ("Start of election delayed for", "delayed for ", "planned"),
-    (
-        "Starting a failover election for epoch",
-        "election for epoch ",
-        "election",
-    ),
-    ("Failover auth granted to", "for epoch ", "voted"),
-    ("Failover election won", "", "won"),
-    ("configEpoch set to", "set to ", "epoch"),
-    ("New configEpoch set to", "set to ", "epoch"),
-    (
-        "Setting secondary replication ID to",
-        "up to offset: ",
-        "takes-over-from",
-    ),
-    ("Before turning into a replica", "", "demoted"),
-    ("Trying a partial resynchronization", ":", "asks-from"),
-    ("Successful partial resynchronization", "", "continued"),
-];
 
 /// Returns the marks without which a recording cannot be compared.
 fn required_marks(how: ClusterFailover) -> &'static [&'static str] {
@@ -152,23 +120,81 @@ fn ports(recording: &[RecordingFileLine]) -> Vec<(&str, u16)> {
 }
 
 fn mark(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMilestone> {
-    let (_, before, what) = LOG.iter().find(|(start, _, _)| text.starts_with(start))?;
-    let node = who.to_lowercase();
-    Some(ManualFailoverMilestone {
-        at,
-        what: format!("{node} {what}"),
-        number: number(text, before),
+    let (what, number) = match NodeLogEvent::parse(text)? {
+        NodeLogEvent::Cluster(event) => cluster_mark(event)?,
+        NodeLogEvent::Replication(event) => replication_mark(event)?,
+    };
+    let what = format!("{} {what}", who.to_lowercase());
+    Some(ManualFailoverMilestone { at, what, number })
+}
+
+/// Returns the name of an event's mark, and the number that is compared.
+fn cluster_mark(event: ClusterLogEvent<'_>) -> Option<(&'static str, Option<u64>)> {
+    use ClusterLogEvent as Logged;
+    Some(match event {
+        Logged::ManualFailoverAccepted {
+            how: ClusterFailover::Takeover,
+            ..
+        }
+        | Logged::ElectionWon => ("won", None),
+        Logged::ManualFailoverAccepted {
+            by_primary: false, ..
+        } => ("accepted", None),
+        Logged::ManualFailoverRequested(_) => ("paused", None),
+        Logged::PausedOffsetReceived(offset) => ("told-offset", Some(offset)),
+        Logged::CaughtUp => ("caught-up", None),
+        Logged::ElectionPlanned { delay, .. } => ("planned", Some(delay.as_nanos() / 1_000_000)),
+        Logged::ElectionStarted(epoch) => ("election", Some(epoch)),
+        Logged::Voted(_, epoch) => ("voted", Some(epoch)),
+        Logged::EpochSet { epoch, .. }
+        | Logged::EpochTaken {
+            epoch,
+            after_collision: false,
+        } => ("epoch", Some(epoch)),
+        Logged::ManualFailoverAccepted {
+            by_primary: true, ..
+        }
+        | Logged::EpochTaken {
+            after_collision: true,
+            ..
+        }
+        | Logged::StateChanged { .. }
+        | Logged::PossiblyFailing(_)
+        | Logged::Failed(_)
+        | Logged::FailCleared(_)
+        | Logged::ElectionMoved
+        | Logged::ElectionReset(..)
+        | Logged::CannotFailOver(_)
+        | Logged::VoteRefused { .. }
+        | Logged::ShardFailedOver
+        | Logged::ManualFailoverTimedOut
+        | Logged::MigrationFinished { .. }
+        | Logged::Malformed => return None,
     })
 }
 
-/// Returns the number after the last occurrence of `before`.
-fn number(text: &str, before: &str) -> Option<u64> {
-    if before.is_empty() {
-        return None;
+fn replication_mark(event: ReplicationLogEvent<'_>) -> Option<(&'static str, Option<u64>)> {
+    use ReplicationLogEvent as Logged;
+    match event {
+        Logged::ReplicationIdShifted(offset) => Some(("takes-over-from", offset)),
+        Logged::Demoted => Some(("demoted", None)),
+        Logged::PartialResyncRequested(offset) => Some(("asks-from", offset)),
+        Logged::PartialResyncSucceeded => Some(("continued", None)),
+        Logged::FailoverRequested(_)
+        | Logged::FailoverBegins { .. }
+        | Logged::FailoverAborted(_)
+        | Logged::PrimaryModeEnabled
+        | Logged::ReplicaOfEnabled
+        | Logged::Connecting { .. }
+        | Logged::FullResyncBegins
+        | Logged::SnapshotDownloaded
+        | Logged::FullResyncFinished
+        | Logged::SyncRequested(_)
+        | Logged::ResyncDecided(_)
+        | Logged::SnapshotOffsetSent(_)
+        | Logged::LaggingReplica
+        | Logged::SnapshotRejected(_) => None,
     }
-    let (_, rest) = text.rsplit_once(before)?;
-    let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-    digits.parse().ok()
 }
 
 /// Adds the command of an `op` line. The error describes the part that is not supported.

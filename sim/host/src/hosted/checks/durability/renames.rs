@@ -1,6 +1,7 @@
 //! Decides which renames a server must make durable.
 
 use super::settings::PersistenceSettings;
+use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 use crate::kernel::RenamedFile;
 
 /// Returns whether the server must sync the file before this rename, and its directory after it.
@@ -32,16 +33,14 @@ struct SavedEpochs {
 impl SavedEpochs {
     fn parse(bytes: &[u8]) -> Option<SavedEpochs> {
         let text = std::str::from_utf8(bytes).ok()?;
-        let words = |mark: &str| {
-            let line = text.lines().find(|line| line.contains(mark))?;
-            Some(line.split(' ').collect::<Vec<_>>())
-        };
-        let (vars, myself) = (words("vars currentEpoch ")?, words(" myself,")?);
+        let variables = text.lines().find_map(SavedVariables::parse)?;
+        let mut nodes = text.lines().filter_map(ClusterNodesLine::parse);
+        let myself = nodes.find(|line| line.has_flag("myself"))?;
         Some(SavedEpochs {
-            current: vars.get(2)?.parse().ok()?,
-            last_vote: vars.get(4)?.parse().ok()?,
-            own: myself.get(6)?.parse().ok()?,
-            is_primary: myself.get(2)?.contains("master"),
+            current: variables.current_epoch,
+            last_vote: variables.last_vote_epoch,
+            own: myself.epoch()?,
+            is_primary: myself.is_primary(),
         })
     }
 

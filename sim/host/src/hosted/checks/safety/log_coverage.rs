@@ -5,10 +5,10 @@
 
 use std::net::SocketAddrV4;
 
-use rebound_sim::valkey::{ClusterEvent, FailoverState, NodeId, Role};
+use rebound_sim::valkey::{ClusterFailover, FailoverState, NodeId, Role};
 
-use crate::hosted::observe::log::ParsedServerLogEvent;
 use crate::hosted::observe::status::NodeStatus;
+use crate::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 
 /// The recognized lines of one process that no change has been attributed to yet.
 ///
@@ -32,29 +32,38 @@ fn consume(lines: &mut u32) -> bool {
 
 impl RoleChangeLogCoverage {
     /// Handles a log line, and the event that it stands for on a node.
-    pub(super) fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>) {
-        const PROMOTIONS: [&str; 4] = [
-            " MODE enabled",
-            " aborted: ",
-            "Taking over the ",
-            "A failover occurred in shard",
-        ];
-        const DEMOTIONS: [&str; 2] = ["Connecting to MASTER", "Connecting to PRIMARY"];
+    pub(super) fn logged(&mut self, text: &str, event: Option<NodeLogEvent<'_>>) {
+        use {ClusterLogEvent as Cluster, ReplicationLogEvent as Replication};
         const SWITCHES: [&str; 3] = ["+switch-master ", "+reset-master ", "+promoted-slave "];
-        let has = |markers: &[&str]| markers.iter().any(|marker| text.contains(marker));
-        let won = matches!(
-            event,
-            Some(ParsedServerLogEvent::Cluster(
-                ClusterEvent::ElectionWon { .. }
-            ))
-        );
-        self.promotions += u32::from(won || has(&PROMOTIONS));
-        self.demotions += u32::from(has(&DEMOTIONS));
-        self.switches += u32::from(has(&SWITCHES));
-        self.failovers += u32::from(matches!(
-            event,
-            Some(ParsedServerLogEvent::FailoverRequested(_))
-        ));
+        match event {
+            Some(NodeLogEvent::Replication(event)) => {
+                self.promotions += u32::from(matches!(
+                    event,
+                    Replication::PrimaryModeEnabled | Replication::FailoverAborted(_)
+                ));
+                self.demotions += u32::from(matches!(
+                    event,
+                    Replication::Connecting {
+                        is_reconnection: false,
+                        ..
+                    }
+                ));
+                self.failovers += u32::from(matches!(event, Replication::FailoverRequested(_)));
+            }
+            Some(NodeLogEvent::Cluster(event)) => {
+                self.promotions += u32::from(matches!(
+                    event,
+                    Cluster::EpochSet {
+                        by_election: true,
+                        ..
+                    } | Cluster::ManualFailoverAccepted {
+                        how: ClusterFailover::Takeover,
+                        ..
+                    } | Cluster::ShardFailedOver
+                ));
+            }
+            None => self.switches += u32::from(SWITCHES.iter().any(|name| text.contains(name))),
+        }
     }
 
     /// Handles a status of the node `me`. Returns the change in it that no line explains.

@@ -36,11 +36,10 @@ use self::sentinel::SentinelRules;
 use crate::hosted::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
 use crate::hosted::launch::{RealServers, owner};
-use crate::hosted::observe::log::{self, ParsedServerLogEvent};
 use crate::hosted::observe::status::NodeStatus;
 use crate::hosted::relay::Relay;
 use crate::kernel::{FileId, KernelOutput};
-use crate::server_log::LogLine;
+use crate::server_log::{LogLine, NodeLogEvent, ReplicationLogEvent};
 
 /// A server may miss this many announcements of a newer configuration, because it drops the rest of
 /// a connection's input when it closes the connection.
@@ -152,7 +151,7 @@ impl WatchedServerState {
         }
     }
 
-    fn logged(&mut self, text: &str, event: Option<ParsedServerLogEvent>, is_read_only: bool) {
+    fn logged(&mut self, text: &str, event: Option<NodeLogEvent<'_>>, is_read_only: bool) {
         const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
         let context = &mut self.context;
         if let Some(cause) = invariants::broken_invariant(text, !is_read_only) {
@@ -162,16 +161,13 @@ impl WatchedServerState {
         context.shutting_down |= text.contains("shutdown") || text.contains("shutting down");
         self.log_coverage.logged(text, event);
         self.min_replicas.logged(text, context.now);
-        if let Some(ParsedServerLogEvent::FailoverRequested(_)) = event {
+        if let Some(NodeLogEvent::Replication(ReplicationLogEvent::FailoverRequested(_))) = event {
             self.failover.restart();
         }
         if let Some(rules) = &mut self.cluster {
-            let event = if let Some(ParsedServerLogEvent::Cluster(event)) = event {
-                Some(event)
-            } else {
-                None
-            };
-            rules.logged(text, event, context);
+            if let Some(event) = event {
+                rules.logged(event, context);
+            }
         } else if let Some(rules) = &mut self.sentinel {
             rules.logged(text, context);
         }
@@ -402,10 +398,7 @@ impl SafetyRuleMonitor {
             } = LogLine::parse(raw)
             && !server.is_crashing()
         {
-            let event = match server.id() {
-                InstanceId::Node(node) => log::node_event(&self.plan, node, text),
-                InstanceId::Sentinel(_) => None,
-            };
+            let event = server.node().and_then(|_| NodeLogEvent::parse(text));
             watched.logged(
                 text,
                 event,

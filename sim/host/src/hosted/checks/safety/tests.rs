@@ -107,7 +107,7 @@ fn corruption_is_a_broken_invariant_and_a_fault_is_not() {
 fn a_change_of_role_needs_a_recognized_line() {
     let change = |roles: [Role; 2], line| {
         let mut coverage = RoleChangeLogCoverage::default();
-        coverage.logged(line, None);
+        coverage.logged(line, NodeLogEvent::parse(line));
         roles.map(|role| coverage.status(NodeId(0), &status(role, FailoverState::NoFailover)))[1]
     };
     let (up, down) = (
@@ -120,7 +120,7 @@ fn a_change_of_role_needs_a_recognized_line() {
     assert_eq!(change(down, "Now a replica"), Some("became a replica"));
     let switch = |line| {
         let mut coverage = RoleChangeLogCoverage::default();
-        coverage.logged(line, None);
+        coverage.logged(line, NodeLogEvent::parse(line));
         ["192.0.2.1:1", "192.0.2.2:1"]
             .map(|primary| coverage.saved_primary(primary.parse().unwrap()))
     };

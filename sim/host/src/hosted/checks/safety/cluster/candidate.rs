@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::Cause;
-use rebound_sim::valkey::ClusterEvent;
+use rebound_sim::valkey::ClusterFailover;
 
 use super::ClusterNodeRules;
 use super::bus::{BusMessageBody, ClusterNodeName, ParsedBusMessage};
 use crate::hosted::checks::safety::context::{RuleContext, has_word, majority};
-use crate::hosted::observe::log::number_after;
+use crate::server_log::ClusterLogEvent;
 
 /// The kinds of `CLUSTER FAILOVER`. Each skips more safeguards than the one before.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,15 +58,17 @@ impl CandidateState {
     }
 
     /// Handles a log line. Real clients and a primary that shuts down also request failovers.
-    pub(super) fn logged(&mut self, text: &str, event: Option<ClusterEvent>) {
-        if text.starts_with("Taking over the ") {
-            self.request(RequestedFailoverKind::Takeover);
-        } else if text.starts_with("Forced failover ") {
-            self.request(RequestedFailoverKind::Force);
-        } else if text.starts_with("Manual failover user request") {
-            self.request(RequestedFailoverKind::Coordinated);
-            self.outdated_offsets = self.paused_offsets.len();
-        } else if let Some(ClusterEvent::ElectionPlanned { .. }) = event {
+    pub(super) fn logged(&mut self, event: ClusterLogEvent<'_>) {
+        if let ClusterLogEvent::ManualFailoverAccepted { how, .. } = event {
+            match how {
+                ClusterFailover::Takeover => self.request(RequestedFailoverKind::Takeover),
+                ClusterFailover::Force => self.request(RequestedFailoverKind::Force),
+                ClusterFailover::Agreed => {
+                    self.request(RequestedFailoverKind::Coordinated);
+                    self.outdated_offsets = self.paused_offsets.len();
+                }
+            }
+        } else if let ClusterLogEvent::ElectionPlanned { .. } = event {
             self.votes.clear();
         }
     }
@@ -103,11 +105,8 @@ impl ClusterNodeRules {
         ahead.map(|(name, _)| *name).collect()
     }
 
-    /// Judges the rank in the log line with which the node plans an election.
-    pub(super) fn judge_rank(&mut self, line: &str, rank: u64, context: &mut RuleContext) {
-        let Some(offset) = number_after(line, "offset ") else {
-            return;
-        };
+    /// Judges the rank with which the node plans an election at its replication `offset`.
+    pub(super) fn judge_rank(&mut self, rank: u64, offset: u64, context: &mut RuleContext) {
         let ahead = self.replicas_ahead(offset);
         if let Some(other) = ahead.first()
             && rank < ahead.len() as u64

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::valkey::{ClusterEvent, Config};
+use rebound_sim::valkey::Config;
 
 pub(super) use self::bus::SIGNATURE;
 use self::bus::{BusFramer, BusMessageBody, ClusterNodeName, ParsedBusMessage, SlotBitmap};
@@ -30,6 +30,7 @@ use self::voter::ReadVoteRequest;
 use self::writes::WriteGateState;
 use super::context::RuleContext;
 use crate::kernel::FileId;
+use crate::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 
 /// `CLUSTER_WRITABLE_DELAY` (9.1.2, cluster_legacy.c).
 const WRITABLE_DELAY: Duration = Duration::secs(2);
@@ -204,20 +205,27 @@ impl ClusterNodeRules {
     }
 
     /// Handles a log line, and the event that it stands for.
-    pub(super) fn logged(
-        &mut self,
-        text: &str,
-        event: Option<ClusterEvent>,
-        context: &mut RuleContext,
-    ) {
-        self.candidate.logged(text, event);
-        // A link can come up and go down again between two statuses.
-        if text.starts_with("Successful partial resync") || text.ends_with("Finished with success")
-        {
-            self.note_replication(context.now);
-        }
-        if let Some(ClusterEvent::ElectionPlanned { rank, .. }) = event {
-            self.judge_rank(text, rank, context);
+    pub(super) fn logged(&mut self, event: NodeLogEvent<'_>, context: &mut RuleContext) {
+        match event {
+            NodeLogEvent::Replication(event) => {
+                // A link can come up and go down again between two statuses.
+                if let ReplicationLogEvent::PartialResyncSucceeded
+                | ReplicationLogEvent::FullResyncFinished = event
+                {
+                    self.note_replication(context.now);
+                }
+            }
+            NodeLogEvent::Cluster(event) => {
+                self.candidate.logged(event);
+                if let ClusterLogEvent::ElectionPlanned {
+                    rank,
+                    offset: Some(offset),
+                    ..
+                } = event
+                {
+                    self.judge_rank(rank, offset, context);
+                }
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Parsing of `nodes.conf` (`clusterSaveConfig`, 9.1.2, cluster_legacy.c:1058).
+//! A node's view of the cluster in `nodes.conf` (`clusterSaveConfig`, 9.1.2, cluster_legacy.c:1058).
 //!
 //! A node saves the file in each iteration that changes a role, a slot, an epoch or a `FAIL` flag.
 //! The file is therefore its view of the cluster between two iterations.
@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::bus::{ClusterNodeName, SlotBitmap};
+use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 
 /// A node as the file describes it.
 #[derive(Clone, Debug)]
@@ -32,43 +33,35 @@ pub(super) struct SavedClusterView {
 impl SavedClusterView {
     pub(super) fn parse(text: &str) -> Option<SavedClusterView> {
         let (mut me, mut nodes) = (None, BTreeMap::new());
-        let (mut current_epoch, mut last_vote_epoch) = (0, 0);
-        for line in text.lines() {
-            let words: Vec<&str> = line.split(' ').collect();
-            if let ["vars", variables @ ..] = &words[..] {
-                let value = |name| variables.chunks(2).find(|pair| pair[0] == name)?.get(1);
-                let number = |name| value(name).and_then(|value| value.parse().ok());
-                current_epoch = number("currentEpoch").unwrap_or(0);
-                last_vote_epoch = number("lastVoteEpoch").unwrap_or(0);
-            } else if let [name, _, flags, primary, _, _, epoch, _, ranges @ ..] = &words[..] {
-                let name = ClusterNodeName::parse(name.as_bytes())?;
-                let has_flag = |wanted| flags.split(',').any(|flag| flag == wanted);
-                let mut slots = SlotBitmap::EMPTY;
-                for range in ranges {
-                    let (first, last) = range.split_once('-').unwrap_or((range, range));
-                    if let (Ok(first), Ok(last)) = (first.parse(), last.parse()) {
-                        slots.insert_range(first, last);
-                    }
-                }
-                me = me.or(has_flag("myself").then_some(name));
-                let is_primary = has_flag("master") || has_flag("primary");
-                let node = SavedClusterNode {
-                    is_primary,
-                    primary: ClusterNodeName::parse(primary.as_bytes()),
-                    failed: has_flag("fail"),
-                    has_address: !has_flag("noaddr"),
-                    epoch: epoch.parse().ok()?,
-                    votes: is_primary && !slots.is_empty(),
-                    slots,
-                };
-                nodes.insert(name, node);
+        for line in text.lines().filter_map(ClusterNodesLine::parse) {
+            let name = ClusterNodeName::parse(line.id.as_bytes())?;
+            let mut slots = SlotBitmap::EMPTY;
+            for (first, last) in line.slot_ranges().flatten() {
+                slots.insert_range(first.into(), last.into());
             }
+            me = me.or(line.has_flag("myself").then_some(name));
+            let node = SavedClusterNode {
+                is_primary: line.is_primary(),
+                primary: line
+                    .primary
+                    .and_then(|id| ClusterNodeName::parse(id.as_bytes())),
+                failed: line.has_flag("fail"),
+                has_address: !line.has_flag("noaddr"),
+                epoch: line.epoch()?,
+                votes: line.is_primary() && !slots.is_empty(),
+                slots,
+            };
+            nodes.insert(name, node);
         }
+        let variables = text
+            .lines()
+            .find_map(SavedVariables::parse)
+            .unwrap_or_default();
         Some(SavedClusterView {
             me: me?,
             nodes,
-            current_epoch,
-            last_vote_epoch,
+            current_epoch: variables.current_epoch,
+            last_vote_epoch: variables.last_vote_epoch,
         })
     }
 

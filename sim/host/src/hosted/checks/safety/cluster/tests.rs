@@ -247,7 +247,7 @@ fn a_replica_waits_for_one_with_a_higher_offset() {
     let elect = |other, rank, wait| {
         let node = node("d", &[A_FAILS])
             .read(message(PING, "e").number(offset::REPLICATION_OFFSET, other));
-        let node = node.step(|rules, context| rules.judge_rank("offset 100).", rank, context));
+        let node = node.step(|rules, context| rules.judge_rank(rank, 100, context));
         node.wait(wait).write(message(REQUEST, "d")).causes()
     };
     assert_eq!(elect(100, 0, 0), []);
