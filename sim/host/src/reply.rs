@@ -68,7 +68,7 @@ impl Resp {
 pub struct UnmodelledReply(pub String);
 
 /// Translates a real reply to `command` into the model's. `address` maps a host and port to the
-/// plan's address. `belief` is the node's last observed status, which the model attaches to
+/// plan's address. `replication` is the node's last observed status, which the model attaches to
 /// redirects and `INFO`.
 ///
 /// # Errors
@@ -76,7 +76,7 @@ pub struct UnmodelledReply(pub String);
 pub fn answer(
     command: CommandKind,
     reply: &Resp,
-    belief: ReplicationStatus,
+    replication: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Result<Reply, UnmodelledReply> {
     let unknown = || UnmodelledReply(reply.json().to_string());
@@ -87,7 +87,7 @@ pub fn answer(
                 let (host, port) = to.rsplit_once(':').ok_or_else(unknown)?;
                 let port = port.parse().map_err(|_| unknown())?;
                 let to = address(host, port).ok_or_else(unknown)?;
-                Ok(Reply::Redirect(Redirect::new(kind, to, belief)))
+                Ok(Reply::Redirect(Redirect::new(kind, to, replication)))
             }
             None => ErrorKind::from_text(text)
                 .map(Reply::Error)
@@ -101,14 +101,16 @@ pub fn answer(
             .map(Reply::Int)
             .map_err(|_| unknown()),
         Resp::Nil => Ok(Reply::Nil),
-        Resp::Bulk(bytes) if command == CommandKind::Info => {
-            Ok(parse_info(&String::from_utf8_lossy(bytes), belief, address))
-        }
+        Resp::Bulk(bytes) if command == CommandKind::Info => Ok(parse_info(
+            &String::from_utf8_lossy(bytes),
+            replication,
+            address,
+        )),
         Resp::Bulk(bytes) if command == CommandKind::ObjectEncoding => parse_encoding(bytes)
             .map(Reply::Encoding)
             .ok_or_else(unknown),
         Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
-        Resp::Array(items) => array(command, items, belief, address).ok_or_else(unknown),
+        Resp::Array(items) => array(command, items, replication, address).ok_or_else(unknown),
     }
 }
 
@@ -211,7 +213,7 @@ fn parse_sentinel(
             failing_over: false,
         }),
         ["pmessage", _, name, text] => {
-            let what = SentinelEvent::events().find(|note| note.name() == name)?;
+            let what = SentinelEvent::events().find(|event| event.name() == name)?;
             let words: Vec<&str> = text.split(' ').collect();
             // `+switch-master` names the old address, then the new one; others end with that of the
             // primary, or have it behind its name.
@@ -246,7 +248,7 @@ fn parse_sentinel(
 fn array(
     command: CommandKind,
     items: &[Resp],
-    belief: ReplicationStatus,
+    replication: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Option<Reply> {
     let count = u16::try_from(items.len()).ok()?;
@@ -258,7 +260,7 @@ fn array(
         return parse_sentinel(items, address).map(Reply::Sentinel);
     }
     let with_role = |role, link, primary| {
-        let failover = belief.failover;
+        let failover = replication.failover;
         info_reply(
             ReplicationStatus {
                 role,
@@ -293,19 +295,22 @@ fn array(
 
 fn parse_info(
     text: &str,
-    belief: ReplicationStatus,
+    replication: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Reply {
     let fields = crate::info::fields(text);
     let field = |name: &str| fields.get(name).copied();
     let port = field("master_port").and_then(|port| port.parse().ok());
     let primary = field("master_host").zip(port);
-    info_reply(belief, primary.and_then(|(host, port)| address(host, port)))
+    info_reply(
+        replication,
+        primary.and_then(|(host, port)| address(host, port)),
+    )
 }
 
-fn info_reply(belief: ReplicationStatus, primary: Option<Addr>) -> Reply {
+fn info_reply(replication: ReplicationStatus, primary: Option<Addr>) -> Reply {
     Reply::Info {
-        belief,
+        belief: replication,
         primary,
         offset: 0.into(),
         link_down_seconds: 0,
@@ -413,13 +418,15 @@ mod tests {
             Resp::Int(5),
         ]);
         let Ok(Reply::Info {
-            belief, primary, ..
+            belief: replication,
+            primary,
+            ..
         }) = read(CommandKind::Role, role)
         else {
             panic!("no role");
         };
         assert_eq!(
-            (belief.role, belief.link, primary),
+            (replication.role, replication.link, primary),
             (Role::Replica, LinkState::Up, Some(Addr(1)))
         );
     }

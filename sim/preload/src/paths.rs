@@ -22,11 +22,11 @@ pub(crate) enum SandboxPathKind {
 /// Classifies `path`, given that the working directory is the private directory.
 pub(crate) fn locate(path: &[u8]) -> SandboxPathKind {
     let components = || path.split(|byte| *byte == b'/');
-    let private = |location| {
+    let private = |kind| {
         if components().any(|component| component == b"..") {
             SandboxPathKind::Hidden
         } else {
-            location
+            kind
         }
     };
     if path.first() != Some(&b'/') {
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn only_the_private_directory_and_libraries_are_visible() {
-        for (path, location) in [
+        for (path, kind) in [
             ("dump.rdb", SandboxPathKind::Private(0)),
             ("/data/nodes.conf", SandboxPathKind::Private(6)),
             ("/data//etc/passwd", SandboxPathKind::Private(7)),
@@ -78,7 +78,7 @@ mod tests {
             ("/etc/ld.so.cache", SandboxPathKind::Library),
             ("/opt/bin/../lib/libgcc_s.so.1", SandboxPathKind::Library),
         ] {
-            assert_eq!(locate(path.as_bytes()), location, "{path}");
+            assert_eq!(locate(path.as_bytes()), kind, "{path}");
         }
     }
 }

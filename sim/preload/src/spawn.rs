@@ -171,20 +171,20 @@ fn swap_signal_mask(mask: u64) -> u64 {
 
 /// Runs [`run_child`] in a new process, and waits until that has called `exec`, as `posix_spawn`
 /// does.
-fn start_child(set_up: &mut PreExecArgs<'_>) -> io::Result<i32> {
+fn start_child(pre_exec: &mut PreExecArgs<'_>) -> io::Result<i32> {
     const FLAGS: u64 = sys::CLONE_VM | sys::CLONE_VFORK | sys::SIGCHLD;
     // The elements give the stack its alignment of 16 bytes.
     let mut stack = Box::<[u128]>::new_uninit_slice(STACK_BYTES / size_of::<u128>());
     let top: *mut MaybeUninit<u128> = stack.as_mut_ptr_range().end;
     // A handler of the simulator must not run in the child, on the simulator's memory.
     let mask = swap_signal_mask(u64::MAX);
-    let argument = ptr::from_mut(set_up).cast();
+    let argument = ptr::from_mut(pre_exec).cast();
     // SAFETY: This thread is suspended until the child has called `exec` or ended, so the child is
-    // the only user of the stack, of `set_up` and of this thread's `errno`.
+    // the only user of the stack, of `pre_exec` and of this thread's `errno`.
     let pid = unsafe { clone(run_child, top.cast(), FLAGS as c_int, argument) };
     let failure = (pid < 0).then(io::Error::last_os_error);
     swap_signal_mask(mask);
-    if let Some(error) = set_up.error.take() {
+    if let Some(error) = pre_exec.error.take() {
         // SAFETY: The call reaps the child and writes no status.
         unsafe { syscall(sys::WAIT4, [pid as u64]) };
         return Err(error);
@@ -195,14 +195,14 @@ fn start_child(set_up: &mut PreExecArgs<'_>) -> io::Result<i32> {
 /// The child's entry point. It neither allocates nor takes locks, and returns only on failure.
 extern "C" fn run_child(argument: *mut c_void) -> c_int {
     // SAFETY: `start_child` passes a `PreExecArgs` and does not use it meanwhile.
-    let set_up = unsafe { &mut *argument.cast::<PreExecArgs<'_>>() };
-    let prepared = inherit(set_up.descriptors)
-        .and_then(|()| detach(set_up.directory))
-        .and_then(|()| confine(set_up.parent));
-    set_up.error = prepared.err().or_else(|| {
-        let (arguments, environment) = (set_up.arguments.as_ptr(), set_up.environment.as_ptr());
+    let pre_exec = unsafe { &mut *argument.cast::<PreExecArgs<'_>>() };
+    let prepared = inherit(pre_exec.descriptors)
+        .and_then(|()| detach(pre_exec.directory))
+        .and_then(|()| confine(pre_exec.parent));
+    pre_exec.error = prepared.err().or_else(|| {
+        let (arguments, environment) = (pre_exec.arguments.as_ptr(), pre_exec.environment.as_ptr());
         // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
-        unsafe { execvpe(set_up.program.as_ptr(), arguments, environment) };
+        unsafe { execvpe(pre_exec.program.as_ptr(), arguments, environment) };
         Some(io::Error::last_os_error())
     });
     1
@@ -255,6 +255,7 @@ fn confine(parent: i64) -> io::Result<()> {
         syscall(sys::PRCTL, [sys::PR_SET_PDEATHSIG, sys::SIGKILL]);
         syscall(sys::GETPPID, []) != parent
     };
+    // The parent-death signal does not fire for a parent that had died before it was set.
     if orphaned {
         return Err(io::ErrorKind::Interrupted.into());
     }

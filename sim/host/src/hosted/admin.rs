@@ -94,6 +94,7 @@ impl<T> AdminConnection<T> {
             self.socket = files.incoming(self.port, Ipv4Addr::LOCALHOST);
             if let (Some(socket), Some(password)) = (self.socket, &self.password) {
                 files.receive(socket, &encode(&["AUTH", password]), None);
+                // `AUTH` goes out before the queued commands, so its reply comes first.
                 self.awaited.push_front(None);
             }
         }

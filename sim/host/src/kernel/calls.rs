@@ -10,7 +10,7 @@ use syscalls::Sysno;
 
 use super::files::EmulatedFileKind;
 use super::process::SandboxedServerProcess;
-use super::scheduler::{NEVER, SuspendedThread, ThreadWait, failure};
+use super::scheduler::{NEVER, SuspendedThread, ThreadWait, errno_result};
 use super::{
     Delays, EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit, ServerDiskOrLogEvent,
     UPTIME,
@@ -32,7 +32,7 @@ impl Syscall {
         if self.number == Sysno::poll.id() as u64 {
             0
         } else {
-            failure(Errno::AGAIN)
+            errno_result(Errno::AGAIN)
         }
     }
 }
@@ -90,12 +90,13 @@ impl EmulatedKernel {
         delays: Delays<'_>,
     ) -> Result<SyscallOutcome, EmulatedKernelError> {
         let pid = self.thread(slot).pid;
+        // The numbers of requests lie above those of Linux.
         let result = match Sysno::new(call.number as usize) {
-            Some(number) => self.system_call(slot, number, call.arguments, delays),
-            None => self.request(pid, call, delays),
+            Some(number) => self.serve_system_call(slot, number, call.arguments, delays),
+            None => self.serve_request(pid, call, delays),
         };
         result.or_else(|error| match error {
-            SyscallError::Errno(errno) => Ok(SyscallOutcome::Return(failure(errno))),
+            SyscallError::Errno(errno) => Ok(SyscallOutcome::Return(errno_result(errno))),
             SyscallError::Fatal(error) => Err(error),
         })
     }
@@ -104,7 +105,7 @@ impl EmulatedKernel {
         clippy::wildcard_enum_match_arm,
         reason = "Linux has hundreds of calls"
     )]
-    fn system_call(
+    fn serve_system_call(
         &mut self,
         slot: usize,
         number: Sysno,
@@ -115,7 +116,7 @@ impl EmulatedKernel {
         let [first, second, third, ..] = arguments;
         match number {
             Sysno::write | Sysno::writev if matches!(first as u32, 1 | 2) => {
-                let bytes = self.gather(pid, number, arguments)?;
+                let bytes = self.copy_written_bytes(pid, number, arguments)?;
                 self.log(&bytes, delays)
             }
             Sysno::write | Sysno::sendto | Sysno::writev => self.write(slot, number, arguments),
@@ -141,7 +142,7 @@ impl EmulatedKernel {
         }
     }
 
-    fn request(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
+    fn serve_request(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
         let [first, second, ..] = call.arguments;
         match call.number {
             request::NEW_THREAD => {
@@ -153,9 +154,12 @@ impl EmulatedKernel {
             request::FORKED => self.adopt_child(pid, second),
             request::OPEN_RANDOM => self.open(pid, EmulatedFileKind::Random, 0),
             request::FILE_READ => {
-                let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
+                let (name, size) = self
+                    .process(pid)
+                    .file_name_and_size(first)
+                    .unwrap_or_default();
                 let (name, bytes) = (name.as_str(), second);
-                Ok(self.after(delays(ServerDiskOrLogEvent::Read { name, bytes, size }), 0))
+                Ok(self.return_after(delays(ServerDiskOrLogEvent::Read { name, bytes, size }), 0))
             }
             request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
             request::EXHAUSTED => Err(EmulatedKernelError::Exhausted(
@@ -180,13 +184,13 @@ impl EmulatedKernel {
     /// their share of `fork_delay`.
     pub(super) fn write_delay(&self, pid: u32, bytes: usize) -> Duration {
         let share = self
-            .child_output
+            .child_output_bytes
             .map_or(0, |total| self.fork_delay.as_nanos() / total * bytes as u64);
         Duration(share).min(self.child_time_left(pid))
     }
 
     /// Returns `result` to the calling thread after `delay`.
-    pub(super) fn after(&self, delay: Duration, result: i64) -> SyscallOutcome {
+    pub(super) fn return_after(&self, delay: Duration, result: i64) -> SyscallOutcome {
         if delay == Duration::ZERO {
             SyscallOutcome::Return(result)
         } else {
@@ -209,7 +213,7 @@ impl EmulatedKernel {
                 self.files.output.push(KernelOutput::Log(line));
             }
         }
-        Ok(self.after(delay, bytes.len() as i64))
+        Ok(self.return_after(delay, bytes.len() as i64))
     }
 
     /// Reads a `struct timespec` as a deadline. `absolute` is `None` for a duration, and otherwise
@@ -242,6 +246,7 @@ impl EmulatedKernel {
         const WAIT_BITSET: u64 = 9;
         const WAKE_BITSET: u64 = 10;
         const CLOCK_REALTIME: u64 = 256;
+        // The bits above the command are `FUTEX_PRIVATE_FLAG` and `FUTEX_CLOCK_REALTIME`.
         match operation & 0x7f {
             command @ (WAIT | WAIT_BITSET) => {
                 if self.process(pid).read_u32(address)? != value as u32 {
@@ -272,12 +277,13 @@ impl EmulatedKernel {
         for id in descriptors.iter().flatten() {
             self.files.get(*id).references += 1;
         }
+        // `gettid` adds a slot below `MAX_THREADS` to the process ID, so the gap keeps IDs distinct.
         self.last_pid += 100;
         let (pid, slot) = (self.last_pid, self.free_slot()?);
         self.processes
             .insert(pid, SandboxedServerProcess::attach(real_pid, descriptors)?);
         self.child_deadline = self.clock() + self.fork_delay.as_nanos();
-        let starts = match self.child_output {
+        let starts = match self.child_output_bytes {
             Some(_) => self.clock(),
             None => self.child_deadline,
         };
@@ -329,6 +335,7 @@ impl EmulatedKernel {
                 return Ok(outcome);
             }
         } else if target == sender {
+            // A signal to the caller is handled before the call returns.
             self.channel.signal.store(signal as u32, Relaxed);
         } else {
             process.pending_signal = Some(signal);

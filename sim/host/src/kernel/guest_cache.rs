@@ -25,7 +25,7 @@ impl EmulatedKernel {
     /// Updates the cached state of the files that have changed.
     pub(super) fn publish_descriptors(&mut self) {
         while let Some(id) = self.files.changed.pop() {
-            if let Some((fd, permitted)) = self.files.write_permit(id) {
+            if let Some((fd, permitted)) = self.files.journal_permit(id) {
                 let descriptor = &self.channel.descriptors[fd];
                 descriptor.writable.store(permitted, Relaxed);
                 let peer = self.files.peer(id).map_or(0, encode_address);

@@ -113,7 +113,7 @@ pub(crate) enum ServerDiskOrLogEvent<'a> {
     Wrote(&'a str),
 }
 
-/// Returns how long an activity suspends its thread. Any delay ends the thread's turn.
+/// Returns how long an event suspends its thread. Any delay ends the thread's turn.
 pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerDiskOrLogEvent<'_>) -> Duration;
 
 /// The parameters of a new [`EmulatedKernel`].
@@ -138,7 +138,7 @@ pub(crate) struct EmulatedKernel {
     watch_files: bool,
     channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
-    child: Pid,
+    spawned: Pid,
     /// The server first, then the children that it has not yet waited for, by virtual process ID.
     processes: BTreeMap<u32, SandboxedServerProcess>,
     server_pid: u32,
@@ -162,33 +162,34 @@ pub(crate) struct EmulatedKernel {
     /// The bytes that a forked child is expected to produce, if it is to spread its work over
     /// `fork_delay`. It then starts at once, writes to pipes at that rate, and renames its file at
     /// the end.
-    pub(crate) child_output: Option<u64>,
+    pub(crate) child_output_bytes: Option<u64>,
     /// The time at which the latest forked child is due to finish.
     child_deadline: u64,
     /// Turns off the real-time limits, because a debugger may stop the server.
-    pub(crate) debugged: bool,
+    pub(crate) may_be_debugged: bool,
 }
 
 impl EmulatedKernel {
     /// Starts a server and lets it run up to its first instruction.
     pub(crate) fn boot(
-        boot: EmulatedKernelOptions<'_>,
+        options: EmulatedKernelOptions<'_>,
     ) -> Result<EmulatedKernel, EmulatedKernelError> {
-        let (child, channel) = process::spawn(&boot).map_err(EmulatedKernelError::Spawn)?;
+        let (spawned, channel) = process::spawn(&options).map_err(EmulatedKernelError::Spawn)?;
         let mut disk = EmulatedDisk::default();
-        disk.mount(boot.directory);
-        let mut entropy = system::SeededEntropy::new(boot.seed);
+        disk.mount(options.directory);
+        let mut entropy = system::SeededEntropy::new(options.seed);
         // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
         let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
-        let mut machine = EmulatedKernel {
-            files: boot.files,
+        let mut kernel = EmulatedKernel {
+            files: options.files,
             disk,
-            watch_files: boot.watch_files,
+            watch_files: options.watch_files,
             channel,
-            child,
+            spawned,
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
+            // The main thread waits for the result of `HELLO`, which its first turn returns.
             threads: vec![Some(SuspendedThread::new(
                 server_pid,
                 ThreadWait::Done(0),
@@ -202,19 +203,19 @@ impl EmulatedKernel {
             logged_bytes: 0,
             code_address: 0,
             fork_delay: Duration::ZERO,
-            child_output: None,
+            child_output_bytes: None,
             child_deadline: 0,
-            debugged: false,
+            may_be_debugged: false,
         };
-        let hello = machine.await_call(None)?;
+        let hello = kernel.await_call(None)?;
         let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
-            let status = process::exit_of(machine.child).unwrap_or(ProcessExit::Unknown);
-            return Err(process::not_hosted(status, boot.directory));
+            let status = process::exit_of(kernel.spawned).unwrap_or(ProcessExit::Unknown);
+            return Err(process::not_hosted(status, options.directory));
         };
         let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
-        machine.processes.insert(server_pid, server);
-        machine.code_address = call.arguments[1];
-        Ok(machine)
+        kernel.processes.insert(server_pid, server);
+        kernel.code_address = call.arguments[1];
+        Ok(kernel)
     }
 
     /// Returns the machine's clock. It runs ahead of the simulator's during a turn.
@@ -259,6 +260,6 @@ impl EmulatedKernel {
 impl Drop for EmulatedKernel {
     fn drop(&mut self) {
         self.processes.clear();
-        process::kill_group(self.child);
+        process::kill_group(self.spawned);
     }
 }

@@ -21,17 +21,17 @@ use super::{EmulatedKernelError, EmulatedKernelOptions, FileId, ProcessExit};
 const EARLY_OUTPUT: &str = "startup-output";
 
 /// Starts the program, and returns its process ID and the memory that it shares.
-pub(super) fn spawn(boot: &EmulatedKernelOptions<'_>) -> io::Result<(Pid, SharedMemoryChannel)> {
+pub(super) fn spawn(options: &EmulatedKernelOptions<'_>) -> io::Result<(Pid, SharedMemoryChannel)> {
     let memfd = |name: &str| memfd_create(name, MemfdFlags::CLOEXEC).map(File::from);
     let mut library = memfd("rebound-preload")?;
     library.write_all(LIBRARY)?;
     let memory = memfd("rebound-channel")?;
     let channel = SharedMemoryChannel::map(&memory)?;
-    let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
+    let output = File::create(options.directory.join(EARLY_OUTPUT))?;
     // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
-    let arguments = [&["server"], boot.arguments].concat();
-    let command = PreloadProcessBuilder::new(boot.program, &arguments, boot.directory)
-        .preload_first(boot.sanitizer_runtime);
+    let arguments = [&["server"], options.arguments].concat();
+    let command = PreloadProcessBuilder::new(options.program, &arguments, options.directory)
+        .preload_first(options.sanitizer_runtime);
     let pid = command.spawn(library.as_fd(), memory.as_fd(), output.as_fd())?;
     Ok((Pid::from_raw(pid).expect("a child has an ID"), channel))
 }
@@ -122,7 +122,7 @@ impl SandboxedServerProcess {
         self.pid.as_raw_pid()
     }
 
-    fn proc(&self, entry: &str) -> PathBuf {
+    fn proc_path(&self, entry: &str) -> PathBuf {
         format!("/proc/{}/{entry}", self.real_pid()).into()
     }
 
@@ -184,12 +184,12 @@ impl SandboxedServerProcess {
 
     /// Returns the real path of what is open on a real descriptor.
     pub(super) fn path_of(&self, fd: u64) -> Option<PathBuf> {
-        fs::read_link(self.proc(&format!("fd/{}", fd as u32))).ok()
+        fs::read_link(self.proc_path(&format!("fd/{}", fd as u32))).ok()
     }
 
     /// Returns the name and size of the file that is open on a real descriptor.
-    pub(super) fn open_file(&self, fd: u64) -> Option<(String, u64)> {
-        let link = self.proc(&format!("fd/{}", fd as u32));
+    pub(super) fn file_name_and_size(&self, fd: u64) -> Option<(String, u64)> {
+        let link = self.proc_path(&format!("fd/{}", fd as u32));
         let target = fs::read_link(&link).ok()?;
         let name = target.file_name()?.to_string_lossy().into_owned();
         Some((name, fs::metadata(link).ok()?.len()))
@@ -197,7 +197,7 @@ impl SandboxedServerProcess {
 
     /// Returns the file of the first mapping that `wanted` accepts by its addresses and its path.
     pub(super) fn mapped_file(&self, wanted: impl Fn(Range<u64>, &str) -> bool) -> Option<PathBuf> {
-        let maps = fs::read_to_string(self.proc("maps")).ok()?;
+        let maps = fs::read_to_string(self.proc_path("maps")).ok()?;
         maps.lines().find_map(|line| {
             let (start, end) = line.split(' ').next()?.split_once('-')?;
             let [start, end] = [start, end].map(|bound| u64::from_str_radix(bound, 16).ok());
@@ -208,7 +208,7 @@ impl SandboxedServerProcess {
 
     pub(super) fn has_fixed_addresses(&self) -> bool {
         const ADDR_NO_RANDOMIZE: u32 = 0x4_0000;
-        let text = fs::read_to_string(self.proc("personality")).unwrap_or_default();
+        let text = fs::read_to_string(self.proc_path("personality")).unwrap_or_default();
         u32::from_str_radix(text.trim(), 16).is_ok_and(|flags| flags & ADDR_NO_RANDOMIZE != 0)
     }
 }

@@ -73,7 +73,7 @@ impl SuspendedThread {
 }
 
 /// Returns a system call's way of failing with `errno`.
-pub(super) fn failure(errno: Errno) -> i64 {
+pub(super) fn errno_result(errno: Errno) -> i64 {
     -i64::from(errno.raw_os_error())
 }
 
@@ -100,7 +100,7 @@ impl EmulatedKernel {
     pub(crate) fn interrupt(&mut self) {
         for thread in self.threads.iter_mut().flatten() {
             if let ThreadWait::Epoll(_) = thread.wait {
-                (thread.wait, thread.deadline) = (ThreadWait::Done(failure(Errno::INTR)), 0);
+                (thread.wait, thread.deadline) = (ThreadWait::Done(errno_result(Errno::INTR)), 0);
             }
         }
     }
@@ -116,12 +116,14 @@ impl EmulatedKernel {
     /// Runs one turn at `now`: each ready thread continues until it blocks, the main thread for one
     /// iteration of its event loop.
     pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), EmulatedKernelError> {
+        // Readings in the last turn may have moved the clock past `now`, and it must not go back.
         self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
         self.publish_disk_state();
         for thread in self.threads.iter_mut().flatten() {
             thread.yielded = false;
         }
         let mut calls = 0;
+        // The lowest ready slot runs first, so the order of threads never depends on the real machine.
         while let Some(slot) = (0..self.threads.len()).find(|slot| self.can_run(*slot)) {
             let mut outcome = self.complete(slot, delays)?;
             while let SyscallOutcome::Return(result) = outcome {
@@ -172,7 +174,7 @@ impl EmulatedKernel {
 
     /// Returns the signal that the thread in `slot` must handle. Signals go to a process's first
     /// thread, and a forked child has no other.
-    fn signal_for(&self, slot: usize, pid: u32) -> Option<i32> {
+    fn pending_signal_for(&self, slot: usize, pid: u32) -> Option<i32> {
         if slot != 0 && pid == self.server_pid {
             return None;
         }
@@ -186,7 +188,7 @@ impl EmulatedKernel {
         };
         // A server's background threads are nearly always in this state.
         if matches!(thread.wait, ThreadWait::Futex(_))
-            && self.signal_for(slot, thread.pid).is_none()
+            && self.pending_signal_for(slot, thread.pid).is_none()
         {
             return thread.deadline;
         }
@@ -204,7 +206,7 @@ impl EmulatedKernel {
                 false
             }
         };
-        if ready || self.signal_for(slot, thread.pid).is_some() {
+        if ready || self.pending_signal_for(slot, thread.pid).is_some() {
             0
         } else {
             thread.deadline
@@ -222,12 +224,12 @@ impl EmulatedKernel {
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
         let wait = std::mem::replace(&mut thread.wait, ThreadWait::Sleep);
         let written = thread.written as i64;
-        if let Some(signal) = self.signal_for(slot, pid) {
+        if let Some(signal) = self.pending_signal_for(slot, pid) {
             self.process(pid).pending_signal = None;
             self.channel.signal.store(signal as u32, Relaxed);
             return Ok(SyscallOutcome::Return(match wait {
                 ThreadWait::Done(result) => result,
-                ThreadWait::Sleep | ThreadWait::Epoll(_) => failure(Errno::INTR),
+                ThreadWait::Sleep | ThreadWait::Epoll(_) => errno_result(Errno::INTR),
                 ThreadWait::Files(_) | ThreadWait::Repeat if written > 0 => written,
                 ThreadWait::Files(_)
                 | ThreadWait::Repeat
@@ -238,7 +240,7 @@ impl EmulatedKernel {
         Ok(match wait {
             ThreadWait::Done(result) => SyscallOutcome::Return(result),
             ThreadWait::Sleep => SyscallOutcome::Return(0),
-            ThreadWait::Futex(_) => SyscallOutcome::Return(failure(Errno::TIMEDOUT)),
+            ThreadWait::Futex(_) => SyscallOutcome::Return(errno_result(Errno::TIMEDOUT)),
             ThreadWait::Epoll(epoll) => {
                 SyscallOutcome::Return(self.report_events(pid, epoll, call))
             }
@@ -252,6 +254,7 @@ impl EmulatedKernel {
                         written => written as i64,
                     })
                 }
+                // A repeated call would otherwise start its timeout again.
                 SyscallOutcome::Block(wait, _) => SyscallOutcome::Block(wait, deadline),
                 outcome @ (SyscallOutcome::Return(_) | SyscallOutcome::Exited) => outcome,
             },
@@ -279,10 +282,13 @@ impl EmulatedKernel {
             let _ = futex::wake(channel.to_thread[slot].word(), futex::Flags::empty(), 1);
         }
         let call = self.await_call(Some(pid))?;
+        // The journaled calls came before this one, and count even if the process has died since.
         self.replay_journal(pid);
         let Some(call) = call else {
-            let direct = (pid == self.server_pid).then(|| process::exit_of(self.child));
+            // Only the spawned program is a real child of the simulator, and has an exit status here.
+            let direct = (pid == self.server_pid).then(|| process::exit_of(self.spawned));
             return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
+                // A simulated `SIGKILL` goes through `exit`, so this one is real.
                 ProcessExit::Signal(9) => Err(EmulatedKernelError::Killed),
                 exit @ (ProcessExit::Signal(_)
                 | ProcessExit::Code(_)
@@ -305,37 +311,37 @@ impl EmulatedKernel {
             tv_sec: 0,
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
         };
-        let turn = &self.channel.to_simulator;
+        let hand_off = &self.channel.to_simulator;
         // The server shares this processor. Yielding to it saves a sleep and a wake-up.
-        if !turn.is_granted() {
+        if !hand_off.is_granted() {
             sched_yield();
         }
         // Checks are counted instead of timed, so that suspending Rebound does not end the run.
-        let (mut checks, mut asleep, mut first_seconds) = (0, 0, None);
-        while !turn.try_take() {
+        let (mut checks, mut checks_asleep, mut first_seconds) = (0, 0, None);
+        while !hand_off.try_take() {
             let flags = futex::Flags::empty();
-            let waited = futex::wait(turn.word(), flags, HandOffFutex::SLEEPING, Some(&CHECK));
+            let waited = futex::wait(hand_off.word(), flags, HandOffFutex::SLEEPING, Some(&CHECK));
             if waited != Err(Errno::TIMEDOUT) {
                 continue;
             }
             let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
                 Some(running) => (running.is_dead(), running.real_pid()),
                 None => (
-                    process::exit_of(self.child).is_some(),
-                    self.child.as_raw_pid(),
+                    process::exit_of(self.spawned).is_some(),
+                    self.spawned.as_raw_pid(),
                 ),
             };
             if dead {
                 return Ok(None);
             }
-            checks += u64::from(!self.debugged);
+            checks += u64::from(!self.may_be_debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
                 return Err(EmulatedKernelError::Stalled(STALL_SECONDS));
             }
             // Until the server is hosted, a wrapper script may be waiting for its own children.
             let sleeps = checks > 0 && pid.is_some() && process::is_asleep(real_pid);
-            asleep = if sleeps { asleep + 1 } else { 0 };
-            if asleep > SLEEP_SECONDS * CHECKS_PER_SECOND {
+            checks_asleep = if sleeps { checks_asleep + 1 } else { 0 };
+            if checks_asleep > SLEEP_SECONDS * CHECKS_PER_SECOND {
                 return Err(EmulatedKernelError::Asleep);
             }
             if checks > 0

@@ -51,35 +51,36 @@ impl EmulatedKernel {
             }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
             Sysno::read => {
-                |this, pid, id, [fd, to, size, ..]| this.read(pid, id, [fd, to, size, 0, 0, 0])
+                |kernel, pid, id, [fd, to, size, ..]| kernel.read(pid, id, [fd, to, size, 0, 0, 0])
             }
             Sysno::recvfrom => EmulatedKernel::read,
             Sysno::close => EmulatedKernel::close,
             Sysno::fcntl => EmulatedKernel::fcntl,
             Sysno::bind => EmulatedKernel::bind,
-            Sysno::listen => |this, _, id, [_, backlog, ..]| {
-                this.files
+            Sysno::listen => |kernel, _, id, [_, backlog, ..]| {
+                kernel
+                    .files
                     .listen(id, backlog as u32 as usize)
                     .map_or_else(|errno| Err(errno.into()), |()| SUCCESS)
             },
-            Sysno::accept => {
-                |this, pid, id, [fd, to, size, ..]| this.accept(pid, id, [fd, to, size, 0, 0, 0])
-            }
+            Sysno::accept => |kernel, pid, id, [fd, to, size, ..]| {
+                kernel.accept(pid, id, [fd, to, size, 0, 0, 0])
+            },
             Sysno::accept4 => EmulatedKernel::accept,
             Sysno::connect => EmulatedKernel::connect,
             Sysno::shutdown => EmulatedKernel::shut_down,
-            Sysno::getsockname => |this, pid, id, [_, to, size, ..]| {
-                let local = this.files.get(id).local;
-                this.write_address(pid, local, to, size)
+            Sysno::getsockname => |kernel, pid, id, [_, to, size, ..]| {
+                let local = kernel.files.get(id).local;
+                kernel.write_address(pid, local, to, size)
             },
             Sysno::getpeername => EmulatedKernel::peer_name,
             Sysno::setsockopt => EmulatedKernel::set_option,
             Sysno::getsockopt => EmulatedKernel::get_option,
             Sysno::epoll_ctl => EmulatedKernel::epoll_ctl,
-            Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
+            Sysno::epoll_wait => |kernel, _, id, [_, _, _, timeout, ..]| {
                 Ok(SyscallOutcome::Block(
                     ThreadWait::Epoll(id),
-                    this.deadline_in(timeout),
+                    kernel.deadline_in(timeout),
                 ))
             },
             _ => return None,
@@ -110,6 +111,7 @@ impl EmulatedKernel {
         descriptors[index] = Some(id);
         let file = self.files.get(id);
         file.nonblocking = flags & O_NONBLOCK != 0;
+        // The guest's cache describes only the server's own descriptors.
         file.server_fd = (pid == self.server_pid).then_some(fd);
         self.files.notify(id);
         Ok(fd as i64)
@@ -228,7 +230,7 @@ impl EmulatedKernel {
     }
 
     /// Copies the data of a `write` or `writev` out of the server.
-    pub(super) fn gather(
+    pub(super) fn copy_written_bytes(
         &mut self,
         pid: u32,
         number: Sysno,
@@ -266,14 +268,17 @@ impl EmulatedKernel {
             _ => {}
         }
         let (bytes, left) = if number == Sysno::writev {
-            let mut bytes = self.gather(pid, number, arguments)?;
+            let mut bytes = self.copy_written_bytes(pid, number, arguments)?;
             bytes.drain(..done.min(bytes.len()));
             let left = bytes.len();
             (bytes, left)
         } else {
             arguments[1] += done as u64;
             arguments[2] -= done as u64;
-            (self.gather(pid, number, arguments)?, arguments[2] as usize)
+            (
+                self.copy_written_bytes(pid, number, arguments)?,
+                arguments[2] as usize,
+            )
         };
         let count = match self.files.write(id, &bytes) {
             Err(_) if done > 0 => return Ok(SyscallOutcome::Return(done as i64)),
@@ -281,7 +286,7 @@ impl EmulatedKernel {
         };
         let delay = self.write_delay(pid, count);
         if count == left || !blocks {
-            return Ok(self.after(delay, (done + count) as i64));
+            return Ok(self.return_after(delay, (done + count) as i64));
         }
         self.thread(slot).written += count;
         if delay > Duration::ZERO {

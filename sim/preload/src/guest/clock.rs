@@ -7,7 +7,7 @@ use crate::abi::SharedMemoryLayout;
 const SECOND: u64 = 1_000_000_000;
 
 /// The cost of one reading in nanoseconds. It ends loops that work until a time budget is spent.
-const READING: u64 = 20;
+const READING_NANOS: u64 = 20;
 
 /// The processor time of the process, in nanoseconds. Only readings of it advance it, so it stands
 /// still during a sleep.
@@ -21,7 +21,7 @@ pub(super) fn advance(shared: &SharedMemoryLayout, nanos: u64) -> u64 {
 }
 
 fn wall_clock(shared: &SharedMemoryLayout) -> u64 {
-    advance(shared, READING) + shared.wall_offset.load(Relaxed)
+    advance(shared, READING_NANOS) + shared.wall_offset.load(Relaxed)
 }
 
 /// Stores `value` at `address` unless that is null.
@@ -47,10 +47,10 @@ pub(super) unsafe fn clock_gettime(shared: &SharedMemoryLayout, clock: u64, time
         REALTIME | REALTIME_COARSE | TAI => wall_clock(shared),
         // A negative ID names the processor time of a given process or thread.
         PROCESS_CPUTIME | THREAD_CPUTIME | 0x8000_0000.. => {
-            advance(shared, READING);
-            PROCESSOR_TIME.fetch_add(READING, Relaxed) + READING
+            advance(shared, READING_NANOS);
+            PROCESSOR_TIME.fetch_add(READING_NANOS, Relaxed) + READING_NANOS
         }
-        _ => advance(shared, READING),
+        _ => advance(shared, READING_NANOS),
     };
     // SAFETY: The caller passes a `struct timespec`.
     unsafe { store(timespec, [now / SECOND, now % SECOND]) };

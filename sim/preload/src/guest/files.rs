@@ -6,14 +6,14 @@ use core::ffi::CStr;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::{exhausted, request};
-use super::sockets::{begin_entry, cached};
+use super::sockets::{begin_journal_entry, cached_descriptor};
 use super::{clock, is_virtual};
 use crate::abi::{FIRST_VIRTUAL_FD, JOURNAL_FILE, SharedMemoryLayout, request::*};
 use crate::paths::{SandboxPathKind, locate};
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The virtual duration of `fsync`, in nanoseconds.
-const SYNC: u64 = 100_000;
+const FSYNC_NANOS: u64 = 100_000;
 
 /// Carries out a call on a path or on a real descriptor. Returns `None` for any other call.
 ///
@@ -24,36 +24,37 @@ pub(super) unsafe fn dispatch(
     number: u64,
     arguments: Arguments,
 ) -> Option<i64> {
-    let real = !is_virtual(arguments[0]);
+    let is_real = !is_virtual(arguments[0]);
     // SAFETY: Each callee requires no more than the caller guarantees.
     let result = unsafe {
         match number {
             sys::OPEN => open(shared, number, arguments, 0),
             sys::OPENAT => open(shared, number, arguments, 1),
             sys::STAT | sys::LSTAT | sys::ACCESS | sys::READLINK | sys::STATFS => {
-                confined(number, arguments, &[0])
+                call_confined(number, arguments, &[0])
             }
             sys::MKDIR | sys::RMDIR | sys::CHDIR | sys::CHMOD | sys::TRUNCATE => {
-                confined(number, arguments, &[0])
+                call_confined(number, arguments, &[0])
             }
             sys::NEWFSTATAT | sys::STATX | sys::FACCESSAT | sys::FACCESSAT2 | sys::READLINKAT => {
-                confined(number, arguments, &[1])
+                call_confined(number, arguments, &[1])
             }
-            sys::MKDIRAT => confined(number, arguments, &[1]),
+            sys::MKDIRAT => call_confined(number, arguments, &[1]),
             sys::UNLINK => unlink(shared, number, arguments, 0),
             sys::UNLINKAT => unlink(shared, number, arguments, 1),
-            sys::LINK => confined(number, arguments, &[0, 1]),
+            sys::LINK => call_confined(number, arguments, &[0, 1]),
             sys::RENAME => rename(shared, arguments),
-            sys::READ if real => read(shared, arguments),
+            sys::READ if is_real => read(shared, arguments),
             // The disk of a run can be full too, which is no failure of the real one.
-            sys::WRITE | sys::WRITEV if real => return Some(write(shared, number, arguments)),
-            sys::CLOSE if real => {
+            sys::WRITE | sys::WRITEV if is_real => return Some(write(shared, number, arguments)),
+            sys::CLOSE if is_real => {
+                // A forked child has no cache that says whether the file is open for writing.
                 if !shared.cached.load(Relaxed) || is_open_for_writing(shared, arguments[0]) {
                     request(shared, FILE_CLOSED, [arguments[0]]);
                 }
                 syscall(number, arguments)
             }
-            sys::FCNTL | sys::IOCTL if real => syscall(number, arguments),
+            sys::FCNTL | sys::IOCTL if is_real => syscall(number, arguments),
             sys::FTRUNCATE => {
                 let result = syscall(number, arguments);
                 if result == 0 {
@@ -62,6 +63,7 @@ pub(super) unsafe fn dispatch(
                 result
             }
             sys::FSYNC | sys::FDATASYNC => sync(shared, arguments[0]),
+            // Neither call makes data durable, so the simulated disk ignores them.
             sys::SYNC_FILE_RANGE | sys::FADVISE64 => 0,
             _ => return None,
         }
@@ -88,14 +90,14 @@ fn is_open_for_writing(shared: &SharedMemoryLayout, fd: u64) -> bool {
 /// Returns whether a call on `fd` can go to the journal instead of waking the simulator.
 fn can_journal(shared: &SharedMemoryLayout, fd: u64) -> bool {
     !shared.watch_files.load(Relaxed)
-        && cached(shared, fd, 0).is_some()
+        && cached_descriptor(shared, fd, 0).is_some()
         && is_open_for_writing(shared, fd)
 }
 
 /// Carries out `fsync`. The real file is never synced, because it does not outlive the run.
 fn sync(shared: &SharedMemoryLayout, fd: u64) -> i64 {
     if can_journal(shared, fd) {
-        begin_entry(shared, fd, JOURNAL_FILE);
+        begin_journal_entry(shared, fd, JOURNAL_FILE);
     } else {
         let begun = request(shared, FILE_SYNC, [fd]);
         if begun < 0 {
@@ -103,7 +105,7 @@ fn sync(shared: &SharedMemoryLayout, fd: u64) -> i64 {
         }
         request(shared, FILE_SYNCED, [fd, begun as u64]);
     }
-    clock::advance(shared, SYNC);
+    clock::advance(shared, FSYNC_NANOS);
     0
 }
 
@@ -112,9 +114,10 @@ fn sync(shared: &SharedMemoryLayout, fd: u64) -> i64 {
 unsafe fn rename(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
     let [from, to, ..] = arguments;
     request(shared, FILE_RENAME, [to, 0, from]);
+    // The simulator keeps the replaced contents, which a power loss may bring back.
     request(shared, FILE_DISCARDING, [to]);
     // SAFETY: The caller guarantees it.
-    let result = unsafe { confined(sys::RENAME, arguments, &[0, 1]) };
+    let result = unsafe { call_confined(sys::RENAME, arguments, &[0, 1]) };
     if result == 0 {
         request(shared, FILE_RENAME, [to, 1, from]);
     }
@@ -133,7 +136,7 @@ unsafe fn unlink(
 ) -> i64 {
     request(shared, FILE_DISCARDING, [arguments[path]]);
     // SAFETY: The caller guarantees it.
-    let result = unsafe { confined(number, arguments, &[path]) };
+    let result = unsafe { call_confined(number, arguments, &[path]) };
     if result == 0 {
         request(shared, FILE_UNLINKED, [arguments[path]]);
     }
@@ -141,7 +144,7 @@ unsafe fn unlink(
 }
 
 /// Classifies the path at an address. Fails with a negated `errno` if no path is there.
-fn location(path: u64) -> Result<SandboxPathKind, i64> {
+fn classify_path(path: u64) -> Result<SandboxPathKind, i64> {
     // SAFETY: Linux copies the first path, and then fails on the empty one without a lookup.
     let probed = unsafe { syscall(sys::SYMLINK, [path, c"".as_ptr() as u64]) };
     if let sys::EFAULT | sys::ENAMETOOLONG = -probed {
@@ -157,9 +160,10 @@ fn location(path: u64) -> Result<SandboxPathKind, i64> {
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i64 {
+unsafe fn call_confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i64 {
     for &index in paths {
-        match location(arguments[index]) {
+        match classify_path(arguments[index]) {
+            // The working directory is the private one, so a path without `/data/` is relative to it.
             Ok(SandboxPathKind::Private(offset)) => arguments[index] += offset as u64,
             Ok(SandboxPathKind::PrivateRoot) => arguments[index] = c".".as_ptr() as u64,
             Ok(
@@ -184,7 +188,7 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
     const MODIFIES: u64 = 0o1103;
     const O_TRUNC: u64 = 0o1000;
     let (address, flags) = (arguments[path], arguments[path + 1]);
-    let kind = match location(address) {
+    let kind = match classify_path(address) {
         Ok(kind) => kind,
         Err(error) => return error,
     };
@@ -199,10 +203,11 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
                 if flags & O_TRUNC != 0 {
                     request(shared, FILE_DISCARDING, [address]);
                 }
-                confined(number, arguments, &[path])
+                call_confined(number, arguments, &[path])
             }
         }
     };
+    // A real descriptor this high would be taken for one of the simulator.
     if fd >= FIRST_VIRTUAL_FD as i64 {
         return -sys::EMFILE;
     }
@@ -245,7 +250,7 @@ unsafe fn write(shared: &SharedMemoryLayout, number: u64, mut arguments: Argumen
         exhausted(shared, sys::ENOSPC);
     }
     if (1..JOURNAL_FILE.into()).contains(&written) && can_journal(shared, fd) {
-        begin_entry(shared, fd, written as u32 | JOURNAL_FILE);
+        begin_journal_entry(shared, fd, written as u32 | JOURNAL_FILE);
     } else if written > 0 {
         request(shared, FILE_WRITE, [fd, 1, written as u64]);
     }

@@ -30,6 +30,7 @@ pub(super) fn park(shared: &SharedMemoryLayout, slot: usize) {
 /// addresses among them.
 pub(super) unsafe fn call(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     loop {
+        // Only the scheduled thread runs, so this is the caller's own slot.
         let slot = shared.thread.load(Relaxed) as usize;
         shared.call.store(number, Relaxed);
         for (register, argument) in shared.arguments.iter().zip(arguments) {
@@ -77,6 +78,7 @@ pub(super) fn die_with_parent() {
 /// # Safety
 /// The arguments must be those of a `clone` that does not share memory.
 pub(super) unsafe fn fork(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
+    // The child cannot ask for its slot, because it must not run before it is scheduled.
     let slot = request(shared, RESERVE_CHILD, []);
     // SAFETY: The child continues on a copy of this stack, as after `fork`.
     let pid = unsafe { syscall(sys::CLONE, arguments) };
@@ -86,6 +88,7 @@ pub(super) unsafe fn fork(shared: &SharedMemoryLayout, arguments: Arguments) -> 
     if pid > 0 {
         return request(shared, FORKED, [slot as u64, pid as u64]);
     }
+    // `fork` clears the parent-death signal.
     die_with_parent();
     park(shared, slot as usize);
     signals::deliver_pending(shared);
@@ -100,7 +103,7 @@ unsafe extern "C" {
 }
 
 /// The start routine and its argument for each thread slot.
-static STARTS: [[AtomicPtr<c_void>; 2]; MAX_THREADS] =
+static THREAD_STARTS: [[AtomicPtr<c_void>; 2]; MAX_THREADS] =
     [const { [const { AtomicPtr::new(core::ptr::null_mut()) }; 2] }; MAX_THREADS];
 
 /// Creates a thread that sleeps until it is scheduled.
@@ -121,8 +124,8 @@ unsafe extern "C" fn pthread_create(
         return unsafe { create(thread, attributes, routine, argument) };
     };
     let slot = request(shared, NEW_THREAD, []) as usize;
-    STARTS[slot][0].store(routine as *mut c_void, Relaxed);
-    STARTS[slot][1].store(argument, Relaxed);
+    THREAD_STARTS[slot][0].store(routine as *mut c_void, Relaxed);
+    THREAD_STARTS[slot][1].store(argument, Relaxed);
     // SAFETY: `run_thread` calls the caller's routine with the caller's argument.
     let errno = unsafe { create(thread, attributes, run_thread, slot as *mut c_void) };
     if errno != 0 {
@@ -134,7 +137,7 @@ unsafe extern "C" fn pthread_create(
 unsafe extern "C" fn run_thread(slot: *mut c_void) -> *mut c_void {
     if let Some(shared) = start::shared() {
         park(shared, slot as usize);
-        let [routine, argument] = &STARTS[slot as usize];
+        let [routine, argument] = &THREAD_STARTS[slot as usize];
         // SAFETY: `pthread_create` stored a start routine and its argument in this slot.
         unsafe {
             let routine = core::mem::transmute::<*mut c_void, StartRoutine>(routine.load(Relaxed));

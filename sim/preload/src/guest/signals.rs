@@ -91,6 +91,7 @@ unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut KernelUcont
     let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
     // SAFETY: The server passed these arguments to the system call.
     let result = unsafe {
+        // A real call would be undone when this handler returns and the saved mask is restored.
         if number == sys::RT_SIGPROCMASK {
             sigprocmask(&mut context.mask, arguments)
         } else {
@@ -107,7 +108,8 @@ unsafe extern "C" fn on_breakpoint(_signal: i32, _info: u64, context: &mut Kerne
     // The kernel reports the address after the `int3`.
     context.registers[RIP] -= 1;
     // SAFETY: The initializer has inserted the breakpoints before any code of the server ran.
-    if !unsafe { breakpoints::remove(shared, start::event_loop(), context.registers[RIP]) } {
+    if !unsafe { breakpoints::remove(shared, start::event_loop_address(), context.registers[RIP]) }
+    {
         request(shared, KILLED, [sys::SIGTRAP]);
     }
 }
@@ -146,6 +148,7 @@ unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
 pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
     // SAFETY: The pointer is null or refers to an action.
     let mut action = unsafe { (new as *const KernelSigaction).as_ref() }.copied();
+    // The server may read the actions of these two signals, but not replace them.
     action.take_if(|_| matches!(signal, sys::SIGSYS | sys::SIGTRAP));
     let new = action.as_mut().map_or(0, |action| {
         action.mask &= !TRAP_SIGNALS;

@@ -13,7 +13,7 @@ use crate::syscall::{self as sys, Arguments};
 const ENTRY_HEADER_BYTES: usize = 8;
 
 /// Returns the cached state of `fd` if the journal has room for an entry with `payload` bytes.
-pub(super) fn cached(
+pub(super) fn cached_descriptor(
     shared: &SharedMemoryLayout,
     fd: u64,
     payload: usize,
@@ -23,7 +23,7 @@ pub(super) fn cached(
     descriptor.filter(|_| fits && shared.cached.load(Relaxed))
 }
 
-pub(super) fn begin_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
+pub(super) fn begin_journal_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
     let header = u64::from(fd as u32) | u64::from(length) << 32;
     shared.journal.append(&header.to_le_bytes());
 }
@@ -34,7 +34,7 @@ pub(super) fn begin_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
 /// The arguments must be valid for the call.
 pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [fd, buffer, capacity, flags, ..] = arguments;
-    if let Some(descriptor) = cached(shared, fd, 0)
+    if let Some(descriptor) = cached_descriptor(shared, fd, 0)
         && (number == sys::READ || flags as u32 == 0)
         && capacity > 0
         && buffer != 0
@@ -47,7 +47,7 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
                 (shared.read_ahead).read_to(start as usize, buffer as *mut u8, count as usize)
             };
             descriptor.start.store(start + count, Relaxed);
-            begin_entry(shared, fd, count | JOURNAL_READ);
+            begin_journal_entry(shared, fd, count | JOURNAL_READ);
             return count.into();
         }
         if descriptor.drained.load(Relaxed) {
@@ -64,6 +64,7 @@ pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: A
 /// The arguments must be valid for the call.
 pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [fd, buffer, count, ..] = arguments;
+    // The simulator answers a null buffer with `EFAULT`, whereas a copy here would crash.
     if buffer == 0 {
         // SAFETY: The caller guarantees it.
         return unsafe { call(shared, number, arguments) };
@@ -76,11 +77,13 @@ pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: 
         &single
     };
     let total: usize = parts.iter().map(|[_, length]| *length as usize).sum();
-    if !cached(shared, fd, total).is_some_and(|descriptor| descriptor.writable.load(Relaxed)) {
+    if !cached_descriptor(shared, fd, total)
+        .is_some_and(|descriptor| descriptor.writable.load(Relaxed))
+    {
         // SAFETY: The caller guarantees it.
         return unsafe { call(shared, number, arguments) };
     }
-    begin_entry(shared, fd, total as u32);
+    begin_journal_entry(shared, fd, total as u32);
     for &[address, length] in parts.iter().filter(|[_, length]| *length > 0) {
         // SAFETY: The caller passes that many readable bytes.
         unsafe { (shared.journal).append_from(address as *const u8, length as usize) };
@@ -89,8 +92,8 @@ pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: 
 }
 
 /// Returns the cached peer address of a connected socket, if the journal has room for `payload`.
-fn peer(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<u64> {
-    Some(cached(shared, fd, payload)?.peer.load(Relaxed)).filter(|peer| *peer != 0)
+fn cached_peer(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<u64> {
+    Some(cached_descriptor(shared, fd, payload)?.peer.load(Relaxed)).filter(|peer| *peer != 0)
 }
 
 /// Carries out `getpeername`, which `ROLE` and `INFO` call for each replica.
@@ -102,7 +105,7 @@ pub(super) unsafe fn getpeername(shared: &SharedMemoryLayout, arguments: Argumen
     let [fd, address, length, ..] = arguments;
     // SAFETY: The caller passes a `socklen_t` and a buffer of that many bytes.
     unsafe {
-        if let Some(peer) = peer(shared, fd, 0)
+        if let Some(peer) = cached_peer(shared, fd, 0)
             && let Some(length) = (length as *mut u32).as_mut()
             && *length >= SOCKADDR_IN_BYTES
             && address != 0
@@ -126,14 +129,14 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
     if operation as u32 == EPOLL_CTL_MOD
         && epoll as u32 != 0
         && epoll as u32 == shared.epoll.load(Relaxed)
-        && peer(shared, fd, EPOLL_EVENT_BYTES).is_some()
+        && cached_peer(shared, fd, EPOLL_EVENT_BYTES).is_some()
         && epoll as u32 == shared.descriptors[fd as u32 as usize].epoll.load(Relaxed)
         // SAFETY: The caller passes a `struct epoll_event`, which is packed.
         && let Some(event) = unsafe { (event as *const [u8; EPOLL_EVENT_BYTES]).as_ref() }
         && let Some(flags) = event.first_chunk()
         && u32::from_le_bytes(*flags) & UNSUPPORTED_EPOLL_FLAGS == 0
     {
-        begin_entry(shared, fd, EPOLL_EVENT_BYTES as u32 | JOURNAL_EPOLL);
+        begin_journal_entry(shared, fd, EPOLL_EVENT_BYTES as u32 | JOURNAL_EPOLL);
         shared.journal.append(event);
         return 0;
     }

@@ -52,7 +52,7 @@ pub(super) fn shared() -> Option<&'static SharedMemoryLayout> {
 ///
 /// Valkey and Redis link with `-rdynamic`, so even a stripped binary exports `aeMain`. A wrapper
 /// script's shell, and the tools that it runs, load the guest too and must behave as usual.
-pub(super) fn event_loop() -> u64 {
+pub(super) fn event_loop_address() -> u64 {
     let address: u64;
     // SAFETY: The instruction only reads this library's global offset table.
     unsafe {
@@ -100,7 +100,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     const MAP_SHARED: u64 = 1;
     const PR_SET_PTRACER: u64 = 0x5961_6d61;
     const PR_SET_PTRACER_ANY: u64 = u64::MAX;
-    if event_loop() == 0 {
+    if event_loop_address() == 0 {
         return;
     }
     initialize_sanitizer();
@@ -118,6 +118,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
         syscall(sys::PRCTL, [PR_SET_PTRACER, PR_SET_PTRACER_ANY]);
         let address = syscall(sys::MMAP, [0, bytes, READ_WRITE, MAP_SHARED, CHANNEL_FD]);
         syscall(sys::CLOSE, [CHANNEL_FD]);
+        // The loader has read this library from the next descriptor.
         syscall(sys::CLOSE, [CHANNEL_FD + 1]);
         (address, syscall(sys::GETPID, []))
     };
@@ -130,6 +131,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     let filter = SeccompFilter::new()
         .allow_from(trusted_address())
         .on(UNTRAPPED, ALLOW)
+        // `pthread_create` has already reserved a slot for a thread. A `fork` traps.
         .allow_with_flag(sys::CLONE, sys::CLONE_THREAD)
         // A filter cannot read the flags of `clone3`. This error makes libc use `clone`.
         .on(&[sys::CLONE3], fail_with(sys::ENOSYS));
@@ -137,8 +139,8 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
         runtime::abort("the kernel refused Rebound's seccomp filter\n");
     }
     if let Some(shared) = shared() {
-        scheduling::request(shared, HELLO, [pid as u64, event_loop()]);
+        scheduling::request(shared, HELLO, [pid as u64, event_loop_address()]);
         // SAFETY: The simulator has filled the table from this executable, and no thread exists yet.
-        unsafe { breakpoints::insert(shared, event_loop()) };
+        unsafe { breakpoints::insert(shared, event_loop_address()) };
     }
 }

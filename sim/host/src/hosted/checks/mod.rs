@@ -350,7 +350,7 @@ impl Checks {
             .probe_offsets(servers, observers, node, reply, effects);
     }
 
-    /// Stops the queries that the checks send by themselves, which would delay the final ones.
+    /// Stops the queries that the checks send by themselves.
     pub(super) fn stop(&mut self) {
         self.comparisons.stop();
     }

@@ -78,7 +78,7 @@ pub(super) struct BatchProgress {
     /// The time at which its last command blocked, while it is blocked.
     pub(super) blocked_at: Option<Time>,
     /// The time for which the node has run without serving the key of the blocked command.
-    pub(super) stranded_for: Duration,
+    pub(super) unserved_for: Duration,
 }
 
 /// The connections to one process. Each opens when it is first used.

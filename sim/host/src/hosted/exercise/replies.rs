@@ -139,7 +139,7 @@ pub(super) fn check_blocked_clients(
     }
     for connection in clients.blocked_on_keys().collect::<Vec<_>>() {
         let slot = || slot_of(clients.batches[connection].tag);
-        let stranded = match server.node().and_then(|node| status.member(node)) {
+        let unserved = match server.node().and_then(|node| status.member(node)) {
             Some(own) if own.is_importing => None,
             _ if status.replication.role != Role::Primary => {
                 Some((Cause::NodeDemoted, "been a replica".to_owned()))
@@ -151,14 +151,14 @@ pub(super) fn check_blocked_clients(
             Some(_) | None => None,
         };
         let batch = &mut clients.batches[connection];
-        let Some((cause, state)) = stranded else {
-            batch.stranded_for = Duration::ZERO;
+        let Some((cause, state)) = unserved else {
+            batch.unserved_for = Duration::ZERO;
             continue;
         };
-        batch.stranded_for += elapsed.min(LONGEST_TURN);
+        batch.unserved_for += elapsed.min(LONGEST_TURN);
         if let Some(since) = batch
             .blocked_at
-            .take_if(|_| batch.stranded_for >= RELEASE_WITHIN)
+            .take_if(|_| batch.unserved_for >= RELEASE_WITHIN)
         {
             let why = format!(
                 "A client has been blocked in {} at {name} since {since}, although {name} has {state} for {RELEASE_WITHIN} or more.",

@@ -125,7 +125,7 @@ impl VerifiedServerBinary {
             }
             problem(error.to_string())
         };
-        let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
+        let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &program,
             arguments: &["--version"],
             sanitizer_runtime: None,
@@ -135,17 +135,17 @@ impl VerifiedServerBinary {
             watch_files: false,
         })
         .map_err(failed)?;
-        machine.set_wall_clock(EPOCH);
-        let executable = machine.executable().unwrap_or_else(|| program.clone());
-        let sanitizer_runtime = machine.sanitizer_runtime();
-        let fixed_addresses = machine.has_fixed_addresses();
+        kernel.set_wall_clock(EPOCH);
+        let executable = kernel.executable().unwrap_or_else(|| program.clone());
+        let sanitizer_runtime = kernel.sanitizer_runtime();
+        let fixed_addresses = kernel.has_fixed_addresses();
         let mut now = Time::ZERO;
         while now < Time::ZERO + Duration::secs(1) {
-            machine.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
-            now = machine.next_turn().max(now + Duration::millis(1));
+            kernel.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
+            now = kernel.next_turn().max(now + Duration::millis(1));
         }
         let mut output = String::new();
-        for item in &machine.files.output {
+        for item in &kernel.files.output {
             if let KernelOutput::Log(line) = item {
                 output += &format!("{line}\n");
             } else if let KernelOutput::Exited {

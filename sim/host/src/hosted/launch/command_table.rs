@@ -81,7 +81,7 @@ impl ServerCommandTable {
     ) -> Result<ServerCommandTable, String> {
         const MAX_TURNS: usize = 1_000;
         let directory = RunTempDir::create().map_err(|error| error.to_string())?;
-        let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
+        let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program,
             sanitizer_runtime,
             arguments: &["--bind", "127.0.0.1", "--jemalloc-bg-thread", "no"],
@@ -91,17 +91,17 @@ impl ServerCommandTable {
             watch_files: false,
         })
         .map_err(|error| format!("it {error}"))?;
-        machine.set_wall_clock(epoch);
+        kernel.set_wall_clock(epoch);
         let mut connection = AdminConnection::new(6379, None);
         connection.send(&["COMMAND"], ());
         connection.send(&["COMMAND", "DOCS"], ());
         let (mut now, mut replies) = (Time::ZERO, Vec::new());
         for _ in 0..MAX_TURNS {
-            let result = machine.run(now, &mut |_| Duration::ZERO);
+            let result = kernel.run(now, &mut |_| Duration::ZERO);
             result.map_err(|error| format!("it {error}"))?;
-            for output in std::mem::take(&mut machine.files.output) {
+            for output in std::mem::take(&mut kernel.files.output) {
                 if let KernelOutput::Wrote { socket, bytes, .. } = output {
-                    machine.files.acknowledge(socket, bytes.len());
+                    kernel.files.acknowledge(socket, bytes.len());
                     replies.extend(connection.receive(&bytes)?);
                 }
             }
@@ -111,8 +111,8 @@ impl ServerCommandTable {
                 table.add_docs(docs.items().unwrap_or_default());
                 return Ok(table);
             }
-            connection.flush(&mut machine.files);
-            now = now.max(machine.next_turn());
+            connection.flush(&mut kernel.files);
+            now = now.max(kernel.next_turn());
             if now == Time::NEVER {
                 break;
             }

@@ -50,7 +50,7 @@ pub(super) struct RealServers {
     clock: RunClock,
     breakpoint: Option<DebuggerAttachPoint>,
     /// True once the user has had the chance to attach a debugger.
-    debugged: bool,
+    may_be_debugged: bool,
     /// `None` between runs.
     resources: Option<RunOsResources>,
 }
@@ -76,7 +76,7 @@ impl RealServers {
             binaries,
             clock: RunClock::new(EPOCH),
             breakpoint: None,
-            debugged: false,
+            may_be_debugged: false,
             resources: None,
         }
     }
@@ -203,7 +203,7 @@ impl RealServers {
         let started = server.start(&self.plan, resources.directory.path(), chooser)?;
         server.set_wall_clock(self.clock);
         if let Some(kernel) = server.kernel_mut() {
-            kernel.debugged = self.debugged;
+            kernel.may_be_debugged = self.may_be_debugged;
         }
         Ok(started)
     }
@@ -229,11 +229,11 @@ impl RealServers {
         let Some(breakpoint) = self.breakpoint.take_if(|breakpoint| breakpoint.at <= now) else {
             return;
         };
-        self.debugged = true;
+        self.may_be_debugged = true;
         let mut running = Vec::new();
         for server in &mut self.servers {
             if let Some(kernel) = server.kernel_mut() {
-                kernel.debugged = true;
+                kernel.may_be_debugged = true;
                 running.extend(kernel.real_pid().map(|pid| (server.name().to_owned(), pid)));
             }
         }

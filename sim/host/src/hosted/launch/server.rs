@@ -89,8 +89,8 @@ pub(crate) struct RealServerInstance {
     idle_disk: EmulatedDisk,
     disk_faults: DiskFaultState,
     first_file: FileId,
-    /// The first file ID of the next process. IDs are not reused, because messages for a dead
-    /// process's sockets may still be on their way.
+    /// The first file ID of the next process. IDs are not reused, because a peer's link can
+    /// still name a socket of a dead process.
     next_file: FileId,
     starts: u32,
 }

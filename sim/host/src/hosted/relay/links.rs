@@ -108,7 +108,7 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
 impl PeerConnectionEnd {
     /// Advances the handshake by a message in either direction. Returns the message's name if a
     /// step can wait for it.
-    fn pass(&mut self, message: Message) -> Option<TriggerMessage> {
+    fn advance_handshake(&mut self, message: Message) -> Option<TriggerMessage> {
         if let Message::Request(Request {
             command: Command::Psync { failover, .. },
             ..
@@ -163,6 +163,7 @@ impl PeerLinks {
         let Some((mut to, on_bus)) = addresses::destination(&self.plan, to) else {
             return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
+        // A node that has moved no longer answers at its old address.
         if let ConnectDestination::Host(host) = to
             && let Some(node) = self.plan.node_at(host)
             && *servers[usize::from(node.0)].address().ip() != ip
@@ -274,7 +275,7 @@ impl PeerLinks {
                     })
                 );
                 let awaited = link
-                    .pass(message)
+                    .advance_handshake(message)
                     .or((ping && failing_over).then_some(TriggerMessage::HandshakePing));
                 effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
             }
@@ -292,6 +293,7 @@ impl PeerLinks {
             }
             let after = Duration((index * SEGMENT_BYTES) as u64);
             let outbox = link.held.as_mut().unwrap_or(effects);
+            // `nagle` is the opposite of the option, so equality means that the option has changed.
             if link.nagle == nodelay {
                 link.nagle = !nodelay;
                 outbox.push(Effect::NoDelay(socket.0.into(), nodelay));
@@ -328,10 +330,14 @@ impl PeerLinks {
         effects: &mut Vec<Effect>,
     ) -> Option<Vec<u8>> {
         let link = self.ends.get_mut(&socket)?;
-        if let (Some(node), Some(name)) = (servers[owner(socket)].node(), link.pass(message)) {
+        if let (Some(node), Some(name)) = (
+            servers[owner(socket)].node(),
+            link.advance_handshake(message),
+        ) {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));
         }
         let bytes = link.arriving.pop_front()?;
+        // An empty segment stands for the FIN of a half-close.
         if bytes.is_empty() {
             servers.with_files(socket, |files| files.end_input(socket));
             return None;
@@ -412,8 +418,9 @@ mod tests {
                 ..PeerConnectionEnd::default()
             },
         );
-        let mut pass =
-            |bytes: &[u8]| link.pass(handshake_message(bytes, NodeId(0), &mut ids).unwrap());
+        let mut pass = |bytes: &[u8]| {
+            link.advance_handshake(handshake_message(bytes, NodeId(0), &mut ids).unwrap())
+        };
         assert_eq!(pass(&encode(&["PING"])), None);
         assert_eq!(pass(b"+PONG\r\n"), None);
         assert_eq!(

@@ -17,7 +17,7 @@ use crate::hosted::observe::ProcessObserver;
 use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use crate::server_log::LogLine;
 
-fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerDiskOrLogEvent<'_>) -> bool {
+fn meets(plan: &Plan, condition: &RealServerTrigger, event: ServerDiskOrLogEvent<'_>) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]
@@ -25,7 +25,7 @@ fn meets(plan: &Plan, condition: &RealServerTrigger, activity: ServerDiskOrLogEv
             .any(|mark| file.contains(mark));
         file.contains(wanted) && !is_temporary
     };
-    match (condition, activity) {
+    match (condition, event) {
         (RealServerTrigger::Logs(wanted), ServerDiskOrLogEvent::Logged(raw)) => {
             let text = LogLine::parse(raw).text;
             text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
@@ -68,21 +68,21 @@ pub(super) fn run_kernel(
     };
     let kernel = server.kernel_mut().expect("a turn needs a process");
     kernel.fork_delay = save;
-    kernel.child_output = (save >= SLOW_SAVE).then(|| padding_bytes(plan)).flatten();
+    kernel.child_output_bytes = (save >= SLOW_SAVE).then(|| padding_bytes(plan)).flatten();
     let chooser = &mut *context.chooser;
-    let mut delays = |activity: ServerDiskOrLogEvent<'_>| {
+    let mut delays = |event: ServerDiskOrLogEvent<'_>| {
         if !in_scenario {
             return Duration::ZERO;
         }
         let mut delay = Duration::ZERO;
-        for (number, (whose, condition)) in (0..).zip(&plan.real.conditions) {
-            if *whose == id && meets(plan, condition, activity) {
+        for (number, (watched, condition)) in (0..).zip(&plan.real.conditions) {
+            if *watched == id && meets(plan, condition, event) {
                 met.push(number);
                 // Any delay suspends the thread, so that the step runs before its next call.
                 delay = Duration(1);
             }
         }
-        match (activity, id, &plan.sentinel) {
+        match (event, id, &plan.sentinel) {
             (ServerDiskOrLogEvent::Read { name, bytes, size }, ..)
                 if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
                     && load >= SLOW_LOAD =>

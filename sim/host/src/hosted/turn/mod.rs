@@ -189,7 +189,7 @@ impl Turn<'_> {
         let (kernel, observer, operator) = self.process();
         operator.flush(&mut kernel.files);
         observer.flush(&mut kernel.files);
-        kernel.files.first = observer.socket();
+        kernel.files.priority_socket = observer.socket();
         let (server, observer) = (&mut self.servers[index], &self.observers[index]);
         let result = delays::run_kernel(
             self.plan,

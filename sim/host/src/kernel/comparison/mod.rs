@@ -57,7 +57,7 @@ impl LoopbackNetwork {
 }
 
 fn output_on_simulated_kernel(program: &Path, directory: &Path, watch_files: bool) -> String {
-    let mut machine = EmulatedKernel::boot(EmulatedKernelOptions {
+    let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
         program,
         arguments: &[],
         sanitizer_runtime: None,
@@ -69,11 +69,11 @@ fn output_on_simulated_kernel(program: &Path, directory: &Path, watch_files: boo
     .unwrap();
     let (mut network, mut now) = (LoopbackNetwork::default(), Time::ZERO);
     while now != Time::NEVER {
-        machine.run(now, &mut |_| Duration::ZERO).unwrap();
-        for output in std::mem::take(&mut machine.files.output) {
-            network.carry(&mut machine.files, output);
+        kernel.run(now, &mut |_| Duration::ZERO).unwrap();
+        for output in std::mem::take(&mut kernel.files.output) {
+            network.carry(&mut kernel.files, output);
         }
-        now = machine.next_turn();
+        now = kernel.next_turn();
     }
     network.log
 }

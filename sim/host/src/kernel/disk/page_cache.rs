@@ -152,18 +152,18 @@ impl PageCache {
         while (self.unsynced.front()).is_some_and(|oldest| oldest.at + WRITEBACK <= now)
             && let Some(oldest) = self.unsynced.pop_front()
         {
-            self.note_durable(&oldest);
+            self.mark_durable(&oldest);
         }
     }
 
     /// Makes every change durable.
     pub(super) fn write_back(&mut self) {
         while let Some(oldest) = self.unsynced.pop_front() {
-            self.note_durable(&oldest);
+            self.mark_durable(&oldest);
         }
     }
 
-    fn note_durable(&mut self, change: &UnsyncedChange) {
+    fn mark_durable(&mut self, change: &UnsyncedChange) {
         self.newest_durable = self.newest_durable.max(Some(change.id));
         if change.changes_data() {
             self.newest_durable_write = self.newest_durable_write.max(Some(change.at));
@@ -185,7 +185,7 @@ impl PageCache {
                 continue;
             }
             covers_names |= !change.changes_data();
-            self.note_durable(&change);
+            self.mark_durable(&change);
             // The data of a file that is gone for good can no longer be lost.
             match change.kind {
                 DiskChangeKind::Rename { replaced, .. } => {
@@ -210,17 +210,18 @@ impl PageCache {
         draw: u32,
     ) -> io::Result<PowerLossDamage> {
         self.expire(now);
-        let [luck, tear, high, low] = draw.to_le_bytes();
+        // Bit 0 of `choices` lets some changes survive, and bit 1 tears a write.
+        let [choices, tear, high, low] = draw.to_le_bytes();
         let mut damage = PowerLossDamage {
             unsynced: self.unsynced.len(),
             ..PowerLossDamage::default()
         };
         // The worst case finds the most, so it gets half of the draws.
-        let survivors = usize::from(luck & 1) * usize::from(u16::from_be_bytes([high, low]));
+        let survivors = usize::from(choices & 1) * usize::from(u16::from_be_bytes([high, low]));
         let lost = self.unsynced.split_off(survivors % (damage.unsynced + 1));
         for (index, change) in lost.iter().enumerate().rev() {
             // Only the last write to reach the disk can have been interrupted.
-            let tears = index == 0 && luck & 2 != 0 && self.newest_durable < Some(change.id);
+            let tears = index == 0 && choices & 2 != 0 && self.newest_durable < Some(change.id);
             let result = if tears
                 && let DiskChangeKind::Append {
                     offset,

@@ -9,7 +9,7 @@ use rustix::io::Errno;
 
 use super::{DiskChangeId, DiskEvent};
 use crate::kernel::calls::{SUCCESS, Syscall, SyscallResult};
-use crate::kernel::scheduler::failure;
+use crate::kernel::scheduler::errno_result;
 use crate::kernel::{Delays, EmulatedKernel, KernelOutput, ServerDiskOrLogEvent};
 
 /// Returns a server's path relative to its private directory, unless it lies outside.
@@ -77,6 +77,7 @@ impl EmulatedKernel {
 
     /// Tells the guest whether it must report each call on a file as it happens.
     pub(in crate::kernel) fn publish_disk_state(&self) {
+        // A journaled call has already succeeded, so it cannot be refused or delayed.
         let watched = self.watch_files || self.disk.is_impaired(self.now());
         self.channel.watch_files.store(watched, Relaxed);
     }
@@ -102,18 +103,18 @@ impl EmulatedKernel {
         let name = path.as_deref().map_or("", file_name);
         if is_done == 0 {
             let admitted = self.disk.admit(descriptor, count);
-            let result = admitted.map_or(failure(Errno::NOSPC), |count| count as i64);
-            return Ok(self.after(delays(ServerDiskOrLogEvent::Writing(name)), result));
+            let result = admitted.map_or(errno_result(Errno::NOSPC), |count| count as i64);
+            return Ok(self.return_after(delays(ServerDiskOrLogEvent::Writing(name)), result));
         }
         let event = self.disk.wrote(self.now(), descriptor, count);
         self.report(event.filter(|_| pid == self.server_pid));
-        Ok(self.after(delays(ServerDiskOrLogEvent::Wrote(name)), 0))
+        Ok(self.return_after(delays(ServerDiskOrLogEvent::Wrote(name)), 0))
     }
 
     fn rename_file(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
         let [to, is_done, from, ..] = call.arguments;
         let path = self.process(pid).read_path(to)?;
-        let activity = if is_done == 0 {
+        let event = if is_done == 0 {
             ServerDiskOrLogEvent::Writing
         } else {
             self.files.output.push(KernelOutput::Renamed);
@@ -125,8 +126,9 @@ impl EmulatedKernel {
             }
             ServerDiskOrLogEvent::Wrote
         };
-        let delay = delays(activity(file_name(&path)));
-        Ok(self.after(delay.max(self.child_time_left(pid)), 0))
+        let delay = delays(event(file_name(&path)));
+        // A rename publishes a child's work, so it waits until the child is due to finish.
+        Ok(self.return_after(delay.max(self.child_time_left(pid)), 0))
     }
 
     /// Begins an `fsync`. It covers the changes so far, so its result is the ID of the next one.
@@ -139,7 +141,7 @@ impl EmulatedKernel {
         }
         let latency = self.disk.sync_latency.unwrap_or(Duration::ZERO);
         self.disk.busy_until = self.disk.busy_until.max(self.now() + latency);
-        Ok(self.after(latency, self.disk.cache.next_id().0 as i64))
+        Ok(self.return_after(latency, self.disk.cache.next_id().0 as i64))
     }
 
     fn end_sync(&mut self, pid: u32, fd: u64, end: DiskChangeId) {

@@ -50,7 +50,7 @@ pub(crate) enum KernelOutput {
         socket: FileId,
         count: usize,
     },
-    /// Bytes have arrived on an accepted connection. See [`OpenFileTable::reports_input`].
+    /// Bytes have arrived on an accepted connection. See [`OpenFileTable::input_report_port`].
     Received {
         socket: FileId,
         bytes: Vec<u8>,
@@ -85,9 +85,9 @@ pub(super) struct EmulatedStreamEnd {
     /// The length at which the next read stops, to split a message over two reads.
     split: Option<usize>,
     /// Bytes that this end has written and the other end has not read.
-    unread: usize,
+    unacknowledged: usize,
     /// The other end has closed.
-    finished: bool,
+    peer_closed: bool,
     /// No more bytes will arrive.
     input_ended: bool,
     /// No more bytes can be written.
@@ -103,7 +103,7 @@ pub(super) struct EmulatedStreamEnd {
 impl EmulatedStreamEnd {
     fn room(&self) -> usize {
         let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
-        window.saturating_sub(self.unread)
+        window.saturating_sub(self.unacknowledged)
     }
 
     fn is_over(&self) -> bool {
@@ -135,13 +135,13 @@ impl EmulatedStreamEnd {
         let has_data = when(!self.inbox.is_empty(), READABLE);
         let has_room = when(!self.connecting && self.room() > 0, WRITABLE);
         match self.pipe {
-            Some(_) if self.is_read_end_of_pipe => has_data | when(self.finished, HANG_UP),
-            Some(_) => has_room | when(self.finished, ERROR),
+            Some(_) if self.is_read_end_of_pipe => has_data | when(self.peer_closed, HANG_UP),
+            Some(_) => has_room | when(self.peer_closed, ERROR),
             None => {
                 has_data
                     | has_room
                     | when(self.input_ended, READABLE | PEER_HANG_UP)
-                    | when(self.finished || self.output_ended, WRITABLE)
+                    | when(self.peer_closed || self.output_ended, WRITABLE)
                     | when(self.input_ended && self.output_ended, HANG_UP)
                     | when(self.error.is_some(), ERROR)
             }
@@ -209,9 +209,9 @@ pub(crate) struct OpenFileTable {
     /// Files whose cached state in the channel may be out of date.
     pub(super) changed: Vec<FileId>,
     /// The socket that epoll reports before all others.
-    pub(crate) first: Option<FileId>,
-    /// The port whose connections, except `first`, yield [`KernelOutput::Received`].
-    pub(crate) reports_input: Option<u16>,
+    pub(crate) priority_socket: Option<FileId>,
+    /// The port whose connections, except `priority_socket`, yield [`KernelOutput::Received`].
+    pub(crate) input_report_port: Option<u16>,
     pub(crate) output: Vec<KernelOutput>,
 }
 
@@ -224,8 +224,8 @@ impl OpenFileTable {
             listeners: BTreeMap::new(),
             first_id,
             changed: Vec::new(),
-            first: None,
-            reports_input: None,
+            priority_socket: None,
+            input_report_port: None,
             output: Vec::new(),
         }
     }
@@ -236,6 +236,7 @@ impl OpenFileTable {
     }
 
     fn index(&self, id: FileId) -> usize {
+        // The ID of an earlier process's file wraps to an index beyond the table.
         id.0.wrapping_sub(self.first_id.0) as usize
     }
 
@@ -344,9 +345,10 @@ impl OpenFileTable {
     }
 
     /// Returns the server's descriptor for a file, and whether writes to it may be journaled.
-    pub(super) fn write_permit(&self, id: FileId) -> Option<(usize, bool)> {
+    pub(super) fn journal_permit(&self, id: FileId) -> Option<(usize, bool)> {
         let fd = self.open(id)?.server_fd?;
         let permitted = self.stream(id).is_some_and(|stream| {
+            // The permit must hold for whatever the guest journals before its next forwarded call.
             !stream.connecting && !stream.is_over() && stream.room() >= JOURNAL_BYTES
         });
         Some((fd, permitted))
@@ -423,6 +425,7 @@ impl OpenFileTable {
         });
         events.extend(polled);
         if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) {
+            // Level-triggered: a descriptor stays on the list until a poll finds it idle.
             ready.clear();
             events.retain(|(fd, interest)| {
                 if interest.events != 0 {
@@ -433,7 +436,8 @@ impl OpenFileTable {
                 interest.events != 0
             });
         }
-        events.sort_by_key(|(_, interest)| Some(interest.file) != self.first);
+        // The sort is stable, so the other descriptors keep the order of the ready list.
+        events.sort_by_key(|(_, interest)| Some(interest.file) != self.priority_socket);
     }
 
     /// Creates a pipe and returns its two ends.
@@ -492,8 +496,8 @@ impl OpenFileTable {
             return Ok(stream.peek(capacity.min(stream.available())).concat());
         }
         // A FIN hides a later error from the reader.
-        let (finished, ended) = (stream.finished, stream.input_ended);
-        match (!finished).then(|| self.take_error(id)).flatten() {
+        let (peer_closed, ended) = (stream.peer_closed, stream.input_ended);
+        match (!peer_closed).then(|| self.take_error(id)).flatten() {
             Some(error) => Err(error),
             None if ended => Ok(Vec::new()),
             None => Err(Errno::AGAIN),
@@ -519,7 +523,7 @@ impl OpenFileTable {
     pub(super) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         let (pipe, failed) = (stream.pipe, stream.failed);
-        let over = failed || stream.finished;
+        let over = failed || stream.peer_closed;
         if stream.shut_down || (stream.output_ended && !failed) || (over && pipe.is_some()) {
             return Err(Errno::PIPE);
         }
@@ -530,7 +534,7 @@ impl OpenFileTable {
         let bytes = &bytes[..bytes.len().min(room)];
         let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
         self.update(id, |stream| {
-            stream.unread += bytes.len();
+            stream.unacknowledged += bytes.len();
             if over {
                 // The closed peer answers the first write with a reset, which fails the next.
                 stream.fail(Errno::PIPE);
@@ -593,6 +597,7 @@ impl OpenFileTable {
                 Some(other) => self.finish(other),
                 None if stream.shut_down => {}
                 None => {
+                    // Linux resets a connection that is closed with unread input.
                     let reset = (!stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
                     self.output.extend(reset);
                     self.output.push(KernelOutput::Closed(id));
@@ -662,8 +667,8 @@ impl OpenFileTable {
 
     /// Delivers bytes. With `split`, a read stops after that many of them.
     pub(crate) fn receive(&mut self, id: FileId, bytes: &[u8], split: Option<usize>) {
-        if let Some(port) = self.reports_input
-            && self.first != Some(id)
+        if let Some(port) = self.input_report_port
+            && self.priority_socket != Some(id)
             && self.open(id).is_some_and(|file| file.local.port() == port)
         {
             let (socket, bytes) = (id, bytes.to_vec());
@@ -680,7 +685,7 @@ impl OpenFileTable {
     pub(crate) fn acknowledge(&mut self, id: FileId, count: usize) -> bool {
         let was_full = self.update(id, |stream| {
             let was_full = stream.room() == 0;
-            stream.unread = stream.unread.saturating_sub(count);
+            stream.unacknowledged = stream.unacknowledged.saturating_sub(count);
             was_full
         });
         was_full == Some(true)
@@ -689,7 +694,7 @@ impl OpenFileTable {
     /// Records that the peer has closed the connection.
     pub(crate) fn finish(&mut self, id: FileId) {
         self.update(id, |stream| {
-            (stream.finished, stream.input_ended) = (true, true)
+            (stream.peer_closed, stream.input_ended) = (true, true)
         });
     }
 

@@ -89,7 +89,7 @@ impl DurabilityChecks {
         }
         let port = server.address().port();
         if let Some(kernel) = server.kernel_mut() {
-            kernel.files.reports_input = state.monitor.needs_input().then_some(port);
+            kernel.files.input_report_port = state.monitor.needs_input().then_some(port);
         }
     }
 

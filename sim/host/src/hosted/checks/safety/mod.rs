@@ -364,7 +364,7 @@ impl SafetyRuleMonitor {
             watched
                 .cluster
                 .iter_mut()
-                .for_each(|rules| rules.note_replication(now));
+                .for_each(|rules| rules.record_link_up(now));
         }
     }
 
@@ -425,7 +425,7 @@ impl SafetyRuleMonitor {
             (Some(rules), _) => rules.wrote(socket, bytes, context),
             (_, Some(rules)) if is_on_bus => rules.wrote(socket, bytes, context),
             (_, Some(rules)) if failover::acknowledged_offset(bytes).is_some() => {
-                rules.note_replication(context.now);
+                rules.record_link_up(context.now);
             }
             (_, Some(_)) => {}
             (None, None) => watched

@@ -73,7 +73,7 @@ impl CandidateState {
         }
     }
 
-    /// Notes that the node has sent `MFSTART`.
+    /// Records that the node has sent `MFSTART`.
     pub(super) fn ask_for_pause(&mut self) {
         self.request(RequestedFailoverKind::Coordinated);
         let outdated = std::mem::take(&mut self.outdated_offsets);

@@ -27,11 +27,11 @@ pub(super) struct EpochState {
 }
 
 impl EpochState {
-    pub(super) fn note_save(&mut self) {
+    pub(super) fn record_save(&mut self) {
         self.heard_at_save = self.heard;
     }
 
-    pub(super) fn note_view(&mut self) {
+    pub(super) fn advance_view(&mut self) {
         self.replicas.clear();
         self.outbid_in.clear();
     }

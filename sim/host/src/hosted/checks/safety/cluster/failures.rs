@@ -24,7 +24,7 @@ pub(super) struct FailureReportState {
     /// The reports by failing node and reporter.
     reports: BTreeMap<(ClusterNodeName, ClusterNodeName), ReadFailureReport>,
     /// The subjects of the `FAIL` messages since the last view.
-    told_of: BTreeSet<ClusterNodeName>,
+    fail_messages: BTreeSet<ClusterNodeName>,
     marked_at: BTreeMap<ClusterNodeName, Time>,
     /// True if the node has been loading since the last view, which delays the next one.
     pub(super) was_interrupted: bool,
@@ -32,11 +32,11 @@ pub(super) struct FailureReportState {
 
 impl FailureReportState {
     pub(super) fn read_fail(&mut self, node: ClusterNodeName) {
-        self.told_of.insert(node);
+        self.fail_messages.insert(node);
     }
 
-    pub(super) fn was_told_of(&self, node: ClusterNodeName) -> bool {
-        self.told_of.contains(&node)
+    pub(super) fn has_fail_message(&self, node: ClusterNodeName) -> bool {
+        self.fail_messages.contains(&node)
     }
 }
 
@@ -76,7 +76,7 @@ impl ClusterNodeRules {
             };
             if new.failed && !old.failed {
                 // From 8.1 on, a node whose address answers with another ID fails at once.
-                if new.has_address && !self.failures.was_told_of(*name) {
+                if new.has_address && !self.failures.has_fail_message(*name) {
                     self.judge_fail_mark(*name, context);
                 }
                 if !self.failures.was_interrupted {
@@ -97,7 +97,7 @@ impl ClusterNodeRules {
             }
         }
         self.failures.reports.retain(|_, report| !report.withdrawn);
-        self.failures.told_of.clear();
+        self.failures.fail_messages.clear();
         self.failures.was_interrupted = false;
     }
 

@@ -200,11 +200,11 @@ impl ClusterNodeRules {
     pub(super) fn saved(&mut self, file: &str) {
         if let Some(saved) = SavedClusterView::parse(file) {
             self.saved = Arc::new(saved);
-            self.epochs.note_save();
+            self.epochs.record_save();
         }
     }
 
-    /// Handles a log line, and the event that it stands for.
+    /// Handles an event in the log.
     pub(super) fn logged(&mut self, event: NodeLogEvent<'_>, context: &mut RuleContext) {
         match event {
             NodeLogEvent::Replication(event) => {
@@ -212,7 +212,7 @@ impl ClusterNodeRules {
                 if let ReplicationLogEvent::PartialResyncSucceeded
                 | ReplicationLogEvent::FullResyncFinished = event
                 {
-                    self.note_replication(context.now);
+                    self.record_link_up(context.now);
                 }
             }
             NodeLogEvent::Cluster(event) => {
@@ -234,8 +234,8 @@ impl ClusterNodeRules {
         self.candidate.request_failover(words);
     }
 
-    /// Notes that the node's replication link is up, or has been until now.
-    pub(super) fn note_replication(&mut self, now: Time) {
+    /// Records that the node's replication link is up, or has been until now.
+    pub(super) fn record_link_up(&mut self, now: Time) {
         self.candidate.replicated_at = Some(now);
     }
 
@@ -250,11 +250,12 @@ impl ClusterNodeRules {
                 self.judge_fail_flags(context);
                 self.judge_promotion(context);
             }
-            self.writes.note_view(&self.view, &self.saved, context.now);
+            self.writes
+                .advance_view(&self.view, &self.saved, context.now);
             for request in &mut self.requests {
-                request.note_view(&self.saved);
+                request.advance_view(&self.saved);
             }
-            self.epochs.note_view();
+            self.epochs.advance_view();
             self.view = Arc::clone(&self.saved);
         }
         self.track_minority(context);

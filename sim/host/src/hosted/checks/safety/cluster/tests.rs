@@ -113,7 +113,7 @@ fn start(
     };
     let rules = ClusterNodeRules::new(&config, false, &file(me, edits), promises, &mut context);
     let mut rules = rules.unwrap();
-    rules.note_replication(Time::ZERO);
+    rules.record_link_up(Time::ZERO);
     TestClusterNode { me, rules, context }.write(message(PING, me))
 }
 

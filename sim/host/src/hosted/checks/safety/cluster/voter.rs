@@ -24,7 +24,7 @@ pub(super) struct ReadVoteRequest {
 }
 
 impl ReadVoteRequest {
-    pub(super) fn note_view(&mut self, view: &Arc<SavedClusterView>) {
+    pub(super) fn advance_view(&mut self, view: &Arc<SavedClusterView>) {
         self.after.get_or_insert_with(|| Arc::clone(view));
     }
 }
@@ -35,7 +35,8 @@ impl ClusterNodeRules {
             self.requests.remove(0);
         }
         self.requests.push(ReadVoteRequest {
-            follows_fail: (message.primary).is_some_and(|node| self.failures.was_told_of(node)),
+            follows_fail: (message.primary)
+                .is_some_and(|node| self.failures.has_fail_message(node)),
             message,
             before: Arc::clone(&self.view),
             after: None,
@@ -91,6 +92,7 @@ impl ClusterNodeRules {
             };
             context.report(cause, text);
         }
+        // The vote is wrong only if every request that it may answer had to be refused.
         let answered = self.requests.iter().filter(|request| {
             request.message.current_epoch == epoch
                 && candidate.is_none_or(|candidate| candidate == request.message.sender)

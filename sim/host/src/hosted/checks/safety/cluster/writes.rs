@@ -67,7 +67,12 @@ impl WriteGateState {
         });
     }
 
-    pub(super) fn note_view(&mut self, old: &SavedClusterView, new: &SavedClusterView, now: Time) {
+    pub(super) fn advance_view(
+        &mut self,
+        old: &SavedClusterView,
+        new: &SavedClusterView,
+        now: Time,
+    ) {
         for (name, node) in &new.nodes {
             if old
                 .nodes
