@@ -1,4 +1,5 @@
-//! Checks that the top-level modules of a crate do not import each other in a cycle.
+//! Checks that the top-level modules of a crate do not import each other in a cycle. The same
+//! holds for the parts of each module in [`LAYERED`].
 //!
 //! Unit tests do not count, nor does `compat`, which only re-exports released paths.
 
@@ -12,10 +13,14 @@ use crate::repository::{Source, packages, sources};
 
 type Graph = BTreeMap<String, BTreeSet<String>>;
 
+/// The folders of the modules whose parts must form no cycle either.
+const LAYERED: [&str; 1] = ["sim/host/src/hosted/"];
+
 #[test]
 fn top_level_modules_form_no_cycle() {
     let sources = sources("rs");
     let folders = packages().into_iter().map(|package| package.path("src/"));
+    let folders = folders.chain(LAYERED.map(str::to_owned));
     assert_none(
         folders
             .flat_map(|folder| cycles(&folder, &sources))
@@ -35,6 +40,12 @@ fn cycles(folder: &str, sources: &[Source]) -> Vec<Complaint> {
 /// Returns the top-level modules that each top-level module under `folder` refers to.
 fn imports(folder: &str, sources: &[Source]) -> Graph {
     let mut graph = Graph::new();
+    // The path of the folder's own module, such as `crate::hosted`.
+    let (_, nested) = folder.split_once("src/").expect("a source folder");
+    let root: Vec<&str> = ["crate"]
+        .into_iter()
+        .chain(nested.split_terminator('/'))
+        .collect();
     // The module behind each name that the crate root imports or re-exports.
     let mut homes = BTreeMap::new();
     for source in sources {
@@ -53,13 +64,14 @@ fn imports(folder: &str, sources: &[Source]) -> Graph {
         paths.visit_file(&syn::parse_file(&source.text).expect("valid Rust"));
         for path in paths.0 {
             let supers = path.iter().take_while(|part| *part == "super").count();
-            let from_root = if path[0] == "crate" { 1 } else { supers };
+            let is_absolute = path.iter().take(root.len()).eq(&root);
+            let from_root = if is_absolute { root.len() } else { supers };
             match (module.first(), path.get(from_root)) {
                 (None, Some(home)) => {
                     let name = path[path.len() - 1].clone();
                     homes.entry(name).or_insert_with(|| home.clone());
                 }
-                (Some(top), Some(name)) if path[0] == "crate" || supers == module.len() => {
+                (Some(top), Some(name)) if is_absolute || supers == module.len() => {
                     graph
                         .entry(top.to_string())
                         .or_default()
@@ -160,4 +172,17 @@ fn a_cycle_is_reported_through_groups_reexports_and_super() {
     };
     assert_eq!(found("fn f() { super::a::g() }").unwrap(), "a → b → c → a");
     assert_eq!(found("#[cfg(test)] mod tests { use crate::a; }"), None);
+}
+
+#[test]
+fn a_cycle_among_the_parts_of_a_module_is_reported() {
+    let found = |b: &str| {
+        let sources = [
+            Source::sample("src/m/a.rs", "use super::b::B;"),
+            Source::sample("src/m/b/inner.rs", b),
+        ];
+        cycles("src/m/", &sources).len()
+    };
+    assert_eq!(found("use crate::m::a::A;"), 2);
+    assert_eq!(found("use crate::other::a::A; use crate::m::b::B;"), 0);
 }

@@ -9,6 +9,7 @@ use crate::repository::{Source, root, sources};
 const DEVELOPER_PAGES: &[&str] = &[
     "CONTRIBUTING.md",
     "docs/development/extending.md",
+    "docs/development/real-server-design.md",
     "docs/development/testing.md",
     "docs/explanation/architecture.md",
     "docs/explanation/determinism.md",
