@@ -221,7 +221,6 @@ impl ExerciseState {
     ) {
         let (node, now) = (NodeId(index as u16), context.now);
         match replies::interpret(&mut self.clients[index], reply, now) {
-            None => {}
             Some(BatchResult::WriteSucceeded(name)) => {
                 if let Some(has_succeeded) = self.write_commands.get_mut(&name) {
                     *has_succeeded = true;
@@ -248,13 +247,12 @@ impl ExerciseState {
                 replicas,
                 offset,
                 written_at,
-            }) => {
-                if self.plan.checks.overstated_wait.enabled {
-                    let mut wait = WaitReply::new(now, replicas, String::new(), written_at);
-                    wait.by_offset = Some((command, offset));
-                    checks.wait_answered(servers, observers, node, wait, context.effects);
-                }
+            }) if self.plan.checks.overstated_wait.enabled => {
+                let mut wait = WaitReply::new(now, replicas, String::new(), written_at);
+                wait.by_offset = Some((command, offset));
+                checks.wait_answered(servers, observers, node, wait, context.effects);
             }
+            Some(BatchResult::Waited { .. }) | None => {}
         }
     }
 
