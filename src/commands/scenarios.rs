@@ -1,7 +1,7 @@
 //! `rebound scenarios`: lists the built-in scenarios by topic, or prints one.
 
 use clap::Args;
-use rebound_sim::scenario::{Plan, TimelineAction, nearest, quoted, truncate};
+use rebound_sim::scenario::{ActionClass, Plan, TimelineAction, nearest, quoted, truncate};
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -82,9 +82,12 @@ impl ScenarioTopic {
             ScenarioTopic::FailoverAbort
         } else if sends(|command| matches!(command, Command::Failover { .. })) {
             let faults = || actions().chain(plan.faults.specs.iter().map(|spec| &spec.action));
-            if faults().any(is_server_fault) {
+            let has = |class| faults().any(|action| action.description().class == class);
+            // A plain restart ends an outage, whereas one with another version is an upgrade.
+            let restarts = faults().any(|action| matches!(action, TimelineAction::Restart(_)));
+            if has(ActionClass::ServerFault) || restarts {
                 ScenarioTopic::FailoverServerFault
-            } else if faults().any(is_network_fault) {
+            } else if has(ActionClass::NetworkFault) {
                 ScenarioTopic::FailoverNetworkFault
             } else {
                 ScenarioTopic::Failover
@@ -108,21 +111,6 @@ impl ScenarioTopic {
             ScenarioTopic::Cluster => "Cluster",
         }
     }
-}
-
-fn is_server_fault(action: &TimelineAction) -> bool {
-    use TimelineAction::{Crash, HostDown, Pause, Restart, Slow};
-    matches!(
-        action,
-        Crash(..) | HostDown(..) | Pause(..) | Restart(_) | Slow(..)
-    )
-}
-
-fn is_network_fault(action: &TimelineAction) -> bool {
-    matches!(
-        action,
-        TimelineAction::Paths(..) | TimelineAction::Reset(_) | TimelineAction::Refuse(..)
-    )
 }
 
 /// Prints the list, or the named scenario.

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientSpec, WorkloadPace};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Plan, StepTiming, TimelineAction, TimelineStep};
+use rebound_sim::scenario::{
+    ActionTarget, Plan, StepTiming, TimelineAction, TimelineStep, UntimedForm,
+};
 use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
@@ -73,12 +75,8 @@ impl UntimedScenario {
     ) -> Result<UntimedScenario, String> {
         let plain = "plain standalone servers";
         let is_sequenced = |item: &TimelineStep| matches!(item.occasion, StepTiming::Then(_));
-        let is_orchestrated = |it: &TimelineAction| {
-            matches!(
-                it,
-                TimelineAction::Terminate(..) | TimelineAction::RestartWith(..)
-            )
-        };
+        let is_unsupported =
+            |it: &TimelineAction| it.description().untimed == UntimedForm::Unsupported;
         let refuse = |what: &str, supported: &str| {
             let name = &plan.name;
             Err(format!(
@@ -107,7 +105,7 @@ impl UntimedScenario {
         if plan.timeline.iter().any(is_sequenced) {
             return refuse("steps with \"then\"", "\"at\" and \"when\"");
         }
-        if plan.actions().any(is_orchestrated) {
+        if plan.actions().any(is_unsupported) {
             let what = "\"terminate\", or a restart with a version or an address";
             return refuse(what, "SHUTDOWN, crashes and plain restarts");
         }
@@ -189,31 +187,22 @@ fn steps(plan: &Plan) -> Vec<(usize, UntimedTimelineStep)> {
 
 /// Returns the steps for `action`, or `None` if arbitrary delays and losses subsume it.
 fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
-    match action {
-        TimelineAction::Operator(node, commands) => {
-            Some(vec![UntimedTimelineStep::Operator(*node, commands.clone())])
+    let ActionTarget::Node(node) = action.target() else {
+        return None;
+    };
+    let (crash, restart) = (
+        UntimedTimelineStep::Crash(node),
+        UntimedTimelineStep::Restart(node),
+    );
+    match action.description().untimed {
+        UntimedForm::Commands => {
+            let commands = action.commands().to_vec();
+            Some(vec![UntimedTimelineStep::Operator(node, commands)])
         }
-        TimelineAction::Crash(node, None) => Some(vec![UntimedTimelineStep::Crash(*node)]),
-        TimelineAction::Crash(node, Some(_)) | TimelineAction::HostDown(node, _) => Some(vec![
-            UntimedTimelineStep::Crash(*node),
-            UntimedTimelineStep::Restart(*node),
-        ]),
-        TimelineAction::Restart(node) => Some(vec![UntimedTimelineStep::Restart(*node)]),
-        TimelineAction::Point(..)
-        | TimelineAction::RestartWith(..)
-        | TimelineAction::Terminate(..)
-        | TimelineAction::Wait
-        | TimelineAction::Zone(..)
-        | TimelineAction::Disk(..)
-        | TimelineAction::JumpClock(..)
-        | TimelineAction::Send(..)
-        | TimelineAction::Exercise(_)
-        | TimelineAction::Sentinel(..)
-        | TimelineAction::Paths(..)
-        | TimelineAction::Reset(_)
-        | TimelineAction::Pause(..)
-        | TimelineAction::Refuse(..)
-        | TimelineAction::Slow(..) => None,
+        UntimedForm::Crash if action.duration().is_some() => Some(vec![crash, restart]),
+        UntimedForm::Crash => Some(vec![crash]),
+        UntimedForm::Restart => Some(vec![restart]),
+        UntimedForm::Omitted | UntimedForm::Unsupported => None,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Generates the operator commands and faults of a random scenario.
 
+use rebound_sim::scenario::ActionKind;
 use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
@@ -146,11 +147,8 @@ fn trigger(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
 
 /// Returns the name of the field that holds the duration of `action`, if it has one.
 fn duration_field(action: &Value) -> Option<&'static str> {
-    match action.as_object()?.keys().next()?.as_str() {
-        "command" | "sentinel" | "reset" | "jump_clock" => None,
-        "crash" => Some("restart_after"),
-        _ => Some("lasts"),
-    }
+    let kind = ActionKind::named(action.as_object()?.keys().next()?)?;
+    kind.description().duration_field
 }
 
 /// Sets the duration of `action`, if it has one.
@@ -162,31 +160,24 @@ pub(crate) fn set_duration(action: &mut Value, lasts: Value) {
     }
 }
 
-/// The kinds of fault, as scenarios name them.
-pub(crate) const FAULTS: [&str; 10] = [
-    "cut",
-    "clog",
-    "spike",
-    "loss",
-    "reset",
-    "refuse",
-    "pause",
-    "slow",
-    "host_down",
-    "crash",
-];
+/// Returns the kinds of fault that the model can perform.
+pub(crate) fn modelled_faults() -> impl Iterator<Item = ActionKind> {
+    ActionKind::ALL.iter().copied().filter(|kind| {
+        let description = kind.description();
+        description.is_fault() && !description.needs_real_servers
+    })
+}
 
 /// Returns a fault without its duration.
 fn fault(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
-    let kinds: &[&str] = match servers.backend {
-        ScenarioBackend::Model | ScenarioBackend::Hosted => &FAULTS,
-        ScenarioBackend::RealServers => {
-            &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"]
-        }
+    let is_supported = |kind: &ActionKind| match servers.backend {
+        ScenarioBackend::Model | ScenarioBackend::Hosted => true,
+        ScenarioBackend::RealServers => kind.description().real_time.is_ok(),
     };
-    let mut fault = fault_of(draw.one_of(kinds), node, ends, draw);
+    let kinds: Vec<ActionKind> = modelled_faults().filter(is_supported).collect();
+    let mut fault = fault_of(draw.entry(&kinds).name(), node, ends, draw);
     if servers.backend == ScenarioBackend::Hosted && fault.get("slow").is_some() {
         // The turns of a real server and of the model differ by up to 100 µs.
         fault["slow"]["factor"] = json!(draw.between(2, 300));

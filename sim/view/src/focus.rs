@@ -7,7 +7,7 @@ use crate::format;
 use crate::large_cluster::is_large_cluster;
 use crate::run::RunState;
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::{HostSelector, Plan, TimelineAction};
+use rebound_sim::scenario::{ActionTarget, HostSelector, Plan};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{ClusterEvent, NodeId, Role, ServerEvent};
 
@@ -220,7 +220,7 @@ fn fault_targets(plan: &Plan) -> BTreeSet<NodeId> {
     let timeline_actions = plan.timeline.iter().map(|step| &step.action);
     let mut targets = BTreeSet::new();
     for action in timeline_actions.chain(plan.faults.specs.iter().map(|spec| &spec.action)) {
-        if let TimelineAction::Paths(paths, ..) | TimelineAction::Reset(paths) = action {
+        if let ActionTarget::Paths(paths) = action.target() {
             for end in paths.ends.iter().flat_map(|(from, to)| [from, to]) {
                 if let HostSelector::Node(node) | HostSelector::BusOf(node) = end {
                     targets.insert(*node);

@@ -2,10 +2,9 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{HostRole, PathFault, Plan, StepTiming, TimelineAction};
-use rebound_sim::sentinel::InstanceId;
+use rebound_sim::scenario::{ActionKind, ActionTarget, HostRole, Plan, StepTiming, TimelineAction};
 use rebound_sim::trace::{Event, FaultKind, Record};
-use rebound_sim::valkey::{NodeId, ServerEvent};
+use rebound_sim::valkey::ServerEvent;
 
 /// Returns the path of the fault or operator step behind `record`, such as `timeline[2]`. Returns
 /// `None` if there is none or it is ambiguous.
@@ -39,9 +38,17 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
 /// Returns whether `event` can be the start of `action`, its end or the reply to it.
 fn can_cause(action: &TimelineAction, event: &Event) -> bool {
     match *event {
-        Event::Fault { of, from, .. } => fault(action).is_some_and(|(kind, node)| {
-            kind == of && node.is_none_or(|node| HostId(u32::from(node.0)) == from)
-        }),
+        Event::Fault { of, from, .. } => {
+            let is_target = match action.target() {
+                ActionTarget::Node(node) => HostId(u32::from(node.0)) == from,
+                ActionTarget::Paths(_) => true,
+                ActionTarget::Sentinel(_)
+                | ActionTarget::Zone(_)
+                | ActionTarget::Name(_)
+                | ActionTarget::Deployment => false,
+            };
+            is_target && injected_by(of) == Some(action.kind())
+        }
         Event::Node(node, ServerEvent::Operator { command, .. }) => {
             let mut commands = action.commands().iter();
             matches!(action, TimelineAction::Operator(to, _) if *to == node)
@@ -51,39 +58,21 @@ fn can_cause(action: &TimelineAction, event: &Event) -> bool {
     }
 }
 
-/// Returns the kind of fault that `action` injects, and the node if it targets one.
-fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
-    match *action {
-        TimelineAction::Paths(_, fault, _) => {
-            let kind = match fault {
-                PathFault::Cut(_) => FaultKind::Cut,
-                PathFault::Clog(_) => FaultKind::Clog,
-                PathFault::Spike(_) => FaultKind::Spike,
-                PathFault::Loss(_) => FaultKind::Loss,
-            };
-            Some((kind, None))
-        }
-        TimelineAction::Reset(_) => Some((FaultKind::Reset, None)),
-        TimelineAction::Pause(node, _) => Some((FaultKind::Pause, Some(node))),
-        TimelineAction::Refuse(node, _) => Some((FaultKind::Refuse, Some(node))),
-        TimelineAction::Slow(node, ..) => Some((FaultKind::Slow, Some(node))),
-        TimelineAction::Crash(node, _) => Some((FaultKind::Crash, Some(node))),
-        TimelineAction::HostDown(node, _) => Some((FaultKind::HostDown, Some(node))),
-        TimelineAction::Restart(node) => Some((FaultKind::Restart, Some(node))),
-        TimelineAction::RestartWith(InstanceId::Node(node), _) => {
-            Some((FaultKind::Restart, Some(node)))
-        }
-        TimelineAction::Operator(..)
-        | TimelineAction::RestartWith(..)
-        | TimelineAction::Terminate(..)
-        | TimelineAction::Wait
-        | TimelineAction::Zone(..)
-        | TimelineAction::Point(..)
-        | TimelineAction::Sentinel(..)
-        | TimelineAction::Send(..)
-        | TimelineAction::Exercise(_)
-        | TimelineAction::Disk(..)
-        | TimelineAction::JumpClock(..) => None,
+/// Returns the kind of action that injects `fault`.
+const fn injected_by(fault: FaultKind) -> Option<ActionKind> {
+    match fault {
+        FaultKind::Cut => Some(ActionKind::Cut),
+        FaultKind::Clog => Some(ActionKind::Clog),
+        FaultKind::Spike => Some(ActionKind::Spike),
+        FaultKind::Loss => Some(ActionKind::Loss),
+        FaultKind::Reset => Some(ActionKind::Reset),
+        FaultKind::Refuse => Some(ActionKind::Refuse),
+        FaultKind::Pause => Some(ActionKind::Pause),
+        FaultKind::Slow => Some(ActionKind::Slow),
+        FaultKind::Crash => Some(ActionKind::Crash),
+        FaultKind::Restart => Some(ActionKind::Restart),
+        FaultKind::HostDown => Some(ActionKind::HostDown),
+        FaultKind::HostUp | FaultKind::Healed | FaultKind::Shutdown => None,
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::{PathFault, Plan, SentinelAction, TimelineAction};
+use rebound_sim::scenario::{ActionKind, Plan, TimelineAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
 
@@ -59,34 +59,23 @@ impl KnownFailureSignature {
 }
 
 fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
-    let one = match action {
-        TimelineAction::Operator(_, commands) => {
-            return commands.iter().map(command_kind).collect();
-        }
-        TimelineAction::Zone(_, parts) => return action_kinds(&parts[0]),
-        TimelineAction::Disk(..) => "a disk fault",
-        TimelineAction::JumpClock(..) => "a clock jump",
-        TimelineAction::Send(..) => "a raw command",
-        TimelineAction::Exercise(_) => "exercise",
-        TimelineAction::Terminate(..) => "terminate",
-        TimelineAction::Point(..)
-        | TimelineAction::Restart(_)
-        | TimelineAction::RestartWith(..)
-        | TimelineAction::Wait => return Vec::new(),
-        TimelineAction::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
-        TimelineAction::Sentinel(..) => "a fault of a Sentinel",
-        TimelineAction::Paths(_, PathFault::Cut(_), _) => "cut",
-        TimelineAction::Paths(_, PathFault::Clog(_), _) => "clog",
-        TimelineAction::Paths(_, PathFault::Spike(_), _) => "spike",
-        TimelineAction::Paths(_, PathFault::Loss(_), _) => "loss",
-        TimelineAction::Reset(_) => "reset",
-        TimelineAction::Pause(..) => "pause",
-        TimelineAction::Refuse(..) => "refuse",
-        TimelineAction::Slow(..) => "slow",
-        TimelineAction::Crash(..) => "crash",
-        TimelineAction::HostDown(..) => "host_down",
-    };
-    vec![one]
+    if let TimelineAction::Operator(_, commands) = action {
+        return commands.iter().map(command_kind).collect();
+    }
+    let kind = action.kind();
+    if let TimelineAction::Sentinel(..) = action {
+        let is_command = kind == ActionKind::Command;
+        return vec![if is_command {
+            "SENTINEL"
+        } else {
+            "a fault of a Sentinel"
+        }];
+    }
+    // These only complete or delay another step.
+    if [ActionKind::Point, ActionKind::Restart, ActionKind::Wait].contains(&kind) {
+        return Vec::new();
+    }
+    vec![kind.name()]
 }
 
 fn command_kind(command: &Command) -> &'static str {

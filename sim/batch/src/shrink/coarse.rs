@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, RandomChoiceName, Schedule, Time};
 use rebound_sim::client;
 use rebound_sim::results::Finding;
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{ActionKind, Plan};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::ServerEvent;
 use rebound_sim::world::{ScenarioRunner, random_faults};
@@ -397,11 +397,7 @@ pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Opt
         let mut action = fault.get("do")?.clone();
         let (kind, fields) = action.as_object_mut()?.iter_mut().next()?;
         if fault.get("lasts").is_some() {
-            let field = if kind == "crash" {
-                "restart_after"
-            } else {
-                "lasts"
-            };
+            let field = ActionKind::named(kind)?.description().duration_field?;
             // A fault at a fixed time must end before the healing phase.
             let left = plan.limits.heal_at.since(drawn.begins);
             fields[field] = json!(drawn.lasts.min(left));

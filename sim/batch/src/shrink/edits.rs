@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChoiceName, Schedule};
 use rebound_generate::parts::{JsonPath, JsonPathSegment, at, places, with, without};
+use rebound_sim::scenario::ActionKind;
 use serde_json::{Map, Value, json};
 
 use super::candidate::{ShrinkCandidate, list};
@@ -264,8 +265,12 @@ pub(super) fn simpler(time: Duration) -> Vec<Duration> {
 /// The fields that hold a time since the start of the run.
 const INSTANTS: [&str; 5] = ["at", "arrive", "not_before", "faults_until", "load_until"];
 
-/// The fields that hold a duration.
-const SPANS: [&str; 4] = ["after", "lasts", "extra", "restart_after"];
+/// Returns the fields that hold a duration.
+fn span_fields() -> Vec<&'static str> {
+    let kinds = ActionKind::ALL.iter();
+    let of_actions = kinds.filter_map(|kind| kind.description().duration_field);
+    of_actions.chain(["after", "extra"]).collect()
+}
 
 type DurationFields = Vec<(JsonPath, Duration)>;
 
@@ -309,7 +314,7 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
     let all: DurationFields = instants
         .iter()
         .cloned()
-        .chain(times_in(scenario, &SPANS))
+        .chain(times_in(scenario, &span_fields()))
         .collect();
     let by = |first: Duration, times: &DurationFields| -> Vec<ShrinkEdit> {
         let leads = leads.into_iter().filter(|lead| *lead < first);

@@ -64,30 +64,17 @@ fn fix_faults(
     (fixed, left_out)
 }
 
-/// Returns `action` with its duration set to `lasts`.
+/// Returns `action` with its duration set to `lasts`. Faults of Sentinels, disks and zones keep the
+/// longest duration that the scenario allows.
 fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
-    match action.clone() {
-        TimelineAction::Paths(paths, fault, _) => TimelineAction::Paths(paths, fault, lasts),
-        TimelineAction::Pause(node, _) => TimelineAction::Pause(node, lasts),
-        TimelineAction::Refuse(node, _) => TimelineAction::Refuse(node, lasts),
-        TimelineAction::Slow(node, factor, _) => TimelineAction::Slow(node, factor, lasts),
-        TimelineAction::Crash(node, Some(_)) => TimelineAction::Crash(node, Some(lasts)),
-        TimelineAction::HostDown(node, _) => TimelineAction::HostDown(node, lasts),
-        other @ (TimelineAction::Operator(..)
-        | TimelineAction::Point(..)
-        | TimelineAction::Sentinel(..)
-        | TimelineAction::Reset(_)
-        | TimelineAction::Crash(_, None)
-        | TimelineAction::Disk(..)
-        | TimelineAction::JumpClock(..)
-        | TimelineAction::Send(..)
-        | TimelineAction::Exercise(_)
-        | TimelineAction::RestartWith(..)
-        | TimelineAction::Terminate(..)
-        | TimelineAction::Wait
-        | TimelineAction::Zone(..)
-        | TimelineAction::Restart(_)) => other,
+    let mut action = action.clone();
+    if !matches!(
+        action,
+        TimelineAction::Sentinel(..) | TimelineAction::Disk(..) | TimelineAction::Zone(..)
+    ) {
+        action.set_duration(lasts);
     }
+    action
 }
 
 #[cfg(test)]

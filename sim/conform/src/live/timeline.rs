@@ -130,73 +130,70 @@ impl LiveTimelineExecutor {
             return Some(waits);
         }
         // As in the model, only faults end with the healing.
-        let is_operators = matches!(
-            action,
-            TimelineAction::Restart(_)
-                | TimelineAction::Sentinel(
-                    _,
-                    SentinelAction::Commands(_) | SentinelAction::Restart
-                )
-        );
-        if is_operators || !context.healed.get() {
-            self.fault(action);
+        if !(action.description().is_fault() && context.healed.get()) {
+            self.apply(action);
         }
         None
     }
 
-    fn fault(&self, action: &TimelineAction) {
+    /// Performs an action whose description says that it runs in real time.
+    fn apply(&self, action: &TimelineAction) {
         let context = &self.context;
-        match *action {
-            TimelineAction::Paths(ref paths, fault, lasts) => {
-                let pairs = context.plan.pairs(paths);
-                let number = context.paths.add_fault(pairs.clone(), fault);
-                self.record_path_fault(&pairs, fault, true);
-                self.after(lasts, move |timeline| {
-                    timeline.context.paths.remove_fault(number);
-                    timeline.record_path_fault(&pairs, fault, false);
-                });
-            }
-            TimelineAction::Reset(ref paths) => context.paths.reset(&context.plan.pairs(paths)),
-            // A pause applies to the current process, not to one that starts later.
-            TimelineAction::Pause(node, _) if !context.is_running(node) => {}
-            TimelineAction::Pause(node, lasts) => {
-                self.stopped.borrow_mut().push(node);
-                self.context.record_signal(node_letter(node), "SIGSTOP");
-                context.node(node).server.borrow_mut().stop(true);
-                self.after(lasts, move |timeline| timeline.resume(node));
-            }
-            TimelineAction::Refuse(node, lasts) => {
-                let host = context.host(node);
-                context.paths.refuse(host, true);
-                self.after(lasts, move |timeline| {
-                    timeline.context.paths.refuse(host, false)
-                });
-            }
-            TimelineAction::Crash(node, restart) => {
-                self.context.record_signal(node_letter(node), "SIGKILL");
-                context.node(node).server.borrow_mut().kill();
-                self.ended(node, FaultKind::Crash, self.context.now());
-                if let Some(after) = restart {
-                    let boot = context.plan.nodes[usize::from(node.0)].config.boot;
-                    self.after(after + boot, move |timeline| timeline.restart(node));
-                }
-            }
-            TimelineAction::Restart(node) => self.restart(node),
-            TimelineAction::Sentinel(which, ref action) => act_on_sentinel(self, which, action),
-            TimelineAction::Operator(..)
-            | TimelineAction::Point(..)
-            | TimelineAction::RestartWith(..)
-            | TimelineAction::Terminate(..)
-            | TimelineAction::Wait
-            | TimelineAction::Zone(..)
-            | TimelineAction::Slow(..)
-            | TimelineAction::HostDown(..)
-            | TimelineAction::Send(..)
-            | TimelineAction::Exercise(_)
-            | TimelineAction::Disk(..)
-            | TimelineAction::JumpClock(..) => {
-                context.fail("the timeline has a step that cannot run on real servers".to_owned());
-            }
+        if let TimelineAction::Paths(ref paths, fault, lasts) = *action {
+            self.impair_paths(context.plan.pairs(paths), fault, lasts);
+        } else if let TimelineAction::Reset(paths) = action {
+            context.paths.reset(&context.plan.pairs(paths));
+        } else if let TimelineAction::Pause(node, lasts) = *action {
+            self.pause(node, lasts);
+        } else if let TimelineAction::Refuse(node, lasts) = *action {
+            self.refuse(node, lasts);
+        } else if let TimelineAction::Crash(node, restart_after) = *action {
+            self.crash(node, restart_after);
+        } else if let TimelineAction::Restart(node) = *action {
+            self.restart(node);
+        } else if let TimelineAction::Sentinel(which, action) = action {
+            act_on_sentinel(self, *which, action);
+        } else {
+            context.fail("the timeline has a step that cannot run on real servers".to_owned());
+        }
+    }
+
+    fn impair_paths(&self, pairs: Vec<(HostId, HostId)>, fault: PathFault, lasts: Duration) {
+        let number = self.context.paths.add_fault(pairs.clone(), fault);
+        self.record_path_fault(&pairs, fault, true);
+        self.after(lasts, move |timeline| {
+            timeline.context.paths.remove_fault(number);
+            timeline.record_path_fault(&pairs, fault, false);
+        });
+    }
+
+    fn pause(&self, node: NodeId, lasts: Duration) {
+        // A pause applies to the current process, not to one that starts later.
+        if !self.context.is_running(node) {
+            return;
+        }
+        self.stopped.borrow_mut().push(node);
+        self.context.record_signal(node_letter(node), "SIGSTOP");
+        self.context.node(node).server.borrow_mut().stop(true);
+        self.after(lasts, move |timeline| timeline.resume(node));
+    }
+
+    fn refuse(&self, node: NodeId, lasts: Duration) {
+        let host = self.context.host(node);
+        self.context.paths.refuse(host, true);
+        self.after(lasts, move |timeline| {
+            timeline.context.paths.refuse(host, false)
+        });
+    }
+
+    fn crash(&self, node: NodeId, restart_after: Option<Duration>) {
+        let context = &self.context;
+        context.record_signal(node_letter(node), "SIGKILL");
+        context.node(node).server.borrow_mut().kill();
+        self.ended(node, FaultKind::Crash, context.now());
+        if let Some(after) = restart_after {
+            let boot = context.plan.nodes[usize::from(node.0)].config.boot;
+            self.after(after + boot, move |timeline| timeline.restart(node));
         }
     }
 

@@ -3,7 +3,7 @@
 use rebound_sim::scenario::Plan;
 use strum::{EnumIter, IntoEnumIterator};
 
-use crate::actions::FAULTS;
+use crate::actions::modelled_faults;
 
 /// A kind of fault or operator action. Swarm testing calls it a feature, which a test may include
 /// or omit.
@@ -64,9 +64,8 @@ pub enum SwarmFaultKind {
 
 impl SwarmFaultKind {
     pub(super) fn all() -> impl Iterator<Item = SwarmFaultKind> {
-        FAULTS
-            .into_iter()
-            .map(SwarmFaultKind::Fault)
+        modelled_faults()
+            .map(|kind| SwarmFaultKind::Fault(kind.name()))
             .chain(SwarmFaultKind::iter())
     }
 

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
-use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
+use crate::scenario::{ClientGroup, HostSelector, Plan};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Policy, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
@@ -165,7 +165,7 @@ impl Plan {
         plan.network.paths.retain_mut(|path| stays(&mut path.from));
         let timeline = plan.timeline.iter_mut().map(|item| &mut item.action);
         for action in timeline.chain(plan.faults.specs.iter_mut().map(|spec| &mut spec.action)) {
-            if let TimelineAction::Paths(paths, ..) | TimelineAction::Reset(paths) = action {
+            if let Some(paths) = action.paths_mut() {
                 paths.ends.retain_mut(|(from, to)| stays(from) && stays(to));
             }
         }

@@ -7,6 +7,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::action::ActionKind;
 use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
 use super::exercise::CommandFamily;
@@ -584,6 +585,59 @@ pub enum ActionSpec {
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
+}
+
+impl ActionSpec {
+    pub const fn kind(&self) -> ActionKind {
+        match self {
+            ActionSpec::Command { .. } => ActionKind::Command,
+            ActionSpec::Point { .. } => ActionKind::Point,
+            ActionSpec::Sentinel { .. } => ActionKind::Sentinel,
+            ActionSpec::Cut(_) => ActionKind::Cut,
+            ActionSpec::Clog(_) => ActionKind::Clog,
+            ActionSpec::Spike { .. } => ActionKind::Spike,
+            ActionSpec::Loss { .. } => ActionKind::Loss,
+            ActionSpec::Reset { .. } => ActionKind::Reset,
+            ActionSpec::Refuse { .. } => ActionKind::Refuse,
+            ActionSpec::Pause { .. } => ActionKind::Pause,
+            ActionSpec::Slow { .. } => ActionKind::Slow,
+            ActionSpec::Crash { .. } => ActionKind::Crash,
+            ActionSpec::HostDown { .. } => ActionKind::HostDown,
+            ActionSpec::Restart { .. } => ActionKind::Restart,
+            ActionSpec::Terminate { .. } => ActionKind::Terminate,
+            ActionSpec::JumpClock { .. } => ActionKind::JumpClock,
+            ActionSpec::Send { .. } => ActionKind::Send,
+            ActionSpec::Exercise { .. } => ActionKind::Exercise,
+            ActionSpec::FillDisk { .. } => ActionKind::FillDisk,
+            ActionSpec::SlowDisk { .. } => ActionKind::SlowDisk,
+        }
+    }
+
+    /// Returns the `node` field, if it may name a zone.
+    pub fn node_or_zone_mut(&mut self) -> Option<&mut String> {
+        match self {
+            ActionSpec::Refuse { node, .. }
+            | ActionSpec::Pause { node, .. }
+            | ActionSpec::Slow { node, .. }
+            | ActionSpec::Crash { node, .. }
+            | ActionSpec::HostDown { node, .. }
+            | ActionSpec::Restart { node, .. }
+            | ActionSpec::Terminate { node, .. } => Some(node),
+            ActionSpec::Command { .. }
+            | ActionSpec::Point { .. }
+            | ActionSpec::Sentinel { .. }
+            | ActionSpec::Cut(_)
+            | ActionSpec::Clog(_)
+            | ActionSpec::Spike { .. }
+            | ActionSpec::Loss { .. }
+            | ActionSpec::Reset { .. }
+            | ActionSpec::JumpClock { .. }
+            | ActionSpec::Send { .. }
+            | ActionSpec::Exercise { .. }
+            | ActionSpec::FillDisk { .. }
+            | ActionSpec::SlowDisk { .. } => None,
+        }
+    }
 }
 
 /// A command for a real server.

@@ -1,8 +1,7 @@
 //! Finds the parts of a scenario that cannot run on real servers in real time.
 
-use super::plan::{
-    HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction, StepTiming, TimelineAction,
-};
+use super::action::{ActionTarget, SentinelAction, TimelineAction};
+use super::plan::{HostSelector, NodePlan, Paths, Plan, StepTiming};
 use super::request::request;
 use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Probability, ReplayFallback};
@@ -205,52 +204,24 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
 
 /// Returns the reason why a live run cannot perform `action`, if there is one.
 fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
-    match action {
-        TimelineAction::Operator(_, commands) => commands.iter().find_map(|command| {
-            let encoded = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
-            let why = encoded.err()?.reason();
-            Some(format!("{}: {why}", command.kind().name()))
-        }),
-        TimelineAction::Point(..) => Some("live runs do not support names".to_owned()),
-        TimelineAction::Sentinel(_, SentinelAction::HostDown(_)) => {
-            Some("Sentinels run on this machine, which cannot be taken down".to_owned())
-        }
-        TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) => {
-            let is_supported = |it: &SentinelCommand| {
-                matches!(it, SentinelCommand::Failover(_) | SentinelCommand::Reset)
-            };
-            (!commands.iter().all(is_supported))
-                .then(|| "SENTINEL MONITOR, REMOVE and SET run only in virtual time".to_owned())
-        }
-        TimelineAction::RestartWith(..) => {
-            Some("a version or an address changes only in virtual time".to_owned())
-        }
-        TimelineAction::Zone(..) => Some("a zone's nodes fail only in virtual time".to_owned()),
-        TimelineAction::Terminate(..) => Some("\"terminate\" runs only in virtual time".to_owned()),
-        TimelineAction::Sentinel(..) | TimelineAction::Wait => None,
-        TimelineAction::Paths(_, PathFault::Loss(_), _) => {
-            Some("a TCP proxy cannot drop segments".to_owned())
-        }
-        TimelineAction::Paths(
-            paths,
-            PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_),
-            _,
-        )
-        | TimelineAction::Reset(paths) => paths_obstacle(plan, paths),
-        TimelineAction::Slow(..) => Some("a real server cannot be made slower".to_owned()),
-        TimelineAction::Send(..) | TimelineAction::Exercise(_) => {
-            Some("the model cannot run its commands".to_owned())
-        }
-        TimelineAction::Disk(..) => Some("servers share this machine's disk".to_owned()),
-        TimelineAction::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
-        TimelineAction::HostDown(..) => {
-            Some("servers run on this machine, which cannot be taken down".to_owned())
-        }
-        TimelineAction::Pause(..)
-        | TimelineAction::Refuse(..)
-        | TimelineAction::Crash(..)
-        | TimelineAction::Restart(_) => None,
+    if let Err(why) = action.description().real_time {
+        return Some(why.to_owned());
     }
+    if let ActionTarget::Paths(paths) = action.target() {
+        return paths_obstacle(plan, paths);
+    }
+    if let TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) = action {
+        let is_supported = |it: &SentinelCommand| {
+            matches!(it, SentinelCommand::Failover(_) | SentinelCommand::Reset)
+        };
+        return (!commands.iter().all(is_supported))
+            .then(|| "SENTINEL MONITOR, REMOVE and SET run only in virtual time".to_owned());
+    }
+    action.commands().iter().find_map(|command| {
+        let encoded = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
+        let why = encoded.err()?.reason();
+        Some(format!("{}: {why}", command.kind().name()))
+    })
 }
 
 fn paths_obstacle(plan: &Plan, paths: &Paths) -> Option<String> {

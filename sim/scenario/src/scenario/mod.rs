@@ -4,6 +4,8 @@
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
 //! [`Plan`].
 
+mod action;
+mod action_text;
 mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
@@ -36,6 +38,10 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
+pub use action::{
+    ActionClass, ActionDescription, ActionKind, ActionTarget, RequiredProcessState, SentinelAction,
+    SentinelTarget, TimelineAction, UntimedForm,
+};
 pub use budget::EventBudgetRates;
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
@@ -49,8 +55,7 @@ pub use overrides::ScenarioOverride;
 pub use plan::{
     ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, HostSelector, NetworkPathPlan,
     NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, SENTINEL,
-    SentinelAction, SentinelPlan, SentinelTarget, StepTiming, TimelineAction, TimelineStep,
-    Trigger, TriggerMessage,
+    SentinelPlan, StepTiming, TimelineStep, Trigger, TriggerMessage,
 };
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};

@@ -1,25 +1,23 @@
 //! The plan: a validated scenario with every name resolved, which is the simulator's input.
 
+use super::action::TimelineAction;
 use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
-use super::lifecycle::{RestartChanges, StepWait};
+use super::lifecycle::StepWait;
 use super::overrides::ScenarioOverride;
 use super::real::RealServerPlan;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
 use rebound_net::{Direction, HostId, LatencyLossProfile, TcpTimers};
-use rebound_server::sentinel::{
-    InstanceId, SentinelCommand, SentinelConfig, SentinelEvent, SentinelId,
-};
+use rebound_server::sentinel::{SentinelConfig, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
-use std::ops::Range;
 use std::sync::Arc;
 
 /// A validated scenario with every name resolved.
@@ -291,110 +289,6 @@ pub enum PathFault {
     Spike(Duration),
     /// Segments are lost with this probability.
     Loss(Probability),
-}
-
-/// The action of a timeline step or a random fault.
-#[derive(Clone, Debug)]
-pub enum TimelineAction {
-    /// The operator runs commands on a node's own machine, one after the other.
-    Operator(NodeId, Vec<Command>),
-    /// The name at this index of [`Plan::names`] resolves to other nodes.
-    Point(usize, Vec<NodeId>),
-    /// An action on a Sentinel.
-    Sentinel(SentinelTarget, SentinelAction),
-    /// Paths have a fault for a while.
-    Paths(Paths, PathFault, Duration),
-    /// Open connections on some paths are reset; data in flight is lost.
-    Reset(Paths),
-    /// A process is stopped (SIGSTOP) for a while. Its kernel keeps running.
-    Pause(NodeId, Duration),
-    /// A process refuses new connections for a while. Open ones are unaffected.
-    Refuse(NodeId, Duration),
-    /// A process is slower by this factor for a while.
-    Slow(NodeId, u32, Duration),
-    /// A process dies (its kernel closes its connections), and is started again after a while
-    /// if a time is given.
-    Crash(NodeId, Option<Duration>),
-    /// A machine goes silent, and comes back after a while with its process restarted.
-    HostDown(NodeId, Duration),
-    /// A dead process is started.
-    Restart(NodeId),
-    /// The wall clock of a real server's machine jumps by this many nanoseconds.
-    JumpClock(InstanceId, i64),
-    /// The operator sends a real server these entries of [`RealServerPlan::commands`].
-    Send(InstanceId, Range<u32>),
-    /// A dead process is started with another version, or at another address.
-    RestartWith(InstanceId, RestartChanges),
-    /// A process receives `SIGTERM`, and `SIGKILL` after this grace period.
-    Terminate(InstanceId, Duration),
-    /// No action: the step only waits.
-    Wait,
-    /// The same action on each node of a zone, at the same time. The list is not empty.
-    Zone(ZoneId, Vec<TimelineAction>),
-    /// The workload at this index of [`RealServerPlan::exercises`] starts on real servers.
-    Exercise(u32),
-    /// The disk of a real server's machine has a fault for a while.
-    Disk(InstanceId, super::DiskFault, Duration),
-}
-
-impl TimelineAction {
-    /// Returns the action on each node of a [`TimelineAction::Zone`], and otherwise this action.
-    pub fn parts(&self) -> &[TimelineAction] {
-        if let TimelineAction::Zone(_, parts) = self {
-            parts
-        } else {
-            std::slice::from_ref(self)
-        }
-    }
-
-    /// Returns the commands of an [`TimelineAction::Operator`], and none for other actions.
-    pub fn commands(&self) -> &[Command] {
-        match self {
-            TimelineAction::Operator(_, commands) => commands,
-            TimelineAction::Point(..)
-            | TimelineAction::Sentinel(..)
-            | TimelineAction::Paths(..)
-            | TimelineAction::Reset(_)
-            | TimelineAction::Pause(..)
-            | TimelineAction::Refuse(..)
-            | TimelineAction::Slow(..)
-            | TimelineAction::Crash(..)
-            | TimelineAction::HostDown(..)
-            | TimelineAction::Disk(..)
-            | TimelineAction::JumpClock(..)
-            | TimelineAction::Send(..)
-            | TimelineAction::Exercise(_)
-            | TimelineAction::RestartWith(..)
-            | TimelineAction::Terminate(..)
-            | TimelineAction::Wait
-            | TimelineAction::Zone(..)
-            | TimelineAction::Restart(_) => &[],
-        }
-    }
-}
-
-/// The Sentinel that an action applies to.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum SentinelTarget {
-    /// This Sentinel.
-    This(SentinelId),
-    /// The most recently elected leader, if there is one.
-    Leader,
-}
-
-/// An action on a Sentinel.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SentinelAction {
-    /// An operator runs commands on its own machine, one after the other.
-    Commands(Vec<SentinelCommand>),
-    /// The process is stopped (SIGSTOP) for a while. Its kernel keeps running.
-    Pause(Duration),
-    /// The process dies, and is started again after a while if a time is given.
-    Crash(Option<Duration>),
-    /// Its machine goes silent, and comes back after a while with the process restarted.
-    HostDown(Duration),
-    /// The dead process is started.
-    Restart,
 }
 
 /// The random faults, of which each seed selects a subset.

@@ -149,15 +149,7 @@ impl Plan {
     /// Returns the JSON path of the first step that the model cannot perform, such as
     /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
-        let is_real_only = |action: &TimelineAction| {
-            matches!(
-                action,
-                TimelineAction::JumpClock(..)
-                    | TimelineAction::Send(..)
-                    | TimelineAction::Exercise(_)
-                    | TimelineAction::Disk(..)
-            )
-        };
+        let is_real_only = |action: &TimelineAction| action.description().needs_real_servers;
         let step = self
             .timeline
             .iter()

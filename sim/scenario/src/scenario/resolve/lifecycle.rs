@@ -3,11 +3,11 @@
 use super::names::{self, ScenarioNameTable};
 use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, nodes};
+use crate::scenario::action::{SentinelTarget, TimelineAction};
 use crate::scenario::format::{ActionSpec, RunPhasesSection, ScenarioFile, WaitSpec};
 use crate::scenario::lifecycle::{
     AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode,
 };
-use crate::scenario::plan::{SentinelTarget, TimelineAction};
 use crate::scenario::string_or_object::BehaviourName;
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;

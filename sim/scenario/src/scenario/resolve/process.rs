@@ -2,7 +2,7 @@
 
 use super::Result;
 use super::names::ScenarioNameTable;
-use crate::scenario::plan::{SentinelAction, SentinelTarget, TimelineAction};
+use crate::scenario::action::{SentinelAction, SentinelTarget, TimelineAction};
 
 use rebound_server::valkey::NodeId;
 

@@ -3,8 +3,8 @@
 use super::names::ScenarioNameTable;
 use super::real::{process, refusal};
 use super::{FieldError, Result};
+use crate::scenario::action::TimelineAction;
 use crate::scenario::format::RawCommandSpec;
-use crate::scenario::plan::TimelineAction;
 use crate::scenario::real::{RawArgument, RawCommand, RealServerPlan};
 
 /// The commands that a scenario may not send, with the reason.

@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
+use crate::scenario::action::TimelineAction;
 use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
-use crate::scenario::plan::{TimelineAction, Trigger};
+use crate::scenario::plan::Trigger;
 use crate::scenario::real::{DiskFault, RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;

@@ -4,16 +4,16 @@ use super::commands::{check_mode, open_transaction};
 use super::names::ScenarioNameTable;
 use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
-use crate::scenario::DiskFault;
+use crate::scenario::action::{SentinelAction, SentinelTarget, TimelineAction};
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
     StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
-    PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelAction, SentinelPlan,
-    SentinelTarget, StepTiming, TimelineAction, TimelineStep, Trigger,
+    PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelPlan, StepTiming, TimelineStep,
+    Trigger,
 };
-use crate::scenario::{AwaitedState, RealServerPlan};
+use crate::scenario::{AwaitedState, DiskFault, RealServerPlan};
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
@@ -136,7 +136,7 @@ fn timeline_item(
     if let Some(written) = &item.action {
         check_start(&format!("{path}.{field}"), earliest, written, limits)?;
     }
-    if let (StepTiming::At(_), Some(lasts)) = (timing, length(&action)) {
+    if let (StepTiming::At(_), Some(lasts)) = (timing, action.duration()) {
         let end = earliest + lasts;
         if end > limits.heal_at {
             bail!(
@@ -156,7 +156,7 @@ fn timeline_item(
 
 /// Requires a fault to start before `faults_until`, and any other action before `load_until`.
 fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &RunLimits) -> Result<()> {
-    let (last, phase, reason) = if is_fault(act) {
+    let (last, phase, reason) = if act.kind().description().is_fault() {
         (limits.heal_at, "faults_until", "when everything heals")
     } else {
         (
@@ -172,60 +172,6 @@ fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &RunLimits) -> Re
         path,
         format!("{at} is not before phases.{phase} ({last}), {reason}"),
     ))
-}
-
-fn is_fault(act: &ActionSpec) -> bool {
-    match act {
-        ActionSpec::Command { .. }
-        | ActionSpec::Send { .. }
-        | ActionSpec::Exercise { .. }
-        | ActionSpec::Point { .. }
-        | ActionSpec::Sentinel { .. }
-        | ActionSpec::Terminate { .. }
-        | ActionSpec::Restart { .. } => false,
-        ActionSpec::Cut(_)
-        | ActionSpec::Clog(_)
-        | ActionSpec::Spike { .. }
-        | ActionSpec::Loss { .. }
-        | ActionSpec::Reset { .. }
-        | ActionSpec::Pause { .. }
-        | ActionSpec::Refuse { .. }
-        | ActionSpec::Slow { .. }
-        | ActionSpec::Crash { .. }
-        | ActionSpec::JumpClock { .. }
-        | ActionSpec::FillDisk { .. }
-        | ActionSpec::SlowDisk { .. }
-        | ActionSpec::HostDown { .. } => true,
-    }
-}
-
-/// Returns an action's duration, if it has one.
-fn length(action: &TimelineAction) -> Option<Duration> {
-    match action {
-        TimelineAction::Paths(_, _, lasts)
-        | TimelineAction::Pause(_, lasts)
-        | TimelineAction::Refuse(_, lasts)
-        | TimelineAction::Slow(_, _, lasts)
-        | TimelineAction::Disk(_, _, lasts)
-        | TimelineAction::HostDown(_, lasts) => Some(*lasts),
-        TimelineAction::Crash(_, restart_after) => *restart_after,
-        TimelineAction::Zone(_, parts) => length(&parts[0]),
-        TimelineAction::Sentinel(_, action) => match action {
-            SentinelAction::Pause(lasts) | SentinelAction::HostDown(lasts) => Some(*lasts),
-            SentinelAction::Crash(restart_after) => *restart_after,
-            SentinelAction::Commands(_) | SentinelAction::Restart => None,
-        },
-        TimelineAction::Operator(..)
-        | TimelineAction::Point(..)
-        | TimelineAction::Reset(_)
-        | TimelineAction::Restart(_)
-        | TimelineAction::Send(..)
-        | TimelineAction::Exercise(_)
-        | TimelineAction::RestartWith(..)
-        | TimelineAction::Terminate(..)
-        | TimelineAction::Wait
-        | TimelineAction::JumpClock(..) => None,
-    }
 }
 
 pub fn faults(
@@ -268,7 +214,7 @@ fn fault(
         None => FaultDurationSource::Missing,
     };
     let action = action(&format!("{path}.do"), &may.action, source, context)?;
-    if may.lasts.is_some() && length(&action).is_none() {
+    if may.lasts.is_some() && action.duration().is_none() {
         bail!(
             at_lasts,
             "this action has no duration: expected no \"lasts\""
@@ -351,21 +297,20 @@ fn single_action(
     context: &mut ActionResolveContext<'_>,
 ) -> Result<TimelineAction> {
     let names = context.names;
-    let node = |kind: &str, name: &str| names.node(format!("{path}.{kind}.node"), name);
-    let process = |kind: &str, name: &str| {
-        FaultTargetProcess::named(format!("{path}.{kind}.node"), name, names)
-    };
-    let at = |kind: &str| format!("{path}.{kind}");
-    let duration = |kind: &str, own: &Option<Duration>| length.of(&at(kind), *own);
-    let paths = |kind: &str, from, to, both_ways| {
-        let ends = names.ends(&at(kind), from, to, both_ways);
+    let path = &format!("{path}.{}", act.kind().name());
+    let at = |field: &str| format!("{path}.{field}");
+    let node = |name: &str| names.node(at("node"), name);
+    let process = |name: &str| FaultTargetProcess::named(at("node"), name, names);
+    let duration = |own: &Option<Duration>| length.of(path, *own);
+    let paths = |from, to, both_ways| {
+        let ends = names.ends(path, from, to, both_ways);
         ends.map(|ends| Paths { ends, both_ways })
     };
     Ok(match act {
         ActionSpec::Command { node: name, run } => {
-            let path = at("command.run");
+            let path = at("run");
             check_command_count(&path, run.len())?;
-            match (process("command", name)?, context.sentinel) {
+            match (process(name)?, context.sentinel) {
                 (FaultTargetProcess::Sentinel(sentinel), Some(plan)) => {
                     let mut commands = Vec::new();
                     for (n, text) in run.iter().enumerate() {
@@ -386,15 +331,15 @@ fn single_action(
             }
         }
         ActionSpec::Point { name, to } => TimelineAction::Point(
-            names.dns_name(at("point.name"), name)?,
-            names.node_list(&at("point.to"), to)?,
+            names.dns_name(at("name"), name)?,
+            names.node_list(&at("to"), to)?,
         ),
         ActionSpec::Sentinel { failover } => {
             let Some(sentinel) = context.sentinel else {
-                return Err(no_sentinel(at("sentinel")));
+                return Err(no_sentinel(path.clone()));
             };
             if *failover == FailoverMode::Coordinated {
-                sentinel::check_coordinated(&at("sentinel.failover"), sentinel)?;
+                sentinel::check_coordinated(&at("failover"), sentinel)?;
             }
             let commands = SentinelCommand::Failover(*failover);
             TimelineAction::Sentinel(
@@ -403,14 +348,14 @@ fn single_action(
             )
         }
         ActionSpec::Cut(between) => TimelineAction::Paths(
-            paths("cut", &between.from, &between.to, between.both_ways)?,
+            paths(&between.from, &between.to, between.both_ways)?,
             PathFault::Cut(between.direction.map(direction)),
-            duration("cut", &between.lasts)?,
+            duration(&between.lasts)?,
         ),
         ActionSpec::Clog(between) => TimelineAction::Paths(
-            paths("clog", &between.from, &between.to, between.both_ways)?,
+            paths(&between.from, &between.to, between.both_ways)?,
             PathFault::Clog(between.direction.map(direction)),
-            duration("clog", &between.lasts)?,
+            duration(&between.lasts)?,
         ),
         ActionSpec::Spike {
             from,
@@ -419,9 +364,9 @@ fn single_action(
             extra,
             lasts,
         } => {
-            let paths = paths("spike", from, to, *both_ways)?;
-            check::positive(at("spike.extra"), *extra)?;
-            TimelineAction::Paths(paths, PathFault::Spike(*extra), duration("spike", lasts)?)
+            let paths = paths(from, to, *both_ways)?;
+            check::positive(at("extra"), *extra)?;
+            TimelineAction::Paths(paths, PathFault::Spike(*extra), duration(lasts)?)
         }
         ActionSpec::Loss {
             from,
@@ -430,48 +375,48 @@ fn single_action(
             loss_ppm,
             lasts,
         } => {
-            let paths = paths("loss", from, to, *both_ways)?;
-            check::loss_ppm(at("loss.loss_ppm"), *loss_ppm)?;
+            let paths = paths(from, to, *both_ways)?;
+            check::loss_ppm(at("loss_ppm"), *loss_ppm)?;
             let odds = Probability::per_million(*loss_ppm);
-            TimelineAction::Paths(paths, PathFault::Loss(odds), duration("loss", lasts)?)
+            TimelineAction::Paths(paths, PathFault::Loss(odds), duration(lasts)?)
         }
         ActionSpec::Reset {
             from,
             to,
             both_ways,
-        } => TimelineAction::Reset(paths("reset", from, to, *both_ways)?),
+        } => TimelineAction::Reset(paths(from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
-            let (process, lasts) = (process("pause", name)?, duration("pause", lasts)?);
+            let (process, lasts) = (process(name)?, duration(lasts)?);
             process.action(
                 |id| TimelineAction::Pause(id, lasts),
                 SentinelAction::Pause(lasts),
             )
         }
         ActionSpec::Refuse { node: name, lasts } => {
-            TimelineAction::Refuse(node("refuse", name)?, duration("refuse", lasts)?)
+            TimelineAction::Refuse(node(name)?, duration(lasts)?)
         }
         ActionSpec::Slow {
             node: name,
             factor,
             lasts,
         } => {
-            check::between(at("slow.factor"), *factor, 2, 1_000_000)?;
-            let node = node("slow", name)?;
-            TimelineAction::Slow(node, *factor, duration("slow", lasts)?)
+            check::between(at("factor"), *factor, 2, 1_000_000)?;
+            let node = node(name)?;
+            TimelineAction::Slow(node, *factor, duration(lasts)?)
         }
         ActionSpec::Crash {
             node: name,
             restart_after,
         } => {
-            let process = process("crash", name)?;
-            let down = length.optional(&at("crash"), "restart_after", *restart_after)?;
+            let process = process(name)?;
+            let down = length.optional(path, "restart_after", *restart_after)?;
             process.action(
                 |id| TimelineAction::Crash(id, down),
                 SentinelAction::Crash(down),
             )
         }
         ActionSpec::HostDown { node: name, lasts } => {
-            let (process, lasts) = (process("host_down", name)?, duration("host_down", lasts)?);
+            let (process, lasts) = (process(name)?, duration(lasts)?);
             let on_node = |id| TimelineAction::HostDown(id, lasts);
             process.action(on_node, SentinelAction::HostDown(lasts))
         }
@@ -480,7 +425,7 @@ fn single_action(
             behaviour: None,
             address: None,
             old_address: None,
-        } => process("restart", name)?.action(TimelineAction::Restart, SentinelAction::Restart),
+        } => process(name)?.action(TimelineAction::Restart, SentinelAction::Restart),
         ActionSpec::Restart {
             node,
             behaviour,
@@ -489,7 +434,7 @@ fn single_action(
         } => {
             let moves = (address.as_deref(), *old_address);
             lifecycle::restart_with(
-                &at("restart"),
+                path,
                 node,
                 behaviour.as_ref(),
                 moves,
@@ -497,36 +442,28 @@ fn single_action(
                 context.addresses,
             )?
         }
-        ActionSpec::Terminate { node, grace } => {
-            lifecycle::terminate(&at("terminate"), node, *grace, names)?
-        }
+        ActionSpec::Terminate { node, grace } => lifecycle::terminate(path, node, *grace, names)?,
         ActionSpec::FillDisk { node, lasts } => {
-            let lasts = duration("fill_disk", lasts)?;
-            real::disk_fault(&at("fill_disk"), node, DiskFault::Full, lasts, names)?
+            let lasts = duration(lasts)?;
+            real::disk_fault(path, node, DiskFault::Full, lasts, names)?
         }
         ActionSpec::SlowDisk { node, fsync, lasts } => {
-            let lasts = duration("slow_disk", lasts)?;
-            real::disk_fault(
-                &at("slow_disk"),
-                node,
-                DiskFault::Slow(*fsync),
-                lasts,
-                names,
-            )?
+            let lasts = duration(lasts)?;
+            real::disk_fault(path, node, DiskFault::Slow(*fsync), lasts, names)?
         }
         ActionSpec::JumpClock {
             node,
             forward,
             back,
-        } => real::clock_jump(&at("jump_clock"), node, [*forward, *back], names)?,
+        } => real::clock_jump(path, node, [*forward, *back], names)?,
         ActionSpec::Exercise {
             families,
             every,
             lasts,
-        } => real::exercise(&at("exercise"), families, [*every, *lasts], context.real)?,
+        } => real::exercise(path, families, [*every, *lasts], context.real)?,
         ActionSpec::Send { node, run } => {
-            check_command_count(&at("send.run"), run.len())?;
-            raw_commands::action(&at("send"), node, run, names, context.real)?
+            check_command_count(&at("run"), run.len())?;
+            raw_commands::action(path, node, run, names, context.real)?
         }
     })
 }

@@ -2,8 +2,8 @@
 
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
+use crate::scenario::action::TimelineAction;
 use crate::scenario::format::{ActionSpec, ScenarioFile};
-use crate::scenario::plan::TimelineAction;
 use crate::scenario::zones::{INSIDE, ZoneId, ZoneLayout};
 use rebound_server::text::{no_such, quoted};
 
@@ -52,32 +52,6 @@ pub(super) fn named(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId
     })
 }
 
-/// Returns the key and the `node` field of an action that can target a zone.
-fn target_mut(action: &mut ActionSpec) -> Option<(&'static str, &mut String)> {
-    match action {
-        ActionSpec::Refuse { node, .. } => Some(("refuse", node)),
-        ActionSpec::Pause { node, .. } => Some(("pause", node)),
-        ActionSpec::Slow { node, .. } => Some(("slow", node)),
-        ActionSpec::Crash { node, .. } => Some(("crash", node)),
-        ActionSpec::HostDown { node, .. } => Some(("host_down", node)),
-        ActionSpec::Restart { node, .. } => Some(("restart", node)),
-        ActionSpec::Terminate { node, .. } => Some(("terminate", node)),
-        ActionSpec::Command { .. }
-        | ActionSpec::Point { .. }
-        | ActionSpec::Sentinel { .. }
-        | ActionSpec::Cut(_)
-        | ActionSpec::Clog(_)
-        | ActionSpec::Spike { .. }
-        | ActionSpec::Loss { .. }
-        | ActionSpec::Reset { .. }
-        | ActionSpec::JumpClock { .. }
-        | ActionSpec::Exercise { .. }
-        | ActionSpec::FillDisk { .. }
-        | ActionSpec::SlowDisk { .. }
-        | ActionSpec::Send { .. } => None,
-    }
-}
-
 /// Resolves an action with `resolve`, once for each node if it targets a zone.
 pub(super) fn action(
     path: &str,
@@ -86,16 +60,15 @@ pub(super) fn action(
     mut resolve: impl FnMut(&ActionSpec) -> Result<TimelineAction>,
 ) -> Result<TimelineAction> {
     let mut single = written.clone();
-    let target = target_mut(&mut single);
-    let Some((kind, name)) = target.and_then(|(kind, it)| Some((kind, it.strip_prefix(INSIDE)?)))
-    else {
+    let target = single.node_or_zone_mut();
+    let Some(name) = target.and_then(|target| target.strip_prefix(INSIDE)) else {
         return resolve(written);
     };
-    let path = format!("{path}.{kind}.node");
+    let path = format!("{path}.{}.node", written.kind().name());
     let zone = named(&names.zones, &path, name)?;
     let mut actions = Vec::new();
     for member in names.zones.nodes_in(zone) {
-        if let Some((_, node)) = target_mut(&mut single) {
+        if let Some(node) = single.node_or_zone_mut() {
             names.node_name(member).clone_into(node);
         }
         actions.push(resolve(&single)?);

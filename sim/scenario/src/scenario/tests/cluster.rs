@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::scenario::plan::{HostSelector, TimelineAction};
+use crate::scenario::action::TimelineAction;
+use crate::scenario::plan::HostSelector;
 use rebound_net::HostId;
 use rebound_server::valkey::{ClusterFailover, HashSlot, SetSlot};
 

@@ -1,5 +1,6 @@
 //! Tests of whole scenarios: the shipped ones, a minimal one, and invalid ones.
 
+mod actions;
 mod cluster;
 mod mistakes;
 mod policies;
