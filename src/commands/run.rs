@@ -257,27 +257,6 @@ fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputEx
     texts.for_each(|text| layout.optional(6, text));
 }
 
-/// Returns whether a check reports something that the phases of an outage explain better, or
-/// something less harmful.
-fn follows_outage(check: CheckId) -> bool {
-    use CheckId::{
-        ConnectionStorm, EarlyUnblock, ErrorSurfaced, NoPrimary, OrphanedReplica, StaleRedirect,
-        StuckClient, ThunderingHerd, TwoPrimaries,
-    };
-    matches!(
-        check,
-        NoPrimary
-            | StuckClient
-            | ErrorSurfaced
-            | EarlyUnblock
-            | ConnectionStorm
-            | ThunderingHerd
-            | StaleRedirect
-            | OrphanedReplica
-            | TwoPrimaries
-    )
-}
-
 /// Adds the outages and the most harmful finding, and a line for the other checks.
 fn add_causes(
     layout: &mut OneScreenReport,
@@ -293,7 +272,7 @@ fn add_causes(
     };
     let explain = |finding| explain_in_run(out, finding, report, context);
     let finding = main.worst_first()[0];
-    if follows_outage(finding.check) {
+    if finding.check.description().follows_outage {
         add_outages(layout, out, context);
     } else if let Some(cause) = context
         .explanation
@@ -313,7 +292,7 @@ fn add_causes(
         let names = others.iter().map(name).join(", ");
         layout.optional(0, paragraph(&format!("Also found: {names}."), ""));
     }
-    if !follows_outage(finding.check) {
+    if !finding.check.description().follows_outage {
         add_outages(layout, out, context);
     }
     let worst = causes.iter().map(|group| group.worst_first()[0]);

@@ -77,47 +77,7 @@ impl CiRule {
     /// Describes a violation in one sentence.
     pub const fn summary(self) -> &'static str {
         match self {
-            CiRule::Check(check) => match check {
-                CheckId::Bounce => "A command was redirected too often.",
-                CheckId::LostWrite => "An acknowledged write was gone at the end.",
-                CheckId::DuplicateWrite => "A command was executed twice.",
-                CheckId::TwoPrimaries => "Two nodes were primaries at the same time.",
-                CheckId::NoPrimary => "There was no primary for a long time.",
-                CheckId::StuckClient => "A command was unfinished long after the faults healed.",
-                CheckId::LostMessage => "A subscriber did not receive a published message.",
-                CheckId::UndoneMigration => {
-                    "Slots that had moved to another shard were taken back."
-                }
-                CheckId::TwoInOneEpoch => "Two nodes of a cluster had the same config epoch.",
-                CheckId::UnvotedElection => "A node won an election without a majority's votes.",
-                CheckId::ErrorSurfaced => "An error reached an application.",
-                CheckId::ConnectionStorm => "A client or a node opened connections too fast.",
-                CheckId::StaleRedirect => "A redirect led to a node that was not a primary.",
-                CheckId::ThunderingHerd => "Too many requests reached one node at once.",
-                CheckId::EarlyUnblock => {
-                    "A blocked command was unblocked with an error before there was a new primary."
-                }
-                CheckId::StaleRead => "A read returned an already overwritten value.",
-                CheckId::Linearizability => "The history of a key is not linearizable.",
-                CheckId::OrphanedReplica => "A replica was not replicating at the end of the run.",
-                CheckId::FalseQuorum => {
-                    "A Sentinel replaced a primary that no quorum considered down."
-                }
-                CheckId::UnsafeElection => "A real server broke a safety rule of elections.",
-                CheckId::BrokenInvariant => "A real server logged a broken invariant.",
-                CheckId::BrokenDurability => {
-                    "A real server did not sync what its configuration promises."
-                }
-                CheckId::ServerCrash => "A real server crashed or failed an assertion.",
-                CheckId::DivergedReplica => "A replica had other data than its primary.",
-                CheckId::OverstatedWait => "WAIT counted more replicas than had the write.",
-                CheckId::InconsistentSlots => {
-                    "The nodes of a cluster disagreed on a slot's owner, or did not report it."
-                }
-                CheckId::MissingRedirect => "A cluster replica answered READONLY instead of MOVED.",
-                CheckId::StillBlocked => "A client stayed blocked at a node that had lost its key.",
-                CheckId::BudgetExceeded => "A run was stopped before its end.",
-            },
+            CiRule::Check(check) => check.description().summary,
             CiRule::Regression => "A regression seed does not give its recorded result.",
             CiRule::Drift => "A regression seed gives the same result with a different trace.",
             CiRule::Expectation => "A scenario does not meet its expectation.",

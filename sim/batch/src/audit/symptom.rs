@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::{CheckId, Finding, RunReport, StepOutcome, StepReport};
+use rebound_sim::results::{CheckClass, CheckId, Finding, RunReport, StepOutcome, StepReport};
 use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::valkey::{ClusterFailover, Command};
 use rebound_view::count;
@@ -54,46 +54,22 @@ impl Symptom {
             check,
             cause: finding.cause.clone(),
         };
-        match check {
-            CheckId::ServerCrash
-            | CheckId::UnsafeElection
-            | CheckId::BrokenInvariant
-            | CheckId::BrokenDurability
-            | CheckId::StillBlocked
-            | CheckId::UnvotedElection
-            | CheckId::FalseQuorum
-            | CheckId::MissingRedirect => vec![guarantee(false)],
-            CheckId::DivergedReplica | CheckId::OverstatedWait => vec![guarantee(true)],
-            CheckId::LostWrite if has_only_planned_failovers(plan) => {
+        let lasts_to_the_end = period.is_some_and(|(_, until)| until >= end);
+        match (check, check.description().class) {
+            (CheckId::LostWrite, _) if has_only_planned_failovers(plan) => {
                 vec![guarantee(true), Symptom::ServerFinding(check)]
             }
             // Both builds have these states during a fault, so the recovery is a symptom of its own.
-            CheckId::TwoPrimaries | CheckId::NoPrimary
-                if period.is_some_and(|(_, until)| until >= end) =>
-            {
+            (CheckId::TwoPrimaries | CheckId::NoPrimary, _) if lasts_to_the_end => {
                 vec![Symptom::NoRecovery(check), Symptom::ServerFinding(check)]
             }
-            CheckId::LostWrite
-            | CheckId::TwoPrimaries
-            | CheckId::NoPrimary
-            | CheckId::UndoneMigration
-            | CheckId::TwoInOneEpoch
-            | CheckId::OrphanedReplica
-            | CheckId::InconsistentSlots => vec![Symptom::ServerFinding(check)],
-            CheckId::ErrorSurfaced => {
+            (CheckId::ErrorSurfaced, _) => {
                 vec![Symptom::ClientFinding(check, Some(finding.cause.clone()))]
             }
-            CheckId::Bounce
-            | CheckId::DuplicateWrite
-            | CheckId::StuckClient
-            | CheckId::LostMessage
-            | CheckId::ConnectionStorm
-            | CheckId::StaleRedirect
-            | CheckId::ThunderingHerd
-            | CheckId::EarlyUnblock
-            | CheckId::StaleRead
-            | CheckId::Linearizability
-            | CheckId::BudgetExceeded => vec![Symptom::ClientFinding(check, None)],
+            (_, CheckClass::Guarantee) => vec![guarantee(false)],
+            (_, CheckClass::DependentGuarantee) => vec![guarantee(true)],
+            (_, CheckClass::Servers) => vec![Symptom::ServerFinding(check)],
+            (_, CheckClass::Clients) => vec![Symptom::ClientFinding(check, None)],
         }
     }
 

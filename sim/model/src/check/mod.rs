@@ -402,7 +402,7 @@ impl CheckState {
     }
 }
 
-/// Generates [`Checks`] from each check's `AllChecksConfig` field, `CheckId` variant and type.
+/// Generates [`Checks`] from each check's field name, `CheckId` variant and type.
 /// The dispatch is static, so each call site compiles only the checks that subscribe to its kind of
 /// event.
 macro_rules! checks {
@@ -425,7 +425,7 @@ macro_rules! checks {
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
                 let mut wanted = CheckState::SUBSCRIPTIONS;
                 $(
-                    let enabled = plan.checks.$field.enabled
+                    let enabled = plan.checks.enabled(CheckId::$Id)
                         && judged(CheckId::$Id)
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));
@@ -481,12 +481,16 @@ macro_rules! checks {
             }
         }
 
-        /// Fails to compile if a `CheckId` has no check. The runner and undecided checks report
-        /// `BudgetExceeded`, and the world reports `ServerCrash`.
-        const _: fn(CheckId) = |check| match check {
-            $(CheckId::$Id)|* | CheckId::BudgetExceeded | CheckId::ServerCrash
-                | CheckId::UnsafeElection | CheckId::BrokenInvariant | CheckId::StillBlocked
-                | CheckId::BrokenDurability => {}
+        /// Fails to compile if the model should judge a `CheckId` that has no check. The runner and
+        /// undecided checks report `BudgetExceeded`.
+        const _: () = {
+            let mut index = 0;
+            while index < CheckId::ALL.len() {
+                let check = CheckId::ALL[index];
+                let is_listed = matches!(check, $(CheckId::$Id)|* | CheckId::BudgetExceeded);
+                assert!(is_listed || check.needs_real_servers(), "`checks!` lacks a check");
+                index += 1;
+            }
         };
     };
 }

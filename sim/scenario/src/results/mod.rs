@@ -24,7 +24,7 @@ pub use crate::scenario::check_config::{
     SlotConsistencyCheckConfig, StaleReadCheckConfig, StaleRedirectCheckConfig,
     StuckClientCheckConfig, ThunderingHerdCheckConfig, TwoPrimariesCheckConfig,
 };
-pub use crate::scenario::check_id::CheckId;
+pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{
     CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestReport,

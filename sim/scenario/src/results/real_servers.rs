@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::results::CheckId;
+use crate::results::{CheckEvidence, CheckId};
 use crate::scenario::Plan;
 use rebound_server::valkey::{Behaviour, ServerBuild};
 
@@ -31,15 +31,9 @@ impl RealServersReport {
 
 /// Returns whether the replies, logs and `INFO` of real servers are enough to judge a check.
 pub fn can_judge(plan: &Plan, check: CheckId) -> bool {
-    // These recognize a write or a message by contents that only the model's clients send.
-    let needs_marked_values = matches!(
-        check,
-        CheckId::LostWrite
-            | CheckId::DuplicateWrite
-            | CheckId::StaleRead
-            | CheckId::Linearizability
-            | CheckId::LostMessage
-    );
-    // `undone-migration` needs each step of an atomic slot migration, with its slots and both ends.
-    check != CheckId::UndoneMigration && !(needs_marked_values && plan.visit.is_some())
+    match check.description().evidence {
+        CheckEvidence::Trace | CheckEvidence::RealServerInternals => true,
+        CheckEvidence::MarkedValues => plan.visit.is_none(),
+        CheckEvidence::ModelInternals => false,
+    }
 }

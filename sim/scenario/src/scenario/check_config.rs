@@ -60,42 +60,56 @@ pub struct AllChecksConfig {
     pub missing_redirect: CheckToggle,
 }
 
-impl AllChecksConfig {
-    /// Returns `true` if `check` is on.
-    pub const fn enabled(&self, check: CheckId) -> bool {
-        match check {
-            CheckId::Bounce => self.bounce.enabled,
-            CheckId::LostWrite => self.lost_write.enabled,
-            CheckId::DuplicateWrite => self.duplicate_write.enabled,
-            CheckId::TwoPrimaries => self.two_primaries.enabled,
-            CheckId::NoPrimary => self.no_primary.enabled,
-            CheckId::StuckClient => self.stuck_client.enabled,
-            CheckId::LostMessage => self.lost_message.enabled,
-            CheckId::UndoneMigration => self.undone_migration.enabled,
-            CheckId::TwoInOneEpoch => self.two_in_one_epoch.enabled,
-            CheckId::UnvotedElection => self.unvoted_election.enabled,
-            CheckId::ErrorSurfaced => self.error_surfaced.enabled,
-            CheckId::ConnectionStorm => self.connection_storm.enabled,
-            CheckId::StaleRedirect => self.stale_redirect.enabled,
-            CheckId::ThunderingHerd => self.thundering_herd.enabled,
-            CheckId::EarlyUnblock => self.early_unblock.enabled,
-            CheckId::StaleRead => self.stale_read.enabled,
-            CheckId::Linearizability => self.linearizability.enabled,
-            CheckId::OrphanedReplica => self.orphaned_replica.enabled,
-            CheckId::FalseQuorum => self.false_quorum.enabled,
-            CheckId::DivergedReplica => self.diverged_replica.enabled,
-            CheckId::OverstatedWait => self.overstated_wait.enabled,
-            CheckId::InconsistentSlots => self.inconsistent_slots.enabled,
-            CheckId::MissingRedirect => self.missing_redirect.enabled,
-            CheckId::BudgetExceeded
-            | CheckId::ServerCrash
-            | CheckId::UnsafeElection
-            | CheckId::BrokenInvariant
-            | CheckId::StillBlocked
-            | CheckId::BrokenDurability => true,
+/// Connects each check that has settings to its field. The list is closed, because
+/// [`AllChecksConfig`] has been released and gains no fields.
+macro_rules! configurable_checks {
+    ($($Id:ident: $field:ident,)*) => {
+        impl AllChecksConfig {
+            /// Returns `true` if `check` is on.
+            pub const fn enabled(&self, check: CheckId) -> bool {
+                $(if let CheckId::$Id = check {
+                    return self.$field.enabled;
+                })*
+                true
+            }
         }
-    }
 
+        impl CheckId {
+            /// Returns `true` if the check has no settings and cannot be turned off.
+            pub const fn is_always_on(self) -> bool {
+                !matches!(self, $(CheckId::$Id)|*)
+            }
+        }
+    };
+}
+
+configurable_checks! {
+    Bounce: bounce,
+    LostWrite: lost_write,
+    DuplicateWrite: duplicate_write,
+    TwoPrimaries: two_primaries,
+    NoPrimary: no_primary,
+    StuckClient: stuck_client,
+    LostMessage: lost_message,
+    UndoneMigration: undone_migration,
+    TwoInOneEpoch: two_in_one_epoch,
+    UnvotedElection: unvoted_election,
+    ErrorSurfaced: error_surfaced,
+    ConnectionStorm: connection_storm,
+    StaleRedirect: stale_redirect,
+    ThunderingHerd: thundering_herd,
+    EarlyUnblock: early_unblock,
+    StaleRead: stale_read,
+    Linearizability: linearizability,
+    OrphanedReplica: orphaned_replica,
+    FalseQuorum: false_quorum,
+    DivergedReplica: diverged_replica,
+    OverstatedWait: overstated_wait,
+    InconsistentSlots: inconsistent_slots,
+    MissingRedirect: missing_redirect,
+}
+
+impl AllChecksConfig {
     /// Returns the checks that are on by default and off here.
     pub fn turned_off(&self) -> Vec<CheckId> {
         let default = AllChecksConfig::default();

@@ -1,4 +1,4 @@
-//! The identifiers of the checks.
+//! The catalogue of checks: their identifiers, and the one description of each.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -86,6 +86,68 @@ pub enum CheckId {
     BrokenDurability,
 }
 
+/// The properties of a check that reports, audits and drivers depend on.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct CheckDescription {
+    /// A finding in one sentence, as CI systems show it.
+    pub summary: &'static str,
+    pub class: CheckClass,
+    /// The harm of a typical finding. Some causes rank higher or lower.
+    pub harm: Harm,
+    /// `true` if the phases of an outage explain a finding better, or the finding matters less, so
+    /// that a report shows the outage first.
+    pub follows_outage: bool,
+    pub evidence: CheckEvidence,
+    /// The reason why `conform --real-time` cannot judge the check, if there is one.
+    pub real_time: Result<(), &'static str>,
+}
+
+/// The meaning of a finding for an audit of a server build.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum CheckClass {
+    /// A correct server never has the finding, whatever the faults and commands.
+    Guarantee,
+    /// A guarantee that usually breaks as a consequence of another one.
+    DependentGuarantee,
+    /// Faults can cause the finding, which is about the safety or the liveness of the servers.
+    Servers,
+    /// Faults can cause the finding, which is about the clients.
+    Clients,
+}
+
+/// The kinds of harm to the application, the worst first.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// A defect of a real server, which explains the run's other findings.
+    ServerDefect,
+    WrongData,
+    NoRecovery,
+    Outage,
+    Errors,
+    /// Extra load, or less redundancy.
+    Degradation,
+    /// A state that no client noticed.
+    Unnoticed,
+}
+
+/// The information that a check needs, which decides the runs that it can judge in virtual time.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum CheckEvidence {
+    /// Events that every run has.
+    Trace,
+    /// The contents by which the model's clients mark each write and message. Real clients lack
+    /// them.
+    MarkedValues,
+    /// Events that only modelled servers report.
+    ModelInternals,
+    /// The links, files or log of a real server.
+    RealServerInternals,
+}
+
 impl CheckId {
     /// Every check.
     pub const ALL: [CheckId; CheckId::COUNT] = *CheckId::VARIANTS.first_chunk().unwrap();
@@ -100,41 +162,267 @@ impl CheckId {
         self.into()
     }
 
-    /// Returns `true` if the check has no settings and cannot be turned off.
-    pub const fn is_always_on(self) -> bool {
-        matches!(
-            self,
-            CheckId::BudgetExceeded
-                | CheckId::ServerCrash
-                | CheckId::UnsafeElection
-                | CheckId::BrokenInvariant
-                | CheckId::StillBlocked
-                | CheckId::BrokenDurability
-        )
-    }
-
     /// Returns `true` if the check can have findings only on real servers.
     pub const fn needs_real_servers(self) -> bool {
         matches!(
-            self,
-            CheckId::ServerCrash
-                | CheckId::UnsafeElection
-                | CheckId::BrokenInvariant
-                | CheckId::StillBlocked
-                | CheckId::BrokenDurability
+            self.description().evidence,
+            CheckEvidence::RealServerInternals
         )
     }
 
     /// Returns `true` if a finding of this check usually causes the run's other findings, so that
     /// reports show it first.
     pub const fn is_root_cause(self) -> bool {
-        matches!(
-            self,
-            CheckId::ServerCrash
-                | CheckId::FalseQuorum
-                | CheckId::UnsafeElection
-                | CheckId::BrokenInvariant
-                | CheckId::BrokenDurability
-        )
+        matches!(self.description().harm, Harm::ServerDefect)
+    }
+
+    /// Returns the check's properties.
+    #[doc(hidden)]
+    #[expect(clippy::too_many_lines, reason = "one row for each check")]
+    pub const fn description(self) -> CheckDescription {
+        match self {
+            CheckId::Bounce => CheckDescription {
+                summary: "A command was redirected too often.",
+                class: CheckClass::Clients,
+                harm: Harm::Outage,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::LostWrite => CheckDescription {
+                summary: "An acknowledged write was gone at the end.",
+                class: CheckClass::Servers,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::MarkedValues,
+                real_time: Ok(()),
+            },
+            CheckId::DuplicateWrite => CheckDescription {
+                summary: "A command was executed twice.",
+                class: CheckClass::Clients,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::MarkedValues,
+                real_time: Err("needs a server's dataset before each write"),
+            },
+            CheckId::TwoPrimaries => CheckDescription {
+                summary: "Two nodes were primaries at the same time.",
+                class: CheckClass::Servers,
+                harm: Harm::Unnoticed,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::NoPrimary => CheckDescription {
+                summary: "There was no primary for a long time.",
+                class: CheckClass::Servers,
+                harm: Harm::Outage,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::StuckClient => CheckDescription {
+                summary: "A command was unfinished long after the faults healed.",
+                class: CheckClass::Clients,
+                harm: Harm::NoRecovery,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::LostMessage => CheckDescription {
+                summary: "A subscriber did not receive a published message.",
+                class: CheckClass::Clients,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::MarkedValues,
+                real_time: Err("needs each message's path through the servers"),
+            },
+            CheckId::UndoneMigration => CheckDescription {
+                summary: "Slots that had moved to another shard were taken back.",
+                class: CheckClass::Servers,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                // It needs each step of an atomic slot migration, with its slots and both ends.
+                evidence: CheckEvidence::ModelInternals,
+                real_time: Err("needs each node's view of slot ownership at every moment"),
+            },
+            CheckId::TwoInOneEpoch => CheckDescription {
+                summary: "Two nodes of a cluster had the same config epoch.",
+                class: CheckClass::Servers,
+                harm: Harm::Unnoticed,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err(
+                    "needs to know who voted for whom, which servers only write to their logs",
+                ),
+            },
+            CheckId::UnvotedElection => CheckDescription {
+                summary: "A node won an election without a majority's votes.",
+                class: CheckClass::Guarantee,
+                harm: Harm::Unnoticed,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err(
+                    "needs to know who voted for whom, which servers only write to their logs",
+                ),
+            },
+            CheckId::ErrorSurfaced => CheckDescription {
+                summary: "An error reached an application.",
+                class: CheckClass::Clients,
+                harm: Harm::Errors,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::ConnectionStorm => CheckDescription {
+                summary: "A client or a node opened connections too fast.",
+                class: CheckClass::Clients,
+                harm: Harm::Degradation,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Ok(()),
+            },
+            CheckId::StaleRedirect => CheckDescription {
+                summary: "A redirect led to a node that was not a primary.",
+                class: CheckClass::Clients,
+                harm: Harm::Degradation,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Err(
+                    "needs each server's role at the instant of a redirect, and polling is only \
+                     accurate to a few milliseconds",
+                ),
+            },
+            CheckId::ThunderingHerd => CheckDescription {
+                summary: "Too many requests reached one node at once.",
+                class: CheckClass::Clients,
+                harm: Harm::Degradation,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the instant at which a server reads each request"),
+            },
+            CheckId::EarlyUnblock => CheckDescription {
+                summary: "A blocked command was unblocked with an error before there was a new \
+                          primary.",
+                class: CheckClass::Clients,
+                harm: Harm::Errors,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the instant at which a server releases a blocked command"),
+            },
+            CheckId::StaleRead => CheckDescription {
+                summary: "A read returned an already overwritten value.",
+                class: CheckClass::Clients,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::MarkedValues,
+                real_time: Err("needs the order of writes inside a server"),
+            },
+            CheckId::Linearizability => CheckDescription {
+                summary: "The history of a key is not linearizable.",
+                class: CheckClass::Clients,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::MarkedValues,
+                real_time: Err("needs one clock for all clients and servers, to the microsecond"),
+            },
+            CheckId::BudgetExceeded => CheckDescription {
+                summary: "A run was stopped before its end.",
+                class: CheckClass::Clients,
+                harm: Harm::Unnoticed,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("it concerns only the model's budget"),
+            },
+            CheckId::OrphanedReplica => CheckDescription {
+                summary: "A replica was not replicating at the end of the run.",
+                class: CheckClass::Servers,
+                harm: Harm::Degradation,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs a run that outlasts a full resync"),
+            },
+            CheckId::ServerCrash => CheckDescription {
+                summary: "A real server crashed or failed an assertion.",
+                class: CheckClass::Guarantee,
+                harm: Harm::ServerDefect,
+                follows_outage: false,
+                evidence: CheckEvidence::RealServerInternals,
+                real_time: Err("the model has no crashes to compare with"),
+            },
+            CheckId::FalseQuorum => CheckDescription {
+                summary: "A Sentinel replaced a primary that no quorum considered down.",
+                class: CheckClass::Guarantee,
+                harm: Harm::ServerDefect,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the instants at which each Sentinel marks a node down"),
+            },
+            CheckId::DivergedReplica => CheckDescription {
+                summary: "A replica had other data than its primary.",
+                class: CheckClass::DependentGuarantee,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the state of several servers at one instant"),
+            },
+            CheckId::OverstatedWait => CheckDescription {
+                summary: "WAIT counted more replicas than had the write.",
+                class: CheckClass::DependentGuarantee,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the state of several servers at one instant"),
+            },
+            CheckId::InconsistentSlots => CheckDescription {
+                summary: "The nodes of a cluster disagreed on a slot's owner, or did not report \
+                          it.",
+                class: CheckClass::Servers,
+                harm: Harm::NoRecovery,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the state of several servers at one instant"),
+            },
+            CheckId::MissingRedirect => CheckDescription {
+                summary: "A cluster replica answered READONLY instead of MOVED.",
+                class: CheckClass::Guarantee,
+                harm: Harm::Errors,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the node and the keys of each refused command"),
+            },
+            CheckId::UnsafeElection => CheckDescription {
+                summary: "A real server broke a safety rule of elections.",
+                class: CheckClass::Guarantee,
+                harm: Harm::ServerDefect,
+                follows_outage: false,
+                evidence: CheckEvidence::RealServerInternals,
+                real_time: Err("needs the bytes that each server reads and writes"),
+            },
+            CheckId::BrokenInvariant => CheckDescription {
+                summary: "A real server logged a broken invariant.",
+                class: CheckClass::Guarantee,
+                harm: Harm::ServerDefect,
+                follows_outage: false,
+                evidence: CheckEvidence::RealServerInternals,
+                real_time: Err("the model has no log to compare with"),
+            },
+            CheckId::StillBlocked => CheckDescription {
+                summary: "A client stayed blocked at a node that had lost its key.",
+                class: CheckClass::Guarantee,
+                harm: Harm::NoRecovery,
+                follows_outage: false,
+                evidence: CheckEvidence::RealServerInternals,
+                real_time: Err("needs the action exercise, which runs only in virtual time"),
+            },
+            CheckId::BrokenDurability => CheckDescription {
+                summary: "A real server did not sync what its configuration promises.",
+                class: CheckClass::Guarantee,
+                harm: Harm::ServerDefect,
+                follows_outage: false,
+                evidence: CheckEvidence::RealServerInternals,
+                real_time: Err("the model has no system calls to compare with"),
+            },
+        }
     }
 }
