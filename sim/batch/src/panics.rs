@@ -2,7 +2,7 @@
 
 use std::any::Any;
 use std::cell::RefCell;
-
+use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
 use rebound_sim::real::ServerError;
@@ -88,8 +88,12 @@ pub(crate) fn catch_run_panic<T>(
         let Error::Input(message) = error else {
             return error;
         };
-        Error::Input(format!("{}, seed {seed}: {message}", plan.name))
+        input_error(plan, seed, &message)
     })
+}
+
+fn input_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
+    Error::Input(format!("{}, seed {seed}: {message}", plan.name))
 }
 
 /// Runs `seed` without a trace. `runner` was built from `plan` and `behaviour`.
@@ -102,7 +106,8 @@ pub(crate) fn try_run(
     runner: &mut ScenarioRunner,
     seed: u64,
 ) -> Result<RunReport, Error> {
-    catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))
+    catch_run_panic(plan, behaviour, seed, || runner.try_run(seed, &mut NoTrace))?
+        .map_err(|error| input_error(plan, seed, &error))
 }
 
 /// Runs `work`. If it panics, `what` supplies the context for the message.

@@ -10,7 +10,7 @@
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let plan = scenario::load("scenarios/handover-slow.json".as_ref())?;
 //! let behaviour = ServerBinarySelection::new("src/valkey-server").behaviour()?;
-//! let report = ScenarioRunner::new(plan.into(), behaviour).run(417, &mut NoTrace);
+//! let report = ScenarioRunner::try_new(plan.into(), behaviour)?.try_run(417, &mut NoTrace)?;
 //! println!("{}: {}", report.behaviour, report.verdict.name());
 //! # Ok(())
 //! # }

@@ -11,6 +11,7 @@ mod orchestration;
 mod phases;
 mod scenarios;
 mod sentinels;
+mod server_errors;
 mod truth;
 mod world;
 mod zones;

@@ -73,12 +73,17 @@ pub fn register(launcher: impl ServerLauncher) -> &'static Behaviour {
 
 /// Returns the launcher of `behaviour`, or `None` for a modelled version.
 ///
-/// Unwinds with a [`ServerError`] if only stored results name the binaries.
-pub(crate) fn launcher(behaviour: &Behaviour) -> Option<&'static dyn ServerLauncher> {
-    let binaries: &dyn Any = behaviour.binaries()?;
-    match binaries.downcast_ref::<LaunchableBinaries>() {
-        Some(LaunchableBinaries(launcher)) => Some(launcher.as_ref()),
-        None => resume_unwind(Box::new(ServerError::new(binaries_missing(behaviour.name)))),
+/// # Errors
+/// If only stored results name the binaries.
+pub(crate) fn launcher(
+    behaviour: &Behaviour,
+) -> Result<Option<&'static dyn ServerLauncher>, ServerError> {
+    let Some(binaries) = behaviour.binaries() else {
+        return Ok(None);
+    };
+    match (binaries as &dyn Any).downcast_ref::<LaunchableBinaries>() {
+        Some(LaunchableBinaries(launcher)) => Ok(Some(launcher.as_ref())),
+        None => Err(ServerError::new(binaries_missing(behaviour.name))),
     }
 }
 
@@ -297,8 +302,8 @@ pub struct FinalNodeState {
 
 /// A reason why a run on real servers has no result.
 ///
-/// [`ScenarioRunner`](crate::ScenarioRunner)'s methods cannot return an error, so they unwind with this value as
-/// the payload. `rebound-batch` catches it and reports an input error.
+/// [`ScenarioRunner::try_run`](crate::ScenarioRunner::try_run) returns it. The runner's methods that
+/// cannot return an error unwind with this value as the payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerError(String);
 
@@ -306,6 +311,12 @@ impl ServerError {
     /// Creates an error with a message for the user.
     pub fn new(message: impl Into<String>) -> ServerError {
         ServerError(message.into())
+    }
+
+    /// Unwinds with this error. Unlike a panic, this prints nothing: the error is the user's to
+    /// fix, and whoever catches it reports it.
+    pub(crate) fn unwind<T>(self) -> T {
+        resume_unwind(Box::new(self))
     }
 }
 

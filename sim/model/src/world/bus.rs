@@ -3,10 +3,12 @@
 //! Each node opens one connection to every other, so each pair has two. A node identifies a
 //! connection by the peer and by which end opened it. Events on a replaced connection are dropped.
 
-use super::nodes::NodeProcess;
+use super::dispatch::ReceivingEndpoint;
+use super::process::SocketOwner;
+use super::server::ModelledServer;
 use super::{ActiveRun, Scheduler};
 use rebound_engine::{DefaultChoice, RandomChooser, StreamId, Time};
-use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_server::valkey::{
     BusDirection, BusLinkEvent, BusMessage, Input, Message, NodeId, RandomSource,
 };
@@ -59,7 +61,10 @@ pub(super) struct NodeRandomSource<'a> {
 
 impl<'a> NodeRandomSource<'a> {
     #[inline]
-    pub(super) fn of(node: &NodeProcess, chooser: &'a mut RandomChooser) -> NodeRandomSource<'a> {
+    pub(super) fn of(
+        node: &ModelledServer,
+        chooser: &'a mut RandomChooser,
+    ) -> NodeRandomSource<'a> {
         NodeRandomSource {
             chooser,
             stream: node.bus.as_ref().map_or(node.run_ids, |bus| bus.stream),
@@ -75,7 +80,7 @@ impl RandomSource for NodeRandomSource<'_> {
 
 /// An event on a cluster bus connection.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum BusEvent {
+enum BusEvent {
     Connected,
     Failed,
     Message(BusMessage),
@@ -96,14 +101,66 @@ fn side_of(way: BusDirection) -> ConnectionSide {
     }
 }
 
+/// The cluster bus port of a modelled server.
+#[derive(Copy, Clone)]
+pub(super) struct BusPort(pub(super) NodeId);
+
+impl SocketOwner for BusPort {
+    /// Only sets the keepalive. A node learns the peer of a bus connection from its first packet.
+    fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
+        let behaviour = run.modelled_server(self.0).behaviour;
+        let keepalive = run.node(self.0).config.bus_keepalive(behaviour);
+        (run.state.net).set_keepalive(sched, conn, ConnectionSide::Acceptor, keepalive);
+    }
+
+    fn connected(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        outcome: Result<(), ConnectFailure>,
+        sched: &mut Scheduler,
+    ) {
+        let event = outcome.map_or(BusEvent::Failed, |()| BusEvent::Connected);
+        run.queue_bus_event(self.0, end, event, sched);
+    }
+
+    #[inline]
+    fn receive(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        message: &Message,
+        sched: &mut Scheduler,
+    ) {
+        if let Message::Bus(message) = *message {
+            run.queue_bus_event(self.0, end, BusEvent::Message(message), sched);
+        }
+    }
+
+    fn closed(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        _how: CloseReason,
+        sched: &mut Scheduler,
+    ) {
+        run.queue_bus_event(self.0, end, BusEvent::Closed, sched);
+    }
+
+    #[inline(always)]
+    fn poll(self, run: &mut ActiveRun<'_>, sched: &mut Scheduler) {
+        run.node_ready(self.0, sched);
+    }
+}
+
 impl ActiveRun<'_> {
     fn bus(&mut self, id: NodeId) -> Option<&mut BusLinks> {
-        self.state.nodes[usize::from(id.0)].bus.as_mut()
+        self.modelled_server(id).bus.as_mut()
     }
 
     /// Opens or closes a node's cluster bus port.
     pub(super) fn listen_on_bus(&mut self, id: NodeId, listens: bool) {
-        if self.bus(id).is_some() {
+        if self.state.plan.cluster.is_some() {
             let host = self.state.plan.bus_host(id);
             self.state.net.listen(host, listens);
         }
@@ -159,11 +216,10 @@ impl ActiveRun<'_> {
     ///
     /// An accepted connection replaces the peer's inbound link only with its first packet
     /// (`getNodeFromLinkAndMsg`, 8.0.1, cluster_legacy.c:2917). Until then, replies use the old link.
-    pub(super) fn queue_bus_event(
+    fn queue_bus_event(
         &mut self,
         id: NodeId,
-        conn: ConnId,
-        side: ConnectionSide,
+        ReceivingEndpoint { conn, side, .. }: ReceivingEndpoint,
         event: BusEvent,
         sched: &mut Scheduler,
     ) {
@@ -193,22 +249,9 @@ impl ActiveRun<'_> {
             let now = sched.now();
             self.state.net.close(sched, now, old, side);
         }
-        self.state.nodes[usize::from(id.0)]
+        self.modelled_server(id)
             .server
             .deliver(Input::Bus(peer, input));
-    }
-
-    /// Queues a bus event and lets the node take its turn.
-    pub(super) fn bus_input(
-        &mut self,
-        id: NodeId,
-        conn: ConnId,
-        side: ConnectionSide,
-        event: BusEvent,
-        sched: &mut Scheduler,
-    ) {
-        self.queue_bus_event(id, conn, side, event, sched);
-        self.node_ready(id, sched);
     }
 
     /// Returns the network hosts of a node: its client port and, in a cluster, its bus port.

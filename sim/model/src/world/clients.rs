@@ -1,9 +1,11 @@
 //! Drives the simulated clients: wakes them up, and executes the actions that they request.
 
+use super::dispatch::ReceivingEndpoint;
+use super::process::SocketOwner;
 use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
-use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
 
 /// A simulated client, with its connections and random streams.
@@ -36,6 +38,58 @@ impl SimulatedClient {
     }
 }
 
+/// A client, simulated or external.
+#[derive(Copy, Clone)]
+pub(super) struct ClientHandle(pub(super) ClientId);
+
+impl SocketOwner for ClientHandle {
+    fn accept(self, _run: &mut ActiveRun<'_>, _conn: ConnId, _sched: &mut Scheduler) {
+        unreachable!("a client does not listen");
+    }
+
+    fn connected(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        outcome: Result<(), ConnectFailure>,
+        sched: &mut Scheduler,
+    ) {
+        let slot = ConnSlot(end.cookie);
+        match outcome {
+            Ok(()) => run.client_input(self.0, Input::Connected(slot), sched),
+            Err(why) => {
+                run.forget_client_slot(self.0, slot);
+                run.client_input(self.0, Input::ConnectFailed(slot, why), sched);
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn receive(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        message: &Message,
+        sched: &mut Scheduler,
+    ) {
+        if let Message::Reply { tag, reply } = message {
+            run.client_reply(self.0, ConnSlot(end.cookie), *tag, reply, sched);
+        }
+    }
+
+    fn closed(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        how: CloseReason,
+        sched: &mut Scheduler,
+    ) {
+        let slot = ConnSlot(end.cookie);
+        run.forget_client_slot(self.0, slot);
+        run.client_input(self.0, Input::Closed(slot, how), sched);
+    }
+}
+
 impl ActiveRun<'_> {
     #[inline(never)]
     pub(super) fn client_wake(&mut self, id: ClientId, sched: &mut Scheduler) {
@@ -43,7 +97,7 @@ impl ActiveRun<'_> {
     }
 
     #[inline(never)]
-    pub(super) fn client_reply(
+    fn client_reply(
         &mut self,
         id: ClientId,
         slot: ConnSlot,
@@ -65,29 +119,29 @@ impl ActiveRun<'_> {
     fn client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
         let now = sched.now();
         let state = &mut *self.state;
-        let Some(port) = state.clients.get_mut(id.0 as usize) else {
+        let Some(simulated) = state.clients.get_mut(id.0 as usize) else {
             return self.external_turn(Some(input), sched);
         };
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,
-            workload_stream: port.streams.workload,
-            policy_stream: port.streams.policy,
+            workload_stream: simulated.streams.workload,
+            policy_stream: simulated.streams.policy,
             next_write: &mut state.next_write,
             addresses: &state.plan.addresses,
             topologies: &state.payloads.topologies,
             effects: &mut state.client_effects,
         };
-        let Some(step) = port
+        let Some(step) = simulated
             .client
-            .step(&state.specs[port.group], input, &mut context)
+            .step(&state.specs[simulated.group], input, &mut context)
         else {
             return self.apply_client_effects(id, sched);
         };
         let (recorder, sink) = (&mut state.recorder, &mut self.sink);
         recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
         recorder.record_client(sink, now, id, &step.note);
-        sink.open_commands(now, id, &port.client);
+        sink.open_commands(now, id, &simulated.client);
         if let Some((slot, request)) = step.send {
             self.client_sends(id, slot, request, sched);
         }
@@ -105,9 +159,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let state = &mut *self.state;
-        let port = &mut state.clients[id.0 as usize];
-        port.latest = slot;
-        if let Some(conn) = port.slots[slot.0 as usize] {
+        let simulated = &mut state.clients[id.0 as usize];
+        simulated.latest = slot;
+        if let Some(conn) = simulated.slots[slot.0 as usize] {
             let (end, message) = ((conn, ConnectionSide::Initiator), Message::Request(request));
             let now = sched.now();
             transmit(&mut state.net, &mut self.sink, now, end, &message, sched);
@@ -129,10 +183,10 @@ impl ActiveRun<'_> {
                     }
                 }
                 &Effect::WakeAt(at) => sched.schedule(at, ScheduledEvent::ClientWake(id).into()),
-                Effect::Note(note) => {
+                Effect::Note(event) => {
                     let (recorder, sink) = (&mut state.recorder, &mut self.sink);
-                    recorder.record_elements(sink, now, (id, note), &state.payloads.elements);
-                    recorder.record_client(sink, now, id, note);
+                    recorder.record_elements(sink, now, (id, event), &state.payloads.elements);
+                    recorder.record_client(sink, now, id, event);
                 }
             }
         }
@@ -150,7 +204,7 @@ impl ActiveRun<'_> {
     #[cold]
     fn report_unresolved(&mut self, id: ClientId, sched: &mut Scheduler) {
         for slot in std::mem::take(&mut self.state.unresolved) {
-            let why = rebound_net::ConnectFailure::TimedOut;
+            let why = ConnectFailure::TimedOut;
             self.client_input(id, Input::ConnectFailed(slot, why), sched);
         }
     }
@@ -196,10 +250,10 @@ impl ActiveRun<'_> {
         Some(self.state.plan.node_host(node))
     }
 
-    pub(super) fn forget_client_slot(&mut self, id: ClientId, slot: ConnSlot) {
+    fn forget_client_slot(&mut self, id: ClientId, slot: ConnSlot) {
         // External clients never reuse a slot.
-        if let Some(port) = self.state.clients.get_mut(id.0 as usize) {
-            port.slots[slot.0 as usize] = None;
+        if let Some(simulated) = self.state.clients.get_mut(id.0 as usize) {
+            simulated.slots[slot.0 as usize] = None;
         }
     }
 }

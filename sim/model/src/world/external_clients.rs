@@ -34,13 +34,13 @@ impl ActiveRun<'_> {
     /// Then applies their effects.
     #[cold]
     pub(super) fn external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
-        let Some(mut port) = self.external.take() else {
+        let Some(mut clients) = self.external.take() else {
             return;
         };
         let (now, mut effects) = (sched.now(), Effects::new());
         match input {
-            Some(input) => port.external.handle(now, input, &mut effects),
-            None => port.external.step(now, &mut effects),
+            Some(input) => clients.external.handle(now, input, &mut effects),
+            None => clients.external.step(now, &mut effects),
         }
         let mut done = 0;
         while let Some(&(client, effect)) = effects.get(done) {
@@ -48,30 +48,30 @@ impl ActiveRun<'_> {
             match effect {
                 Effect::Dial(slot, address) => {
                     let conn = self.external_dials(client, slot, address, sched);
-                    port.slots.push(conn);
+                    clients.slots.push(conn);
                     if conn.is_none() {
                         let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
-                        port.external.handle(now, refused, &mut effects);
+                        clients.external.handle(now, refused, &mut effects);
                     }
                 }
                 Effect::Send(slot, request) => {
-                    if let Some(conn) = port.slots[slot.0 as usize] {
+                    if let Some(conn) = clients.slots[slot.0 as usize] {
                         let message = Message::Request(request);
                         self.transmit(now, (conn, ConnectionSide::Initiator), message, sched);
                     }
                 }
                 Effect::Close(slot) => {
-                    if let Some(conn) = port.slots[slot.0 as usize].take() {
+                    if let Some(conn) = clients.slots[slot.0 as usize].take() {
                         self.state
                             .net
                             .close(sched, now, conn, ConnectionSide::Initiator);
                     }
                 }
-                Effect::Note(note) => self.emit(now, &TraceEvent::Client(client, note)),
-                Effect::WakeAt(_) => unreachable!("guests have a clock of their own"),
+                Effect::Note(event) => self.emit(now, &TraceEvent::Client(client, event)),
+                Effect::WakeAt(_) => unreachable!("external clients have a clock of their own"),
             }
         }
-        self.external = Some(port);
+        self.external = Some(clients);
     }
 
     /// Opens a connection. All external clients share one machine, and so the first client's paths.
@@ -83,8 +83,8 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) -> Option<ConnId> {
         let (now, to) = (sched.now(), self.resolve_host(address)?);
-        let [machine, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
-        let conn = self.state.net.connect(sched, now, machine, to, slot.0);
+        let [shared_host, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
+        let conn = self.state.net.connect(sched, now, shared_host, to, slot.0);
         self.state.net.attribute(conn, from);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
         Some(conn)

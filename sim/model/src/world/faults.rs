@@ -1,14 +1,14 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
 use super::slowdown::Slowdown;
-use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
-use crate::real;
+use super::{ActiveRun, ScheduledEvent, Scheduler};
+use crate::real::Input;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
-use rebound_net::{ConnId, ConnectionSide, Direction, HostId};
+use rebound_net::{Direction, HostId};
 use rebound_scenario::scenario::{DiskFault, PathFault, Paths, Plan, TimelineAction, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
-use rebound_server::valkey::{BusDirection, NodeId};
+use rebound_server::valkey::NodeId;
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
@@ -165,9 +165,18 @@ impl ActiveRun<'_> {
         lasts: Option<Duration>,
         sched: &mut Scheduler,
     ) {
-        if self.state.healed {
-            return;
+        if !self.state.healed {
+            self.apply_action(action, lasts, sched);
         }
+    }
+
+    /// Carries out a fault or an operator's action.
+    pub(super) fn apply_action(
+        &mut self,
+        action: &TimelineAction,
+        lasts: Option<Duration>,
+        sched: &mut Scheduler,
+    ) {
         match *action {
             TimelineAction::Operator(node, ref commands) => {
                 for command in commands {
@@ -200,11 +209,10 @@ impl ActiveRun<'_> {
                 if !self.node(id).has_process(sched.now()) => {}
             TimelineAction::Pause(id, own) => {
                 self.trace_node(FaultKind::Pause, FaultKind::Pause, id, sched);
-                let now = sched.now();
-                let node = &mut self.state.nodes[usize::from(id.0)];
+                self.process(InstanceId::Node(id)).pause(self, sched.now());
+                let node = self.node(id);
                 node.stopped += 1;
-                node.interrupted |= node.alive && node.busy_until <= now;
-                let undo = FaultUndo::Continue(id, node.process);
+                let undo = FaultUndo::Continue(id, node.generation);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             TimelineAction::Refuse(id, own) => {
@@ -220,7 +228,7 @@ impl ActiveRun<'_> {
                 let slowdown = Slowdown { factor, until };
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowed.push(slowdown);
-                let undo = FaultUndo::RestoreSpeed(id, node.process, slowdown);
+                let undo = FaultUndo::RestoreSpeed(id, node.generation, slowdown);
                 self.schedule_undo(undo, lasts, sched);
             }
             TimelineAction::Crash(node, restart) => {
@@ -237,20 +245,25 @@ impl ActiveRun<'_> {
                     self.state.net.set_host_up(sched, host, false);
                     self.state.net.abort_all(sched, host, |_, _| {});
                 }
-                self.forget_process(id);
-                self.node(id).server.lose_page_cache(sched.now());
-                self.machine_input(InstanceId::Node(id), real::Input::PowerLoss, sched);
+                self.discard_node_process(id);
+                self.send_input(InstanceId::Node(id), Input::PowerLoss, sched);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Restart(node) => self.restart(node, sched),
             TimelineAction::Send(process, ref commands) => {
-                self.send_raw(process, commands.clone(), sched)
+                for index in commands.clone() {
+                    self.send_input(process, Input::RawCommand(index), sched);
+                }
             }
             TimelineAction::RestartWith(process, ref changes) => {
                 self.restart_with(process, changes, sched)
             }
             TimelineAction::Terminate(process, grace) => self.terminate(process, grace, sched),
-            TimelineAction::Exercise(index) => self.start_exercise(index, sched),
+            TimelineAction::Exercise(index) => {
+                for node in (0..self.state.nodes.len() as u16).map(NodeId) {
+                    self.send_input(InstanceId::Node(node), Input::Exercise(index), sched);
+                }
+            }
             TimelineAction::Wait => {}
             TimelineAction::Zone(_, ref parts) => {
                 parts
@@ -258,19 +271,13 @@ impl ActiveRun<'_> {
                     .for_each(|part| self.begin_fault(part, lasts, sched));
             }
             TimelineAction::Disk(process, fault, own) => {
-                self.machine_input(process, real::Input::DiskFaultBegins(fault), sched);
+                self.send_input(process, Input::DiskFaultBegins(fault), sched);
                 let undo = FaultUndo::RestoreDisk(process, fault);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
-            TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
-        }
-    }
-
-    /// Starts a dead process, which accepts connections after its `boot` time.
-    pub(super) fn restart(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let node = self.node(id);
-        if !node.has_process(sched.now()) && node.down == 0 {
-            self.start_later(id, Duration::ZERO, sched);
+            TimelineAction::JumpClock(process, nanos) => {
+                self.send_input(process, Input::JumpClock(nanos), sched);
+            }
         }
     }
 
@@ -346,94 +353,6 @@ impl ActiveRun<'_> {
         sched.schedule(sched.now() + lasts, ScheduledEvent::FaultOver(index).into());
     }
 
-    /// Kills a process. Its kernel survives and closes its connections.
-    pub(super) fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let unread = self.node(id).connections_with_unread_input();
-        for host in self.hosts_of(id) {
-            self.close_sockets_of_dead_process(host, &unread, sched);
-        }
-        self.forget_process(id);
-    }
-
-    /// Closes the sockets at `host`. `unread` lists the connections whose input a modelled process
-    /// has not read.
-    pub(super) fn close_sockets_of_dead_process(
-        &mut self,
-        host: HostId,
-        unread: &[ConnId],
-        sched: &mut Scheduler,
-    ) {
-        let WorldState { net, real, .. } = &mut *self.state;
-        net.listen(host, false);
-        if let Some(real) = real {
-            // A real turn has already changed the server's files, so its output stands too.
-            net.close_all(sched, host, |_, _, cookie| real.has_unread_input(cookie));
-        } else {
-            // A modelled server writes at the end of its turn, which it does not live to see.
-            net.cancel_future_writes(sched.now(), host);
-            net.close_all(sched, host, |conn, _, _| unread.contains(&conn));
-        }
-    }
-
-    /// Handles a server's panic. The process is not restarted.
-    pub(super) fn panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
-        self.kill(id, sched);
-        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, sched);
-    }
-
-    /// Handles an orderly exit at the end of a turn. Sent data still arrives, followed by FINs. The
-    /// process is not restarted.
-    pub(super) fn exits(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
-        let node = self.node(id);
-        let accepted = std::mem::take(&mut node.slots).into_iter().flatten();
-        let accepted = accepted.map(|conn| (conn, ConnectionSide::Acceptor));
-        let opened = std::mem::take(&mut node.links).into_iter();
-        let opened = opened.map(|(_, conn)| (conn, ConnectionSide::Initiator));
-        for (conn, side) in accepted.chain(opened) {
-            self.state.net.close(sched, at, conn, side);
-        }
-        for peer in (0..self.state.nodes.len() as u16).map(NodeId) {
-            for way in [BusDirection::In, BusDirection::Out] {
-                self.bus_closes(id, (peer, way), at, sched);
-            }
-        }
-        self.kill(id, sched);
-        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, sched);
-    }
-
-    fn forget_process(&mut self, id: NodeId) {
-        if self.is_real() {
-            self.kill_real(InstanceId::Node(id));
-            self.node(id).alive = false;
-        }
-        let node = &mut self.state.nodes[usize::from(id.0)];
-        if node.alive {
-            node.alive = false;
-            node.server.crash(&node.config);
-        }
-        node.begun = Time::NEVER;
-        node.role = None;
-        node.readiness.forget_process();
-        node.stopped = 0;
-        node.interrupted = false;
-        node.slowed.clear();
-        node.process += 1;
-        node.slots.clear();
-        node.excess.clear();
-        node.links.clear();
-        if let Some(bus) = &mut node.bus {
-            bus.forget();
-        }
-        node.handover = None;
-    }
-
-    fn start_later(&mut self, id: NodeId, after: Duration, sched: &mut Scheduler) {
-        let node = self.node(id);
-        let begins = sched.now() + after;
-        node.begun = node.begun.min(begins);
-        sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
-    }
-
     /// Ends an active fault, unless healing has ended it already.
     pub(super) fn end_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let active = &mut self.state.active[usize::from(index)];
@@ -449,19 +368,16 @@ impl ActiveRun<'_> {
                 }
                 self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, sched);
             }
-            FaultUndo::Continue(id, process) => {
+            FaultUndo::Continue(id, generation) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                if node.process == process {
+                if node.generation == generation {
                     node.stopped -= 1;
                     let is_boot_due = !node.alive && node.begun + node.config.boot <= sched.now();
                     self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if is_boot_due {
                         self.boot(id, true, sched);
-                    } else if self.is_real() {
-                        self.real_input(InstanceId::Node(id), real::Input::Continue, sched);
                     } else {
-                        self.reject_excess_connections(id, sched);
-                        self.node_ready(id, sched);
+                        self.send_input(InstanceId::Node(id), Input::Continue, sched);
                     }
                 }
             }
@@ -472,9 +388,9 @@ impl ActiveRun<'_> {
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
                 self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
-            FaultUndo::RestoreSpeed(id, process, slowdown) => {
+            FaultUndo::RestoreSpeed(id, generation, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                if node.process == process {
+                if node.generation == generation {
                     if let Some(index) = node.slowed.iter().position(|each| *each == slowdown) {
                         node.slowed.swap_remove(index);
                     }
@@ -493,9 +409,11 @@ impl ActiveRun<'_> {
                     self.start_later(id, Duration::ZERO, sched);
                 }
             }
-            FaultUndo::ContinueSentinel(id, process) => self.continue_sentinel(id, process, sched),
+            FaultUndo::ContinueSentinel(id, generation) => {
+                self.continue_sentinel(id, generation, sched)
+            }
             FaultUndo::RestoreDisk(process, fault) => {
-                self.machine_input(process, real::Input::DiskFaultEnds(fault), sched);
+                self.send_input(process, Input::DiskFaultEnds(fault), sched);
             }
             FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, sched),
         }

@@ -6,8 +6,11 @@ use rebound_server::valkey::{
     Command, Dataset, LinkState, NodeId, PrimaryLinkId, Reply, StoredValue,
 };
 
-use super::nodes::NodeProcess;
+use super::nodes::NodeHost;
+use super::real::RealServerDriver;
+use super::server::ModelledServer;
 use super::{ActiveRun, WorldState};
+use crate::check::NodeAtEnd;
 use crate::inspection::{KeyDifference, NodeSlotMapView, ReplicaDataDiff, WaitReply};
 
 /// The arrival of a replication stream entry at a replica.
@@ -19,10 +22,10 @@ pub(super) struct StreamArrival {
     at: Time,
 }
 
-impl NodeProcess {
+impl ModelledServer {
     /// Remembers a stream entry, unless an earlier one on the same link is still unapplied.
     #[inline]
-    pub(super) fn note_stream_arrival(&mut self, link: PrimaryLinkId, end: u64, at: Time) {
+    pub(super) fn record_stream_arrival(&mut self, link: PrimaryLinkId, end: u64, at: Time) {
         let applied = self.server.offset();
         let is_obsolete = |earlier: StreamArrival| earlier.link != link || earlier.end <= applied;
         if self.stream_arrival.is_none_or(is_obsolete) {
@@ -52,18 +55,20 @@ impl ActiveRun<'_> {
         now: Time,
     ) {
         if let (Command::Set(key, _), Reply::Ok) = (command, reply) {
-            self.node(id).last_set = Some((key, now));
+            self.modelled_server(id).last_set = Some((key, now));
         } else if let (Command::Wait { .. }, Reply::Int(replicas @ 1..)) = (command, reply)
-            && let Some((key, written_at)) = self.node(id).last_set
+            && let Some((key, written_at)) = self.modelled_server(id).last_set
         {
             let state = &mut *self.state;
             let mut wait = WaitReply::new(now, replicas, state.plan.names().key(key), written_at);
             // Every `SET` of the operator stores this value.
             let written = StoredValue::Text(rebound_server::valkey::WriteId::NONE);
-            let lacks = |node: &NodeProcess| !node.alive || node.server.data().get(key) != written;
             let nodes = (0..).map(NodeId).zip(&state.nodes);
-            wait.lacking
-                .extend(nodes.filter_map(|(id, node)| lacks(node).then_some(id)));
+            for ((id, node), model) in nodes.zip(&state.modelled_servers) {
+                if !node.alive || model.server.data().get(key) != written {
+                    wait.lacking.push(id);
+                }
+            }
             state.recorder.checks.inspection(id).waits.push(wait);
         }
     }
@@ -84,11 +89,11 @@ impl WorldState {
             return;
         }
         let plan = &*self.plan;
-        let nodes = (0..).map(NodeId).zip(&self.nodes);
-        for (id, node) in nodes.filter(|(_, node)| node.alive) {
+        let alive = || living_servers(&self.nodes, &self.modelled_servers);
+        for (id, node) in alive() {
             let inspection = checks.inspection(id);
             if plan.checks.diverged_replica.enabled {
-                inspection.data = compare_with_primary(plan, node, &self.nodes);
+                inspection.data = compare_with_primary(plan, node, alive());
             }
             if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
                 inspection.slots = Some(NodeSlotMapView {
@@ -103,20 +108,47 @@ impl WorldState {
     }
 }
 
-fn compare_with_primary(
+/// Returns the final data and role of each node, from its modelled server or from `real`.
+pub(super) fn nodes_at_end<'a>(
+    nodes: &[NodeHost],
+    modelled: &'a [ModelledServer],
+    real: Option<&'a RealServerDriver>,
+) -> Vec<NodeAtEnd<'a>> {
+    let modelled = modelled.iter().map(|ModelledServer { server, .. }| {
+        (server.data(), server.dropped(), server.primary().is_none())
+    });
+    let real = real.into_iter().flat_map(|real| &real.finals);
+    let real = real.map(|node| (&node.data, &node.dropped[..], node.is_primary));
+    let ends = modelled.chain(real).zip(nodes);
+    let ends = ends.map(|((data, dropped, is_primary), node)| NodeAtEnd {
+        data,
+        dropped,
+        is_primary,
+        is_alive: node.alive,
+    });
+    ends.collect()
+}
+
+fn living_servers<'a>(
+    nodes: &'a [NodeHost],
+    servers: &'a [ModelledServer],
+) -> impl Iterator<Item = (NodeId, &'a ModelledServer)> {
+    let servers = (0..).map(NodeId).zip(servers);
+    servers.filter(|(id, _)| nodes[usize::from(id.0)].alive)
+}
+
+fn compare_with_primary<'a>(
     plan: &Plan,
-    process: &NodeProcess,
-    nodes: &[NodeProcess],
+    process: &ModelledServer,
+    mut living: impl Iterator<Item = (NodeId, &'a ModelledServer)>,
 ) -> Option<ReplicaDataDiff> {
     let replica = &process.server;
     if replica.replication_status().link != LinkState::Up {
         return None;
     }
     // The replication ID also identifies a primary that is reached through a name or a chain.
-    let (id, primary) = (0..).map(NodeId).zip(nodes).find(|(_, node)| {
-        node.alive
-            && node.server.primary().is_none()
-            && node.server.replids().0 == replica.replids().0
+    let (id, primary) = living.find(|(_, node)| {
+        node.server.primary().is_none() && node.server.replids().0 == replica.replids().0
     })?;
     let unapplied_since = if primary.server.offset() == replica.offset() {
         None

@@ -1,13 +1,13 @@
 //! Simulates `SIGTERM`, and restarts of a server with another version or at another address.
 
 use super::{ActiveRun, ScheduledEvent, Scheduler};
-use crate::real;
+use crate::real::Input;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::Duration;
 use rebound_net::ConnId;
-use rebound_scenario::scenario::{RestartChanges, VacatedAddressMode};
-use rebound_server::sentinel::{InstanceId, SentinelRelease};
-use rebound_server::valkey::{Addr, AddressBook, Input, NodeId, ProcessEvent, Remedy, ServerEvent};
+use rebound_scenario::scenario::{RestartChanges, RestartVersion, VacatedAddressMode};
+use rebound_server::sentinel::InstanceId;
+use rebound_server::valkey::{Addr, AddressBook, NodeId, ProcessEvent, ServerEvent};
 
 impl ActiveRun<'_> {
     /// Returns the generation of a process, unless it is dead or booting.
@@ -15,13 +15,15 @@ impl ActiveRun<'_> {
         match process {
             InstanceId::Node(id) => {
                 let node = &self.state.nodes[usize::from(id.0)];
-                node.alive.then_some(node.process)
+                node.alive.then_some(node.generation)
             }
-            InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].generation(),
+            InstanceId::Sentinel(id) => {
+                self.state.sentinels[usize::from(id.0)].running_generation()
+            }
         }
     }
 
-    fn trace_process(&mut self, id: NodeId, event: ProcessEvent, sched: &Scheduler) {
+    pub(super) fn trace_process(&mut self, id: NodeId, event: ProcessEvent, sched: &Scheduler) {
         self.emit(
             sched.now(),
             &TraceEvent::Node(id, ServerEvent::Process(event)),
@@ -44,16 +46,7 @@ impl ActiveRun<'_> {
         if let InstanceId::Node(id) = process {
             self.trace_process(id, ProcessEvent::Terminated { grace }, sched);
         }
-        match process {
-            _ if self.is_real() => self.real_input(process, real::Input::Terminate, sched),
-            InstanceId::Node(id) => {
-                self.node(id).server.deliver(Input::Terminate);
-                self.node_ready(id, sched);
-            }
-            InstanceId::Sentinel(id) if self.state.sentinels[usize::from(id.0)].is_stopped() => {}
-            // A Sentinel has no replicas to wait for and no data to save.
-            InstanceId::Sentinel(id) => self.kill_sentinel(id, sched),
-        }
+        self.send_input(process, Input::Terminate, sched);
     }
 
     /// Kills the process of the termination at `index`, if it is still running.
@@ -88,34 +81,13 @@ impl ActiveRun<'_> {
         if !can_start {
             return;
         }
-        match (&changes.version, process) {
-            (None, _) => {}
-            (Some(version), _) if self.is_real() => {
-                let is_same = |other: &RestartChanges| {
-                    other
-                        .version
-                        .as_ref()
-                        .is_some_and(|it| it.name == version.name)
-                };
-                let index =
-                    (self.state.plan.restart_changes()).position(|(_, other)| is_same(other));
-                let index = index.expect("the changes are part of the plan");
-                self.real_input(process, real::Input::ChangeVersion(index), sched);
-            }
-            (Some(version), InstanceId::Node(id)) => {
-                self.node(id).behaviour = version.behaviour;
-                let to = version.behaviour.base;
-                self.trace_process(id, ProcessEvent::ChangesVersion { to }, sched);
-            }
-            (Some(version), InstanceId::Sentinel(id)) => {
-                let name = version.name.split('+').next().unwrap_or_default();
-                let behaviours = [self.state.behaviour, version.behaviour];
-                let has_remedy = behaviours
-                    .iter()
-                    .any(|it| it.remedies.has(Remedy::ExpireDownReports));
-                let sentinel = &mut self.state.sentinels[usize::from(id.0)].sentinel;
-                sentinel.set_release(SentinelRelease::of_server(name), has_remedy);
-            }
+        if let Some(version) = &changes.version {
+            let is_same = |other: &RestartChanges| {
+                (other.version.as_ref()).is_some_and(|it| it.name == version.name)
+            };
+            let index = (self.state.plan.restart_changes()).position(|(_, other)| is_same(other));
+            let index = index.expect("the changes are part of the plan");
+            self.send_input(process, Input::ChangeVersion(index), sched);
         }
         match process {
             InstanceId::Node(id) => {
@@ -128,6 +100,13 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns the version that an [`Input::ChangeVersion`] selects.
+    pub(super) fn restart_version(&self, index: usize) -> &RestartVersion {
+        let changes = self.state.plan.restart_changes().nth(index);
+        let version = changes.and_then(|(_, changes)| changes.version.as_ref());
+        version.expect("the index was taken from changes with a version")
+    }
+
     fn move_node(&mut self, id: NodeId, to: Addr, old: VacatedAddressMode, sched: &mut Scheduler) {
         let state = &mut *self.state;
         if old == VacatedAddressMode::Refuses {
@@ -135,13 +114,11 @@ impl ActiveRun<'_> {
         }
         state.refusing_addresses.retain(|address| *address != to);
         state.addresses.move_node(id, to);
-        for simulated in &mut state.sentinels {
-            simulated.sentinel.set_replica_address(id, to);
+        for model in &mut state.modelled_sentinels {
+            model.sentinel.set_replica_address(id, to);
         }
         self.trace_process(id, ProcessEvent::Moves { to }, sched);
-        if self.is_real() {
-            self.real_input(InstanceId::Node(id), real::Input::Move(to), sched);
-        }
+        self.send_input(InstanceId::Node(id), Input::Move(to), sched);
     }
 
     /// Makes a new connection to `address` fail if its node listens elsewhere.

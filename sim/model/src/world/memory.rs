@@ -18,7 +18,10 @@ impl WorldState {
     /// Returns the bytes that this run uses. Capacity left by earlier runs does not count, so that
     /// the budget stops a seed at the same event in every runner.
     pub(super) fn memory(&self) -> u64 {
-        let nodes = self.nodes.iter().map(|node| node.server.memory());
+        let nodes = self
+            .modelled_servers
+            .iter()
+            .map(|model| model.server.memory());
         let of_nodes: u64 = nodes.sum();
         self.plan.memory_at_start()
             + Plan::memory_of_commands(self.recorder.counters.open_commands())

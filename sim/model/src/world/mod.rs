@@ -1,7 +1,8 @@
 //! The simulated world: servers, clients, network, timeline and checks, built from a scenario.
 //!
 //! Servers and clients are state machines that know neither the scheduler nor each other. This
-//! module hands them their inputs and carries out their effects.
+//! module hands them their inputs and carries out their effects. `process` defines the interface
+//! that modelled servers, modelled Sentinels and real processes share.
 
 mod blocking_pops;
 mod budget;
@@ -20,12 +21,15 @@ mod names;
 mod nodes;
 mod outages;
 mod prefetch;
+mod process;
 mod progress;
 mod real;
 mod recorder;
 mod runner;
 mod sentinel;
+mod sentinel_hosts;
 mod sequence;
+mod server;
 mod setup;
 mod slowdown;
 mod steps;
@@ -42,14 +46,17 @@ pub use setup::client_specs;
 use std::sync::Arc;
 
 use self::budget::EventBudgetBucket;
-use self::clients::SimulatedClient;
+use self::clients::{ClientHandle, SimulatedClient};
 use self::event::{PackedEvent, ScheduledEvent};
 use self::external_clients::ExternalClientConnections;
 use self::faults::InjectedFault;
-use self::nodes::NodeProcess;
+use self::nodes::NodeHost;
+use self::process::HostOwner;
 use self::real::RealServerDriver;
 use self::recorder::TraceRecorder;
-use self::sentinel::SimulatedSentinel;
+use self::sentinel::ModelledSentinel;
+use self::sentinel_hosts::SentinelHost;
+use self::server::ModelledServer;
 use self::timeline::PendingTimelineStep;
 use crate::trace::{Event as TraceEvent, OutgoingMessage, SinkWithTraceLevel};
 use rebound_client::{self as client, ClientId, ClientSpec};
@@ -58,7 +65,7 @@ use rebound_engine::{PostFaultPhase, RandomChooser, StreamId, Time};
 use rebound_net::{ConnId, ConnectionSide, HostId, NetEvent, Network, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, SentinelHelloInterner, SentinelId};
-use rebound_server::valkey::{self, Behaviour, Message, MessagePayloadStore, NodeId, WriteId};
+use rebound_server::valkey::{self, Behaviour, Message, MessagePayloadStore, WriteId};
 
 /// The scheduler of a run.
 pub(crate) type Scheduler = rebound_engine::Scheduler<PackedEvent>;
@@ -68,9 +75,11 @@ pub(crate) struct WorldState {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     net: Network<Message>,
-    /// The number of hosts that accept connections. Client hosts are numbered after them.
-    servers: u32,
-    nodes: Vec<NodeProcess>,
+    /// The owners of the hosts that accept connections. Client hosts are numbered after them.
+    host_owners: Vec<HostOwner>,
+    nodes: Vec<NodeHost>,
+    /// One for each node, unless the servers are real.
+    modelled_servers: Vec<ModelledServer>,
     /// The plan's address book, with the moves of this run.
     addresses: valkey::AddressBook,
     /// The addresses that nodes have left, and that refuse connections.
@@ -84,7 +93,9 @@ pub(crate) struct WorldState {
     /// Empty if the clients are external.
     clients: Vec<SimulatedClient>,
     specs: Vec<ClientSpec>,
-    sentinels: Vec<SimulatedSentinel>,
+    sentinels: Vec<SentinelHost>,
+    /// One for each Sentinel, unless the servers are real.
+    modelled_sentinels: Vec<ModelledSentinel>,
     hellos: SentinelHelloInterner,
     /// The Sentinel that was elected last.
     leader: Option<SentinelId>,
@@ -106,7 +117,7 @@ pub(crate) struct WorldState {
     sentinel_effects: Vec<sentinel_model::Effect>,
     /// The slots for which the current client dialled an address that does not resolve.
     unresolved: Vec<client::ConnSlot>,
-    /// The processes that run in place of `NodeProcess::server` and the modelled Sentinels, if any.
+    /// The real processes of all nodes and Sentinels, unless the servers are modelled.
     real: Option<Box<RealServerDriver>>,
 }
 
@@ -171,11 +182,6 @@ impl ActiveRun<'_> {
         let (net, sink) = (&mut self.state.net, &mut self.sink);
         transmit(net, sink, at, end, &message, sched);
     }
-
-    #[inline]
-    fn owner_of(&self, host: HostId) -> HostProcess {
-        self.state.owner_of(host)
-    }
 }
 
 impl WorldState {
@@ -185,33 +191,17 @@ impl WorldState {
         self.recorder.counters.commands.issued + self.paths_changed
     }
 
-    /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
+    /// Returns the program behind a host's sockets.
     #[inline]
-    fn owner_of(&self, host: HostId) -> HostProcess {
-        let nodes = self.nodes.len() as u32;
-        if host.0 < nodes {
-            return HostProcess::Node(NodeId(host.0 as u16));
-        }
-        if let Some(client) = host.0.checked_sub(self.servers) {
-            return HostProcess::Client(ClientId(client));
-        }
-        let sentinels = self.sentinels.len() as u32;
-        match host.0.checked_sub(self.servers - sentinels) {
-            Some(sentinel) => HostProcess::Sentinel(SentinelId(sentinel as u8)),
-            None => HostProcess::Bus(NodeId((host.0 - nodes) as u16)),
+    fn owner_of(&self, host: HostId) -> HostOwner {
+        match self.host_owners.get(host.0 as usize) {
+            Some(owner) => *owner,
+            None => {
+                let client = host.0 - self.host_owners.len() as u32;
+                HostOwner::Client(ClientHandle(ClientId(client)))
+            }
         }
     }
-}
-
-/// The process behind a network host.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[repr(u64)] // A smaller one is packed into a register, only to be unpacked again.
-enum HostProcess {
-    Node(NodeId),
-    /// A node's cluster bus port.
-    Bus(NodeId),
-    Client(ClientId),
-    Sentinel(SentinelId),
 }
 
 impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
@@ -220,7 +210,6 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     #[inline]
     fn handle(&mut self, event: PackedEvent, sched: &mut Scheduler) {
         match event.unpack() {
-            ScheduledEvent::Net(event) if self.is_real() => self.real_net_event(event, sched),
             ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor)) => {
                 self.arrives::<true>(conn, sched)
             }
@@ -231,11 +220,11 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::NodeWake(node) => self.node_wake(node, sched),
             ScheduledEvent::ClientWake(client) => self.client_wake(client, sched),
             ScheduledEvent::ClientStart(client) => self.start_client(client, sched),
-            ScheduledEvent::SentinelWake(sentinel, process) => {
-                self.sentinel_wake(sentinel, process, sched)
+            ScheduledEvent::SentinelWake(sentinel, generation) => {
+                self.sentinel_wake(sentinel, generation, sched)
             }
-            ScheduledEvent::SentinelReady(sentinel, process) => {
-                self.sentinel_ready(sentinel, process, sched)
+            ScheduledEvent::SentinelReady(sentinel, generation) => {
+                self.sentinel_ready(sentinel, generation, sched)
             }
             ScheduledEvent::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, sched),
             ScheduledEvent::Timeline(item) => self.timeline_item(item, sched),
@@ -262,7 +251,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     fn settled(&self) -> bool {
         match &self.external {
             None => self.state.recorder.counters.open_commands() == 0,
-            Some(port) => port.external.are_gone(),
+            Some(clients) => clients.external.are_gone(),
         }
     }
 
@@ -276,12 +265,12 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn is_open(&self) -> bool {
-        (self.external.as_ref()).is_some_and(|port| !port.external.are_gone())
+        (self.external.as_ref()).is_some_and(|clients| !clients.external.are_gone())
     }
 
     fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
-        let port = self.external.as_mut()?;
-        (port.external).next_step(now, until, self.state.net.listening())
+        let clients = self.external.as_mut()?;
+        (clients.external).next_step(now, until, self.state.net.listening())
     }
 
     fn take_input(&mut self, sched: &mut Scheduler) {
@@ -289,12 +278,8 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn backlog(&self) -> u64 {
-        let waiting: usize = self
-            .state
-            .nodes
-            .iter()
-            .map(|node| node.server.waiting())
-            .sum();
+        let servers = self.state.modelled_servers.iter();
+        let waiting: usize = servers.map(|model| model.server.waiting()).sum();
         self.state.net.in_flight() + self.state.net.open_connections() + waiting as u64
     }
 

@@ -5,7 +5,7 @@ use std::mem::offset_of;
 use super::WorldState;
 use super::clients::SimulatedClient;
 use super::event::ScheduledEvent;
-use super::nodes::NodeProcess;
+use super::server::ModelledServer;
 use rebound_client::{Client, ClientId, PrefetchDepth};
 use rebound_engine::RandomChooser;
 use rebound_engine::prefetch::{self, Stage};
@@ -31,29 +31,29 @@ impl WorldState {
     /// Prefetches for a client's wake-up. It usually sends a command, and the reply may be
     /// scheduled too late to be prefetched itself.
     #[inline]
-    fn prefetch_command(&self, port: &SimulatedClient, stage: Stage, chooser: &RandomChooser) {
+    fn prefetch_command(&self, simulated: &SimulatedClient, stage: Stage, chooser: &RandomChooser) {
         match stage {
-            Stage::First => port.prefetch(),
+            Stage::First => simulated.prefetch(),
             Stage::Second => {
-                chooser.prefetch(port.streams.workload);
-                prefetch::element(&port.slots, port.latest.0 as usize);
-                port.client.prefetch(PrefetchDepth::Own);
+                chooser.prefetch(simulated.streams.workload);
+                prefetch::element(&simulated.slots, simulated.latest.0 as usize);
+                simulated.client.prefetch(PrefetchDepth::Own);
             }
             Stage::Third => {
-                if let Some(conn) = port.latest_connection() {
+                if let Some(conn) = simulated.latest_connection() {
                     self.net.prefetch(conn);
                 }
-                port.client.prefetch(PrefetchDepth::Tables);
+                simulated.client.prefetch(PrefetchDepth::Tables);
             }
             Stage::Fourth => {
-                if let Some(conn) = port.latest_connection() {
+                if let Some(conn) = simulated.latest_connection() {
                     self.net
                         .prefetch_sending(conn, ConnectionSide::Initiator, chooser);
                     self.net
                         .prefetch_sending(conn, ConnectionSide::Acceptor, chooser);
                     self.prefetch_acceptor(conn);
                 }
-                port.client.prefetch(PrefetchDepth::Members);
+                simulated.client.prefetch(PrefetchDepth::Members);
             }
             Stage::Fifth => {}
         }
@@ -68,15 +68,16 @@ impl WorldState {
         chooser: &RandomChooser,
     ) {
         let receiver = || {
-            let client = self.net.host(conn, side).0.checked_sub(self.servers)?;
+            let servers = self.host_owners.len() as u32;
+            let client = self.net.host(conn, side).0.checked_sub(servers)?;
             Some((ClientId(client), &self.clients[client as usize]))
         };
         match stage {
             Stage::First => self.net.prefetch(conn),
             Stage::Second => {
                 self.net.prefetch_arrival(conn, side);
-                if let Some((id, port)) = receiver() {
-                    port.prefetch();
+                if let Some((id, simulated)) = receiver() {
+                    simulated.prefetch();
                     prefetch::element(&self.recorder.metrics.clients, id.0 as usize);
                 }
             }
@@ -95,14 +96,16 @@ impl WorldState {
         depth: PrefetchDepth,
         chooser: &RandomChooser,
     ) {
-        let Some((id, port)) = receiver.filter(|(_, port)| port.client.needs_tables()) else {
+        let Some((id, simulated)) =
+            receiver.filter(|(_, simulated)| simulated.client.needs_tables())
+        else {
             return;
         };
-        port.client.prefetch(depth);
+        simulated.client.prefetch(depth);
         self.prefetch_chain(id, depth);
-        let connections = port.slots.iter().take(2).flatten();
+        let connections = simulated.slots.iter().take(2).flatten();
         match depth {
-            PrefetchDepth::Own => prefetch::first(&port.slots, 2),
+            PrefetchDepth::Own => prefetch::first(&simulated.slots, 2),
             PrefetchDepth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
             PrefetchDepth::Members => connections.for_each(|conn| {
                 self.net
@@ -129,7 +132,7 @@ impl WorldState {
     #[inline]
     fn prefetch_acceptor(&self, conn: ConnId) {
         let (_, host, cookie) = self.net.receiver(conn, ConnectionSide::Acceptor);
-        if let Some(node) = self.nodes.get(host.0 as usize) {
+        if let Some(node) = self.modelled_servers.get(host.0 as usize) {
             node.server.prefetch(ConnSlot(cookie));
             prefetch::element(&node.slots, cookie as usize);
         }
@@ -151,7 +154,7 @@ impl SimulatedClient {
     }
 }
 
-impl NodeProcess {
+impl ModelledServer {
     /// Prefetches the connections of the replies among the remaining `effects` of a long turn.
     #[inline(never)]
     pub(super) fn prefetch_replies(

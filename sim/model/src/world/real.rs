@@ -1,16 +1,14 @@
 //! Drives real server processes in the simulation: schedules them, and relays their socket I/O.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rebound_engine::{Duration, RandomChooser, Time};
-use rebound_net::{
-    ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
-    NetworkNotification, TcpEvent,
-};
+use rebound_engine::{Duration, RandomChooser, StopReason, Time};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 
-use super::{ActiveRun, HostProcess, ScheduledEvent, Scheduler};
+use super::dispatch::ReceivingEndpoint;
+use super::process::{HostOwner, Process, SocketOwner};
+use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
 use crate::check::RawFinding;
 use crate::real::{
     ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
@@ -20,7 +18,7 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::InstanceId;
-use rebound_server::valkey::{Command, NodeId};
+use rebound_server::valkey::{Command, Message, NodeId};
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
@@ -51,6 +49,8 @@ pub(super) struct RealServerDriver {
     ends: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
     /// The nodes after the last run.
     pub(super) finals: Vec<FinalNodeState>,
+    /// The error that is stopping the run.
+    error: Option<ServerError>,
 }
 
 impl RealServerDriver {
@@ -64,6 +64,7 @@ impl RealServerDriver {
             timers: vec![RealProcessSchedule::IDLE; plan.servers() as usize],
             ends: BTreeMap::new(),
             finals: Vec::new(),
+            error: None,
         }
     }
 
@@ -74,24 +75,135 @@ impl RealServerDriver {
         self.finals.clear();
     }
 
-    /// Returns whether the socket with this cookie has input that its process has not read.
-    pub(super) fn has_unread_input(&mut self, cookie: u32) -> bool {
-        self.servers().has_unread_input(SocketId(cookie))
+    /// Returns the processes, unless an error has left them in an unknown state.
+    fn servers(&mut self) -> Option<&mut dyn RealServerProcesses> {
+        let servers = self
+            .servers
+            .get_mut()
+            .unwrap_or_else(PoisonError::into_inner);
+        self.error.is_none().then_some(servers.as_mut())
+    }
+}
+
+/// The real process of a node or a Sentinel.
+#[derive(Copy, Clone)]
+pub(super) struct RealProcess(pub(super) InstanceId);
+
+impl Process for RealProcess {
+    /// Its hosts refuse connections until it listens.
+    fn start(&self, run: &mut ActiveRun<'_>, _restarted: bool, sched: &mut Scheduler) {
+        let host = run.host_of(self.0);
+        run.state.net.listen(host, false);
+        if let InstanceId::Node(node) = self.0 {
+            run.listen_on_bus(node, false);
+        }
+        run.real_input(self.0, Input::Start, sched);
     }
 
-    fn servers(&mut self) -> &mut dyn RealServerProcesses {
-        let servers = self.servers.get_mut();
-        servers.unwrap_or_else(PoisonError::into_inner).as_mut()
+    fn handle(&self, run: &mut ActiveRun<'_>, input: Input, sched: &mut Scheduler) {
+        if let (InstanceId::Node(node), Input::Command(command)) = (self.0, input) {
+            return run.real_command(node, command, sched);
+        }
+        if let Input::JumpClock(nanos) = input {
+            let direction = if nanos < 0 { "back" } else { "forward" };
+            let by = Duration(nanos.unsigned_abs());
+            let text = format!("(the machine's clock jumps {direction} by {by})");
+            let line = Effect::Log { text, hashed: true };
+            run.apply_real_effect(self.0, line, sched.now(), sched);
+        }
+        run.real_input(self.0, input, sched);
+    }
+
+    /// A real turn has already changed the server's files, so its pending output stands too.
+    fn close_sockets(&self, run: &mut ActiveRun<'_>, host: HostId, sched: &mut Scheduler) {
+        let WorldState { net, real, .. } = &mut *run.state;
+        let servers = real.as_mut().and_then(|real| real.servers());
+        net.close_all(sched, host, |_, _, cookie| {
+            (servers.as_ref()).is_some_and(|servers| servers.has_unread_input(SocketId(cookie)))
+        });
+    }
+
+    fn kill(&self, run: &mut ActiveRun<'_>, _was_alive: bool) {
+        let timers = run.timers(self.0);
+        *timers = RealProcessSchedule {
+            generation: timers.generation + 1,
+            ..RealProcessSchedule::IDLE
+        };
+        let real = run.real();
+        real.ends.retain(|_, (owner, ..)| *owner != self.0);
+        if let Some(servers) = real.servers() {
+            servers.kill(self.0);
+        }
+    }
+}
+
+impl SocketOwner for RealProcess {
+    fn is_backlog_full(self, run: &mut ActiveRun<'_>, host: HostId) -> bool {
+        (run.real().servers()).is_some_and(|servers| servers.is_backlog_full(host))
+    }
+
+    #[inline(never)]
+    fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
+        let (host, peer, cookie) = run.state.net.receiver(conn, ConnectionSide::Initiator);
+        let (servers, side) = (run.real().servers(), ConnectionSide::Acceptor);
+        if let Some(socket) = servers.and_then(|servers| servers.accept(host, peer, cookie)) {
+            run.state.net.set_cookie(conn, side, socket.0);
+            run.real().ends.insert(socket, (self.0, conn, side));
+            run.queue_input(self.0, Input::Connected(socket), sched);
+        } else {
+            run.state.net.abort(sched, sched.now(), conn, side);
+        }
+        self.poll(run, sched);
+    }
+
+    fn connected(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        outcome: Result<(), ConnectFailure>,
+        sched: &mut Scheduler,
+    ) {
+        let socket = SocketId(end.cookie);
+        match outcome {
+            Ok(()) => run.queue_input(self.0, Input::Connected(socket), sched),
+            Err(why) => {
+                run.real().ends.remove(&socket);
+                run.queue_input(self.0, Input::ConnectFailed(socket, why), sched);
+            }
+        }
+    }
+
+    #[inline]
+    fn receive(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        message: &Message,
+        sched: &mut Scheduler,
+    ) {
+        let input = Input::Received(SocketId(end.cookie), *message);
+        run.queue_input(self.0, input, sched);
+    }
+
+    fn closed(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        how: CloseReason,
+        sched: &mut Scheduler,
+    ) {
+        let socket = SocketId(end.cookie);
+        run.real().ends.remove(&socket);
+        run.queue_input(self.0, Input::Closed(socket, how), sched);
+    }
+
+    #[cold]
+    fn poll(self, run: &mut ActiveRun<'_>, sched: &mut Scheduler) {
+        run.run_real(self.0, sched);
     }
 }
 
 impl ActiveRun<'_> {
-    /// Returns whether the nodes and Sentinels are real processes.
-    #[inline]
-    pub(super) fn is_real(&self) -> bool {
-        self.state.real.is_some()
-    }
-
     fn real(&mut self) -> &mut RealServerDriver {
         self.state.real.as_mut().expect("the servers are real")
     }
@@ -105,54 +217,69 @@ impl ActiveRun<'_> {
         &mut self.real().timers[host.0 as usize]
     }
 
-    /// Returns the process at a host, unless a client is there.
-    fn process_at(&self, host: HostId) -> Option<InstanceId> {
-        match self.owner_of(host) {
-            HostProcess::Node(node) | HostProcess::Bus(node) => Some(InstanceId::Node(node)),
-            HostProcess::Sentinel(sentinel) => Some(InstanceId::Sentinel(sentinel)),
-            HostProcess::Client(_) => None,
-        }
-    }
-
-    /// Calls the servers. Returns the result and the effects, or unwinds with the error.
-    fn with_servers<T>(
+    /// Calls the servers, and returns the result and the effects.
+    ///
+    /// An error stops the run before its next event. Until then, every call yields the default.
+    fn with_servers<T: Default>(
         &mut self,
         sched: &mut Scheduler,
         call: impl FnOnce(&mut dyn RealServerProcesses, &mut Context<'_>) -> Result<T, ServerError>,
     ) -> (T, Vec<Effect>) {
         let state = &mut *self.state;
         let real = state.real.as_mut().expect("the servers are real");
+        let Some(servers) = real.servers() else {
+            return Default::default();
+        };
         let mut effects = Vec::new();
         let mut context = Context {
             now: sched.now(),
             chooser: &mut sched.chooser,
             elements: &mut state.payloads.elements,
             topologies: &mut state.payloads.topologies,
-            external: self
-                .external
-                .as_mut()
-                .map(|port| &mut *port.external as &mut dyn ExternalClients),
+            external: (self.external.as_mut())
+                .map(|clients| &mut *clients.external as &mut dyn ExternalClients),
             effects: &mut effects,
             next_write: &mut state.next_write,
         };
-        match call(real.servers(), &mut context) {
+        match call(servers, &mut context) {
             Ok(result) => (result, effects),
-            // Unlike a panic, this prints nothing: the error is the user's to fix.
-            Err(error) => std::panic::resume_unwind(Box::new(error)),
+            Err(error) => {
+                real.error = Some(error);
+                // The runner returns the error, and never reports this reason.
+                sched.stop(StopReason::Deadline);
+                Default::default()
+            }
         }
     }
 
-    /// Brings the servers into the scenario's initial state.
-    pub(super) fn begin_real(&mut self, seed: u64, sched: &mut Scheduler) {
+    /// Brings the real servers, if there are any, into the scenario's initial state.
+    pub(super) fn begin_real(
+        &mut self,
+        seed: u64,
+        sched: &mut Scheduler,
+    ) -> Result<(), ServerError> {
+        if self.state.real.is_none() {
+            return Ok(());
+        }
         self.with_servers(sched, |servers, context| servers.begin(seed, context));
+        self.real().error.take().map_or(Ok(()), Err)
     }
 
-    /// Inspects the nodes and stops all processes.
-    pub(super) fn finish_real(&mut self, sched: &mut Scheduler) {
-        let (finals, effects) =
-            self.with_servers(sched, |servers, context| servers.finish(context));
+    /// Inspects the real nodes, if there are any, and stops all processes.
+    ///
+    /// # Errors
+    /// With the error that has stopped the run, or one of the inspection.
+    pub(super) fn finish_real(&mut self, sched: &mut Scheduler) -> Result<(), ServerError> {
+        if self.state.real.is_none() {
+            return Ok(());
+        }
+        let ((finals, coverage), effects) = self.with_servers(sched, |servers, context| {
+            Ok((servers.finish(context)?, servers.coverage()))
+        });
+        if let Some(error) = self.real().error.take() {
+            return Err(error);
+        }
         self.real().finals = finals;
-        let coverage = self.real().servers().coverage();
         self.sink.server_coverage(&coverage);
         for effect in effects {
             if let Effect::Crashed(why) = effect {
@@ -162,6 +289,7 @@ impl ActiveRun<'_> {
                 self.report_violation(sched.now(), cause, why);
             }
         }
+        Ok(())
     }
 
     fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
@@ -171,60 +299,17 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Sends these entries of the plan's raw commands. The model's servers do not receive them.
-    pub(super) fn send_raw(
-        &mut self,
-        process: InstanceId,
-        commands: Range<u32>,
-        sched: &mut Scheduler,
-    ) {
-        if self.is_real() {
-            commands.for_each(|index| self.real_input(process, Input::RawCommand(index), sched));
-        }
-    }
-
-    /// Starts this entry of the plan's exercises at every node. The model's servers ignore it.
-    pub(super) fn start_exercise(&mut self, index: u32, sched: &mut Scheduler) {
-        if self.is_real() {
-            for node in (0..self.state.nodes.len() as u16).map(NodeId) {
-                self.real_input(InstanceId::Node(node), Input::Exercise(index), sched);
-            }
-        }
-    }
-
-    /// Starts a process. Its hosts refuse connections until it listens.
-    pub(super) fn start_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
-        let host = self.host_of(process);
-        self.state.net.listen(host, false);
-        if let InstanceId::Node(node) = process {
-            self.listen_on_bus(node, false);
-        }
-        self.real_input(process, Input::Start, sched);
-    }
-
-    /// Kills a process. The caller closes its connections.
-    pub(super) fn kill_real(&mut self, process: InstanceId) {
-        let timers = self.timers(process);
-        *timers = RealProcessSchedule {
-            generation: timers.generation + 1,
-            ..RealProcessSchedule::IDLE
-        };
-        let real = self.real();
-        real.ends.retain(|_, (owner, ..)| *owner != process);
-        real.servers().kill(process);
-    }
-
     /// Hands a process an input and schedules its turn.
     ///
     /// The turn never runs inside this call, so a trigger cannot start one turn within another.
-    pub(super) fn real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
+    fn real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         self.queue_input(process, input, sched);
         self.arm_real(process, sched);
     }
 
     /// Gives a node an operator's command. An idle node runs it at once, as the model's servers do,
     /// so that it precedes a fault at the same instant.
-    pub(super) fn real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
+    fn real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
         let process = InstanceId::Node(node);
         self.queue_input(process, Input::Command(command), sched);
         if self.timers(process).busy_until < sched.now() {
@@ -234,6 +319,7 @@ impl ActiveRun<'_> {
         }
     }
 
+    #[inline(never)]
     fn queue_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         let ((), effects) = self.with_servers(sched, |servers, context| {
             servers.handle(process, input, context)
@@ -255,7 +341,7 @@ impl ActiveRun<'_> {
         if self.is_stopped(process) {
             return Time::NEVER;
         }
-        let next = self.real().servers().next_turn(process);
+        let next = (self.real().servers()).map_or(Time::NEVER, |it| it.next_turn(process));
         next.max(self.timers(process).busy_until)
     }
 
@@ -272,7 +358,7 @@ impl ActiveRun<'_> {
     /// Handles a wake-up that was armed.
     #[cold]
     pub(super) fn real_wake(&mut self, host: HostId, sched: &mut Scheduler) {
-        if let Some(process) = self.process_at(host)
+        if let HostOwner::Real(RealProcess(process)) = self.state.owner_of(host)
             && self.timers(process).armed <= sched.now()
         {
             self.timers(process).armed = Time::NEVER;
@@ -307,89 +393,6 @@ impl ActiveRun<'_> {
         (self.state.waiting.iter()).any(|step| step.trigger == *trigger && step.not_before <= now)
     }
 
-    /// Handles an event of the network.
-    #[cold]
-    pub(super) fn real_net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
-        if let NetEvent::SynArrives(conn) = event {
-            let host = self.state.net.host(conn, ConnectionSide::Acceptor);
-            if self.real().servers().is_backlog_full(host) {
-                return self.state.net.drop_syn(sched, conn);
-            }
-        }
-        let Some(notice) = self.state.net.handle(sched, event) else {
-            return;
-        };
-        let (conn, side) = match notice {
-            NetworkNotification::Arrivals(conn, side) => (conn, side),
-            NetworkNotification::Accepted(conn) => (conn, ConnectionSide::Acceptor),
-            NetworkNotification::Connected(conn) | NetworkNotification::ConnectFailed(conn, _) => {
-                (conn, ConnectionSide::Initiator)
-            }
-        };
-        let (peer, host, cookie) = self.state.net.receiver(conn, side);
-        let Some(process) = self.process_at(host) else {
-            return self.notice(notice, sched);
-        };
-        let (from, to, socket) = (host, peer, SocketId(cookie));
-        match notice {
-            NetworkNotification::Arrivals(..) => self.real_arrivals(process, conn, side, sched),
-            NetworkNotification::Accepted(_) => self.real_accept(process, conn, sched),
-            NetworkNotification::Connected(_) => {
-                let note = TcpEvent::Connected { conn, from, to };
-                self.emit_tcp(note, sched);
-                self.queue_input(process, Input::Connected(socket), sched);
-            }
-            NetworkNotification::ConnectFailed(_, why) => {
-                let note = TcpEvent::ConnectFailed { from, to, why };
-                self.emit_tcp(note, sched);
-                self.real().ends.remove(&socket);
-                self.queue_input(process, Input::ConnectFailed(socket, why), sched);
-            }
-        }
-        self.run_real(process, sched);
-    }
-
-    fn real_accept(&mut self, process: InstanceId, conn: ConnId, sched: &mut Scheduler) {
-        let (host, peer, cookie) = self.state.net.receiver(conn, ConnectionSide::Initiator);
-        let Some(socket) = self.real().servers().accept(host, peer, cookie) else {
-            return (self.state.net).abort(sched, sched.now(), conn, ConnectionSide::Acceptor);
-        };
-        self.state
-            .net
-            .set_cookie(conn, ConnectionSide::Acceptor, socket.0);
-        let end = (process, conn, ConnectionSide::Acceptor);
-        self.real().ends.insert(socket, end);
-        self.queue_input(process, Input::Connected(socket), sched);
-    }
-
-    fn real_arrivals(
-        &mut self,
-        process: InstanceId,
-        conn: ConnId,
-        side: ConnectionSide,
-        sched: &mut Scheduler,
-    ) {
-        let end = self.inbound(conn, side);
-        let socket = SocketId(end.cookie);
-        while let Some((arrival, more)) = self.state.net.receive(sched, conn, side) {
-            let (note, input) = match arrival {
-                Ok((sent_at, message)) => (
-                    end.delivered(sent_at, message),
-                    Input::Received(socket, message),
-                ),
-                Err(how) => {
-                    self.real().ends.remove(&socket);
-                    (end.closed(how), Input::Closed(socket, how))
-                }
-            };
-            self.emit_tcp(note, sched);
-            self.queue_input(process, input, sched);
-            if more == MoreArrivalsHint::No {
-                break;
-            }
-        }
-    }
-
     /// Carries out a process's effects. Whatever they send leaves at `at`.
     fn apply_real(
         &mut self,
@@ -418,7 +421,9 @@ impl ActiveRun<'_> {
         let now = sched.now();
         match effect {
             Effect::Listen(host, up) => {
-                let refusing = matches!(self.owner_of(host), HostProcess::Node(node) if self.node(node).refusing > 0);
+                // The first hosts are the nodes' client ports, which alone can refuse connections.
+                let node = self.state.nodes.get(host.0 as usize);
+                let refusing = node.is_some_and(|node| node.refusing > 0);
                 self.state.net.listen(host, up && !refusing);
             }
             Effect::Dial { socket, from, to } => {
@@ -503,34 +508,10 @@ impl ActiveRun<'_> {
                 InstanceId::Sentinel(sentinel) => self.restart_sentinel(sentinel, sched),
             },
             Effect::Exited(orderly) => match process {
-                InstanceId::Node(node) if orderly => self.exits(node, at, sched),
+                InstanceId::Node(node) if orderly => self.exits(node, sched),
                 InstanceId::Node(node) => self.panicked(node, sched),
                 InstanceId::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
-        }
-    }
-
-    /// Hands a real server's machine an input. The model's servers ignore it.
-    pub(super) fn machine_input(
-        &mut self,
-        process: InstanceId,
-        input: Input,
-        sched: &mut Scheduler,
-    ) {
-        if self.is_real() {
-            self.real_input(process, input, sched);
-        }
-    }
-
-    /// Makes a machine's wall clock jump. The model's servers have no wall clock to change.
-    pub(super) fn jump_clock(&mut self, process: InstanceId, nanos: i64, sched: &mut Scheduler) {
-        if self.is_real() {
-            let direction = if nanos < 0 { "back" } else { "forward" };
-            let by = Duration(nanos.unsigned_abs());
-            let text = format!("(the machine's clock jumps {direction} by {by})");
-            let note = Effect::Log { text, hashed: true };
-            self.apply_real_effect(process, note, sched.now(), sched);
-            self.real_input(process, Input::JumpClock(nanos), sched);
         }
     }
 }

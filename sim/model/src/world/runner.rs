@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::external_clients::ExternalClientConnections;
+use super::inspection::nodes_at_end;
 use super::{ActiveRun, RunProgress, Scheduler, WorldState};
-use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
-use crate::real::RealServersReport;
+use crate::check::{RawFinding, RunEnd, UnfinishedCommand, harm};
+use crate::real::{self, RealServersReport, ServerError};
 use crate::trace::{Sink, SinkWithTraceLevel};
 use rebound_client::ClientId;
 use rebound_engine::{
@@ -34,17 +35,30 @@ impl ScenarioRunner {
     /// Builds the world of `plan`, in which nodes follow `behaviour` unless the plan binds them to
     /// another.
     ///
-    /// If the behaviour stands for [real servers](crate::real), all nodes are real, and a run that
-    /// cannot continue unwinds with a [`ServerError`](crate::real::ServerError).
+    /// If the behaviour stands for [real servers](crate::real), all nodes are real. Use
+    /// [`try_new`](Self::try_new) and [`try_run`](Self::try_run) with them, because the other
+    /// methods report a [`ServerError`] by unwinding.
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> ScenarioRunner {
+        ScenarioRunner::try_new(plan, behaviour).unwrap_or_else(ServerError::unwind)
+    }
+
+    /// Builds the world of `plan`, as [`new`](Self::new) does.
+    ///
+    /// # Errors
+    /// If the behaviour names real servers that are known only from stored results.
+    pub fn try_new(
+        plan: Arc<Plan>,
+        behaviour: &'static Behaviour,
+    ) -> Result<ScenarioRunner, ServerError> {
+        let launcher = real::launcher(behaviour)?;
         let mut sched = Scheduler::new(plan.tie_break);
-        let state = WorldState::new(plan.clone(), behaviour, &mut sched.chooser);
-        ScenarioRunner {
+        let state = WorldState::new(plan.clone(), behaviour, launcher, &mut sched.chooser);
+        Ok(ScenarioRunner {
             plan,
             sched,
             state,
             progress: None,
-        }
+        })
     }
 
     /// Makes all later runs update `progress`.
@@ -56,12 +70,22 @@ impl ScenarioRunner {
     ///
     /// If the plan has its own `choices`, they take precedence over the seed.
     pub fn run(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
+        self.try_run(seed, sink).unwrap_or_else(ServerError::unwind)
+    }
+
+    /// Runs `seed`, as [`run`](Self::run) does.
+    ///
+    /// # Errors
+    /// If a real server does not start, hangs, or does something that cannot be simulated. All
+    /// processes have then been killed, and the runner can run another seed. A run on the model
+    /// has no errors.
+    pub fn try_run(&mut self, seed: u64, sink: &mut dyn Sink) -> Result<RunReport, ServerError> {
         match self.plan.choices.clone() {
             None => {
                 self.sched.reset(seed);
                 self.run_and_report(seed, sink)
             }
-            Some(choices) => self.follow_or(seed, &choices, self.plan.unnamed, sink),
+            Some(choices) => self.try_follow(seed, &choices, self.plan.unnamed, sink),
         }
     }
 
@@ -70,7 +94,9 @@ impl ScenarioRunner {
     pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<RecordedChoice>) {
         self.sched.reset(seed);
         self.sched.chooser.record();
-        let report = self.run_and_report(seed, sink);
+        let report = self
+            .run_and_report(seed, sink)
+            .unwrap_or_else(ServerError::unwind);
         (report, self.sched.chooser.take_recording())
     }
 
@@ -84,7 +110,8 @@ impl ScenarioRunner {
         let imported: Vec<String> = streams.keys().cloned().collect();
         self.sched.reset(seed);
         self.sched.chooser.import(streams);
-        self.run_and_report(seed, &mut crate::trace::NoTrace);
+        self.run_and_report(seed, &mut crate::trace::NoTrace)
+            .unwrap_or_else(ServerError::unwind);
         let mut used = self.sched.chooser.draws_by_stream();
         used.retain(|stream, _| imported.binary_search(stream).is_ok());
         let choices = self.sched.chooser.take_recording();
@@ -105,12 +132,23 @@ impl ScenarioRunner {
         fallback: ReplayFallback,
         sink: &mut dyn Sink,
     ) -> RunReport {
+        self.try_follow(seed, schedule, fallback, sink)
+            .unwrap_or_else(ServerError::unwind)
+    }
+
+    fn try_follow(
+        &mut self,
+        seed: u64,
+        schedule: &Schedule,
+        fallback: ReplayFallback,
+        sink: &mut dyn Sink,
+    ) -> Result<RunReport, ServerError> {
         self.sched.reset(seed);
         self.sched.chooser.follow(schedule, fallback);
-        let mut report = self.run_and_report(seed, sink);
+        let mut report = self.run_and_report(seed, sink)?;
         let unmet = self.sched.chooser.unmet();
         report.unmet_choices = unmet.iter().map(ToString::to_string).collect();
-        report
+        Ok(report)
     }
 
     /// Runs `seed` up to `at`, and continues with fresh random choices that `future` selects.
@@ -123,6 +161,7 @@ impl ScenarioRunner {
         self.sched.reset(seed);
         self.sched.reseed_at(at, future);
         self.run_and_report(seed, sink)
+            .unwrap_or_else(ServerError::unwind)
     }
 
     /// Returns the indices of the timeline steps whose trigger never fired in the last run.
@@ -154,21 +193,25 @@ impl ScenarioRunner {
         if let Some(choices) = &self.plan.choices {
             self.sched.chooser.follow(choices, self.plan.unnamed);
         }
-        self.simulate(seed, Some(ExternalClientConnections::new(external)), sink);
+        self.simulate(seed, Some(ExternalClientConnections::new(external)), sink)
+            .inspect_err(|_| self.rebuild())
+            .unwrap_or_else(ServerError::unwind);
     }
 
-    fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
+    fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> Result<RunReport, ServerError> {
         let plan = Arc::clone(&self.plan);
         let mut external = plan.visit.as_ref().map(|visit| visit.guests());
-        let port = external
+        let clients = external
             .as_mut()
             .map(|external| ExternalClientConnections::new(external.as_mut()));
-        let stop = self.simulate(seed, port, sink);
+        let stop = self
+            .simulate(seed, clients, sink)
+            .inspect_err(|_| self.rebuild())?;
         self.end(stop);
         let recorder = &self.state.recorder;
         sink.outages(&mut recorder.metrics.longest_outages());
         sink.lost_writes(&recorder.checks.findings.lost_writes);
-        self.report(seed, stop)
+        Ok(self.report(seed, stop))
     }
 
     fn simulate<'a>(
@@ -176,7 +219,7 @@ impl ScenarioRunner {
         seed: u64,
         external: Option<ExternalClientConnections<'a>>,
         sink: &'a mut dyn Sink,
-    ) -> StopReason {
+    ) -> Result<StopReason, ServerError> {
         self.state.reset();
         self.state.recorder.checks.keep(sink.findings());
         let limits = self.plan.limits;
@@ -189,15 +232,19 @@ impl ScenarioRunner {
         if let Some(progress) = run.progress {
             progress.start(limits.load_until);
         }
-        if run.is_real() {
-            run.begin_real(seed, &mut self.sched);
-        }
+        run.begin_real(seed, &mut self.sched)?;
         run.begin(&mut self.sched);
         let stop = self.sched.run(&mut run, &limits);
-        if run.is_real() {
-            run.finish_real(&mut self.sched);
-        }
-        stop
+        run.finish_real(&mut self.sched)?;
+        Ok(stop)
+    }
+
+    /// Replaces the world after a server's error, which may have left the processes in any state.
+    /// Dropping the old world kills them.
+    #[cold]
+    fn rebuild(&mut self) {
+        let fresh = ScenarioRunner::new(Arc::clone(&self.plan), self.state.behaviour);
+        (self.sched, self.state) = (fresh.sched, fresh.state);
     }
 
     /// Closes the metrics of external clients. A real program may exit at any time, so this returns
@@ -224,10 +271,10 @@ impl ScenarioRunner {
     /// Returns the oldest open command of each client that has one.
     fn unfinished(&self) -> Vec<UnfinishedCommand> {
         let mut unfinished = Vec::new();
-        for (id, port) in self.state.clients.iter().enumerate() {
-            if let Some(pending) = port.client.oldest_open() {
+        for (id, simulated) in self.state.clients.iter().enumerate() {
+            if let Some(pending) = simulated.client.oldest_open() {
                 let mut reason = pending.reason(self.sched.now(), &self.plan.addresses);
-                let conn = pending.over.and_then(|slot| port.slots[slot as usize]);
+                let conn = pending.over.and_then(|slot| simulated.slots[slot as usize]);
                 if conn.is_some_and(|conn| !self.state.net.can_send(conn, ConnectionSide::Acceptor))
                 {
                     reason.push_str(", which no longer has the connection");
@@ -250,7 +297,7 @@ impl ScenarioRunner {
     fn assert_invariants(&self) {
         let open = self.state.clients.iter();
         let open: u64 = open
-            .map(|port| u64::from(port.client.open_commands()))
+            .map(|simulated| u64::from(simulated.client.open_commands()))
             .sum();
         let counted = self.state.recorder.counters.open_commands();
         let external = self.plan.visit.iter().flat_map(|visit| visit.departures());
@@ -266,8 +313,8 @@ impl ScenarioRunner {
     fn end(&mut self, stop: StopReason) {
         self.assert_invariants();
         let clients = (0..).map(ClientId).zip(&self.state.clients);
-        for (id, port) in clients {
-            let (now, unfinished) = (self.sched.now(), port.client.unfinished());
+        for (id, simulated) in clients {
+            let (now, unfinished) = (self.sched.now(), simulated.client.unfinished());
             let metrics = &mut self.state.recorder.metrics;
             metrics.end_client(id, now, unfinished);
         }
@@ -306,27 +353,9 @@ impl ScenarioRunner {
         let mut ending = RunEnd {
             at: self.sched.now(),
             healed_at: self.plan.limits.heal_at,
-            nodes: state
-                .nodes
-                .iter()
-                .map(|node| {
-                    let server = &node.server;
-                    NodeAtEnd {
-                        data: server.data(),
-                        dropped: server.dropped(),
-                        is_primary: server.primary().is_none(),
-                        is_alive: node.alive,
-                    }
-                })
-                .collect(),
+            nodes: nodes_at_end(&state.nodes, &state.modelled_servers, state.real.as_deref()),
             unfinished,
         };
-        let finals = state.real.iter().flat_map(|real| &real.finals);
-        for (node, real) in ending.nodes.iter_mut().zip(finals) {
-            node.data = &real.data;
-            node.dropped = &real.dropped;
-            node.is_primary = real.is_primary;
-        }
         if budget.is_some() {
             // The run was cut short, so a command is stuck only if it has already waited too long.
             let within = self.plan.checks.stuck_client.within;

@@ -1,23 +1,25 @@
-//! Drives the simulated Sentinel processes: their timers, connections, faults and output.
+//! A modelled Sentinel as a process: its timers, connections and output.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 
-use super::faults::FaultUndo;
+use super::dispatch::ReceivingEndpoint;
+use super::process::{Process, SocketOwner};
 use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
-use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
-use rebound_net::{ConnId, ConnectionSide, TcpEvent};
-use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, SentinelTarget};
+use rebound_engine::{RandomChooser, RandomStreamName, StreamId, Time};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_scenario::scenario::{SENTINEL, SentinelPlan};
 use rebound_server::sentinel::{
-    ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Note, Sentinel, SentinelId,
+    ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Sentinel, SentinelId,
+    SentinelRelease,
 };
-use rebound_server::valkey::{AddressBook, Behaviour, Message, Remedy, Reply, Request};
+use rebound_server::valkey::{AddressBook, Behaviour, Config, Message, Remedy, Reply, Request};
 
-/// A simulated Sentinel, with the state of its process and its connections.
-pub(super) struct SimulatedSentinel {
+/// A modelled Sentinel, with its connections and its pending inputs.
+pub(super) struct ModelledSentinel {
     pub(super) sentinel: Sentinel,
     /// The outgoing connections, indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
@@ -25,13 +27,6 @@ pub(super) struct SimulatedSentinel {
     accepted: Vec<Option<ConnId>>,
     /// The free indices in `accepted`. The lowest is reused first.
     vacant: BinaryHeap<Reverse<usize>>,
-    alive: bool,
-    /// The generation of the process. Faults and wake-ups of an earlier generation are void.
-    process: u16,
-    /// The number of faults that keep the process stopped (`SIGSTOP`).
-    stopped: u32,
-    /// The number of faults that keep the host down.
-    down: u32,
     /// The end of its current disk write.
     busy_until: Time,
     /// The inputs that arrived while it was stopped or busy, oldest first.
@@ -43,28 +38,24 @@ pub(super) struct SimulatedSentinel {
     disk: StreamId,
 }
 
-impl SimulatedSentinel {
+impl ModelledSentinel {
     /// Creates a Sentinel that knows `known`, and registers its random streams.
     pub(super) fn new(
         id: SentinelId,
         plan: &SentinelPlan,
         known: impl IntoIterator<Item = InstanceId>,
         chooser: &mut RandomChooser,
-    ) -> SimulatedSentinel {
+    ) -> ModelledSentinel {
         let subject = format!("{SENTINEL}/{}", id.0);
         let mut stream = |what: &str| {
             let name = RandomStreamName::from(format!("{subject}/{what}"));
             chooser.stream(name.called(&subject))
         };
-        SimulatedSentinel {
+        ModelledSentinel {
             sentinel: Sentinel::new(id, plan.config.clone(), plan.primary, known),
             slots: Vec::new(),
             accepted: Vec::new(),
             vacant: BinaryHeap::new(),
-            alive: false,
-            process: 0,
-            stopped: 0,
-            down: 0,
             busy_until: Time::ZERO,
             inbox: VecDeque::new(),
             is_late: false,
@@ -86,24 +77,7 @@ impl SimulatedSentinel {
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
         self.forget_process();
-        self.process = 0;
-        self.down = 0;
         self.sentinel.reset();
-    }
-
-    /// Returns whether a fault holds the process stopped.
-    pub(super) fn is_stopped(&self) -> bool {
-        self.stopped > 0
-    }
-
-    /// Returns the generation of the running process, if there is one.
-    pub(super) fn generation(&self) -> Option<u32> {
-        self.alive.then_some(self.process.into())
-    }
-
-    /// Returns whether a process can be started.
-    pub(super) fn can_start(&self) -> bool {
-        !self.alive && self.down == 0
     }
 
     /// Discards the queued inputs of a connection that Sentinel has closed
@@ -134,15 +108,11 @@ impl SimulatedSentinel {
     }
 
     fn forget_process(&mut self) {
-        let SimulatedSentinel {
+        let ModelledSentinel {
             sentinel: _,
             slots,
             accepted,
             vacant,
-            alive,
-            process,
-            stopped,
-            down: _,
             busy_until,
             inbox,
             is_late,
@@ -153,9 +123,6 @@ impl SimulatedSentinel {
         slots.clear();
         accepted.clear();
         vacant.clear();
-        *alive = false;
-        *process = process.wrapping_add(1);
-        *stopped = 0;
         *busy_until = Time::ZERO;
         inbox.clear();
         *is_late = false;
@@ -193,55 +160,158 @@ fn group_by_socket(inputs: &mut VecDeque<Input>) {
     inputs.extend(ranked.into_iter().map(|(_, input)| input));
 }
 
+/// A modelled Sentinel.
+#[derive(Copy, Clone)]
+pub(super) struct SentinelHandle(pub(super) SentinelId);
+
+impl Process for SentinelHandle {
+    fn start(&self, run: &mut ActiveRun<'_>, _restarted: bool, sched: &mut Scheduler) {
+        let host = run.state.plan.sentinel_host(self.0);
+        run.state.net.listen(host, true);
+        run.sentinel_input(self.0, Input::Start, sched);
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "new inputs are for real servers"
+    )]
+    fn handle(&self, run: &mut ActiveRun<'_>, input: real::Input, sched: &mut Scheduler) {
+        let id = self.0;
+        match input {
+            real::Input::SentinelCommand(command) => {
+                run.sentinel_input(id, Input::Command(command), sched);
+            }
+            // A Sentinel has no replicas to wait for and no data to save.
+            real::Input::Terminate if !run.sentinel_host(id).is_stopped() => {
+                run.kill_sentinel(id, sched);
+            }
+            real::Input::Continue => run.sentinel_continues(id, sched),
+            real::Input::ChangeVersion(index) => {
+                let version = run.restart_version(index);
+                let name = version.name.split('+').next().unwrap_or_default();
+                let release = SentinelRelease::of_server(name);
+                let has_remedy = [run.state.behaviour, version.behaviour]
+                    .iter()
+                    .any(|it| it.remedies.has(Remedy::ExpireDownReports));
+                run.modelled_sentinel(id)
+                    .sentinel
+                    .set_release(release, has_remedy);
+            }
+            _ => {}
+        }
+    }
+
+    fn close_sockets(&self, run: &mut ActiveRun<'_>, host: HostId, sched: &mut Scheduler) {
+        let unread = run
+            .modelled_sentinel(self.0)
+            .connections_with_unread_input();
+        run.close_modelled_sockets(host, &unread, sched);
+    }
+
+    fn kill(&self, run: &mut ActiveRun<'_>, was_alive: bool) {
+        let model = run.modelled_sentinel(self.0);
+        if was_alive {
+            model.sentinel.crash();
+        }
+        model.forget_process();
+    }
+}
+
+impl SocketOwner for SentinelHandle {
+    fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
+        let ModelledSentinel {
+            accepted, vacant, ..
+        } = run.modelled_sentinel(self.0);
+        let free = vacant.pop().map(|Reverse(index)| index);
+        let index = free.unwrap_or_else(|| {
+            accepted.push(None);
+            accepted.len() - 1
+        });
+        accepted[index] = Some(conn);
+        let (net, side) = (&mut run.state.net, ConnectionSide::Acceptor);
+        net.set_keepalive(sched, conn, side, Config::default().client_keepalive());
+        net.set_cookie(conn, side, index as u32);
+    }
+
+    fn connected(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        outcome: Result<(), ConnectFailure>,
+        sched: &mut Scheduler,
+    ) {
+        let slot = ConnSlot(end.cookie);
+        match outcome {
+            Ok(()) => run.sentinel_input(self.0, Input::Connected(slot), sched),
+            Err(_) => run.sentinel_disconnected(self.0, slot, sched),
+        }
+    }
+
+    #[inline]
+    fn receive(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        message: &Message,
+        sched: &mut Scheduler,
+    ) {
+        if let Message::Reply { tag, reply } = *message {
+            let slot = ConnSlot(end.cookie);
+            run.sentinel_input(self.0, Input::Reply(slot, tag, reply), sched);
+        } else if let Message::Request(request) = *message {
+            let slot = IncomingConnSlot(end.cookie);
+            run.sentinel_input(self.0, Input::Request(slot, request), sched);
+        }
+    }
+
+    fn closed(
+        self,
+        run: &mut ActiveRun<'_>,
+        end: ReceivingEndpoint,
+        _how: CloseReason,
+        sched: &mut Scheduler,
+    ) {
+        match end.side {
+            ConnectionSide::Initiator => {
+                run.sentinel_disconnected(self.0, ConnSlot(end.cookie), sched)
+            }
+            ConnectionSide::Acceptor => {
+                run.sentinel_left(self.0, IncomingConnSlot(end.cookie), sched)
+            }
+        }
+    }
+}
+
 impl ActiveRun<'_> {
-    fn port(&mut self, id: SentinelId) -> &mut SimulatedSentinel {
-        &mut self.state.sentinels[usize::from(id.0)]
+    fn modelled_sentinel(&mut self, id: SentinelId) -> &mut ModelledSentinel {
+        &mut self.state.modelled_sentinels[usize::from(id.0)]
     }
 
-    /// Returns `None` for the leader if none has been elected.
-    pub(super) fn resolve_sentinel(&self, target: SentinelTarget) -> Option<SentinelId> {
-        match target {
-            SentinelTarget::This(id) => Some(id),
-            SentinelTarget::Leader => self.state.leader,
-        }
-    }
-
-    /// Starts a Sentinel's process.
-    pub(super) fn start_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        let host = self.state.plan.sentinel_host(id);
-        let port = self.port(id);
-        if port.alive || port.down > 0 {
-            return;
-        }
-        port.alive = true;
-        if self.is_real() {
-            return self.start_real(InstanceId::Sentinel(id), sched);
-        }
-        self.state.net.listen(host, true);
-        self.sentinel_input(id, Input::Start, sched);
+    /// Returns whether a Sentinel is stopped or writing to disk.
+    fn is_sentinel_blocked(&mut self, id: SentinelId, now: Time) -> bool {
+        self.sentinel_host(id).is_stopped() || now < self.modelled_sentinel(id).busy_until
     }
 
     /// Handles a Sentinel's timer.
-    pub(super) fn sentinel_wake(&mut self, id: SentinelId, process: u16, sched: &mut Scheduler) {
-        let port = self.port(id);
-        if port.process != process {
+    pub(super) fn sentinel_wake(&mut self, id: SentinelId, generation: u16, sched: &mut Scheduler) {
+        if self.sentinel_host(id).generation != generation {
             return;
         }
-        if port.stopped > 0 || sched.now() < port.busy_until {
-            port.is_late = true;
+        if self.is_sentinel_blocked(id, sched.now()) {
+            self.modelled_sentinel(id).is_late = true;
         } else {
             self.sentinel_turn(id, Input::Wake, sched);
         }
     }
 
     /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
-    pub(super) fn sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
-        let port = self.port(id);
-        if !port.alive {
+    fn sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
+        if !self.sentinel_host(id).alive {
             return;
         }
-        if port.stopped > 0 || sched.now() < port.busy_until || !port.inbox.is_empty() {
-            port.inbox.push_back(input);
+        if self.is_sentinel_blocked(id, sched.now()) || !self.modelled_sentinel(id).inbox.is_empty()
+        {
+            self.modelled_sentinel(id).inbox.push_back(input);
         } else {
             self.sentinel_turn(id, input, sched);
         }
@@ -249,27 +319,42 @@ impl ActiveRun<'_> {
 
     /// Resumes a Sentinel after a disk write. A due timer runs before the queued inputs, since the
     /// event loop checks timers before it polls again (`aeProcessEvents`).
-    pub(super) fn sentinel_ready(&mut self, id: SentinelId, process: u16, sched: &mut Scheduler) {
-        loop {
-            let port = self.port(id);
-            if port.process != process || port.stopped > 0 || sched.now() < port.busy_until {
-                return;
-            }
-            let timer = std::mem::take(&mut port.is_late).then_some(Input::Wake);
-            let Some(input) = timer.or_else(|| port.inbox.pop_front()) else {
+    pub(super) fn sentinel_ready(
+        &mut self,
+        id: SentinelId,
+        generation: u16,
+        sched: &mut Scheduler,
+    ) {
+        while self.sentinel_host(id).generation == generation
+            && !self.is_sentinel_blocked(id, sched.now())
+        {
+            let model = self.modelled_sentinel(id);
+            let timer = std::mem::take(&mut model.is_late).then_some(Input::Wake);
+            let Some(input) = timer.or_else(|| model.inbox.pop_front()) else {
                 return;
             };
             self.sentinel_turn(id, input, sched);
         }
     }
 
+    /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first. It then
+    /// reads socket by socket, so one peer's hello can overtake another's older vote request.
+    fn sentinel_continues(&mut self, id: SentinelId, sched: &mut Scheduler) {
+        let generation = self.sentinel_host(id).generation;
+        group_by_socket(&mut self.modelled_sentinel(id).inbox);
+        if std::mem::take(&mut self.modelled_sentinel(id).is_late) {
+            self.sentinel_turn(id, Input::Wake, sched);
+        }
+        self.sentinel_ready(id, generation, sched);
+    }
+
     /// Runs a Sentinel on one input and applies its effects. Messages leave after its disk writes.
     fn sentinel_turn(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
         let now = sched.now();
         let state = &mut *self.state;
-        let port = &mut state.sentinels[usize::from(id.0)];
+        let model = &mut state.modelled_sentinels[usize::from(id.0)];
         if let Input::Command(command) = input
-            && let Some(error) = port.sentinel.arity_error(command)
+            && let Some(error) = model.sentinel.arity_error(command)
         {
             let steps = &mut state.recorder.steps;
             steps.sentinel_error(id, command, error.to_owned());
@@ -277,9 +362,9 @@ impl ActiveRun<'_> {
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,
-            tick_stream: port.tick,
-            desync_stream: port.desync,
-            disk_stream: port.disk,
+            tick_stream: model.tick,
+            desync_stream: model.desync,
+            disk_stream: model.disk,
             particulars: &state.payloads.particulars,
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
@@ -287,37 +372,37 @@ impl ActiveRun<'_> {
         if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.external)
             && let Some(call) = request.command.call()
         {
-            let subscriber = (outside.external).call_sentinel(call, &port.sentinel.report(now));
-            port.sentinel.set_subscriber(peer, subscriber);
+            let subscriber = (outside.external).call_sentinel(call, &model.sentinel.report(now));
+            model.sentinel.set_subscriber(peer, subscriber);
             let answer = Effect::Answer(peer, request.tag, Reply::Module(call));
             context.effects.push(answer);
         } else {
-            port.sentinel.handle(input, &mut context);
+            model.sentinel.handle(input, &mut context);
         }
-        let process = port.process;
+        let generation = state.sentinels[usize::from(id.0)].generation;
         let mut end = now;
         for effect in &state.sentinel_effects {
             if let Effect::Write(takes) = effect {
                 end += *takes;
             }
         }
-        port.busy_until = end;
+        model.busy_until = end;
         if end > now {
-            sched.schedule(end, ScheduledEvent::SentinelReady(id, process).into());
+            sched.schedule(end, ScheduledEvent::SentinelReady(id, generation).into());
         }
         // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
         // so that a nested turn starts with an empty one.
         let mut effects = std::mem::take(&mut self.state.sentinel_effects);
         for effect in effects.drain(..) {
-            if self.port(id).process != process {
+            if self.sentinel_host(id).generation != generation {
                 break;
             }
             match effect {
                 Effect::Dial(slot) => self.sentinel_dials(id, slot, end, sched),
                 Effect::Send(slot, request) => self.sentinel_sends(id, slot, request, end, sched),
                 Effect::Close(slot) => {
-                    self.port(id).discard_inputs(slot);
-                    let conn = self.port(id).slots.get_mut(slot.0 as usize);
+                    self.modelled_sentinel(id).discard_inputs(slot);
+                    let conn = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize);
                     if let Some(conn) = conn.and_then(Option::take) {
                         self.state
                             .net
@@ -325,7 +410,11 @@ impl ActiveRun<'_> {
                     }
                 }
                 Effect::Answer(peer, tag, reply) => {
-                    let conn = self.port(id).accepted.get(peer.0 as usize).copied();
+                    let conn = self
+                        .modelled_sentinel(id)
+                        .accepted
+                        .get(peer.0 as usize)
+                        .copied();
                     if let Some(conn) = conn.flatten() {
                         let message = Message::Reply { tag, reply };
                         self.transmit(end, (conn, ConnectionSide::Acceptor), message, sched);
@@ -333,7 +422,7 @@ impl ActiveRun<'_> {
                 }
                 Effect::WakeAt(at) => {
                     let at = at + end.since(now);
-                    sched.schedule(at, ScheduledEvent::SentinelWake(id, process).into());
+                    sched.schedule(at, ScheduledEvent::SentinelWake(id, generation).into());
                 }
                 Effect::Write(_) => {}
                 Effect::Note { what, about, epoch } => {
@@ -362,7 +451,11 @@ impl ActiveRun<'_> {
         at: Time,
         sched: &mut Scheduler,
     ) {
-        let conn = self.port(id).slots.get(slot.0 as usize).copied();
+        let conn = self
+            .modelled_sentinel(id)
+            .slots
+            .get(slot.0 as usize)
+            .copied();
         if let Some(conn) = conn.flatten() {
             let message = Message::Request(request);
             self.transmit(at, (conn, ConnectionSide::Initiator), message, sched);
@@ -379,187 +472,27 @@ impl ActiveRun<'_> {
         if let InstanceId::Node(node) = slot.instance() {
             self.miss_if_vacated(conn, AddressBook::of(node), sched);
         }
-        set_slot(&mut self.port(id).slots, slot.0, conn);
+        set_slot(&mut self.modelled_sentinel(id).slots, slot.0, conn);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
     /// Handles the failure or the end of an outgoing connection.
-    pub(super) fn sentinel_disconnected(
-        &mut self,
-        id: SentinelId,
-        slot: ConnSlot,
-        sched: &mut Scheduler,
-    ) {
-        if let Some(conn) = self.port(id).slots.get_mut(slot.0 as usize) {
+    fn sentinel_disconnected(&mut self, id: SentinelId, slot: ConnSlot, sched: &mut Scheduler) {
+        if let Some(conn) = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize) {
             *conn = None;
         }
         self.sentinel_input(id, Input::Disconnected(slot), sched);
     }
 
-    /// Assigns a slot to an accepted connection.
-    pub(super) fn sentinel_accepts(&mut self, id: SentinelId, conn: ConnId) {
-        let SimulatedSentinel {
-            accepted, vacant, ..
-        } = self.port(id);
-        let free = vacant.pop().map(|Reverse(index)| index);
-        let index = free.unwrap_or_else(|| {
-            accepted.push(None);
-            accepted.len() - 1
-        });
-        accepted[index] = Some(conn);
-        self.state
-            .net
-            .set_cookie(conn, ConnectionSide::Acceptor, index as u32);
-    }
-
     /// Handles the end of an accepted connection.
-    pub(super) fn sentinel_left(
-        &mut self,
-        id: SentinelId,
-        peer: IncomingConnSlot,
-        sched: &mut Scheduler,
-    ) {
-        let (port, index) = (self.port(id), peer.0 as usize);
-        if let Some(conn) = port.accepted.get_mut(index)
+    fn sentinel_left(&mut self, id: SentinelId, peer: IncomingConnSlot, sched: &mut Scheduler) {
+        let (model, index) = (self.modelled_sentinel(id), peer.0 as usize);
+        if let Some(conn) = model.accepted.get_mut(index)
             && conn.take().is_some()
         {
-            port.vacant.push(Reverse(index));
+            model.vacant.push(Reverse(index));
         }
         self.sentinel_input(id, Input::Left(peer), sched);
-    }
-
-    /// Applies a timeline step or a fault to a Sentinel.
-    pub(super) fn on_sentinel(
-        &mut self,
-        which: SentinelTarget,
-        action: &SentinelAction,
-        lasts: Option<Duration>,
-        sched: &mut Scheduler,
-    ) {
-        let Some(id) = self.resolve_sentinel(which) else {
-            return;
-        };
-        match *action {
-            SentinelAction::Commands(ref commands) => {
-                for command in commands {
-                    if self.is_real() {
-                        let input = real::Input::SentinelCommand(*command);
-                        self.real_input(InstanceId::Sentinel(id), input, sched);
-                    } else {
-                        self.sentinel_input(id, Input::Command(*command), sched);
-                    }
-                }
-            }
-            SentinelAction::Pause(own) => {
-                if self.port(id).alive {
-                    self.trace_sentinel(id, Note::Stopped, sched.now());
-                    let port = self.port(id);
-                    port.stopped += 1;
-                    let undo = FaultUndo::ContinueSentinel(id, port.process);
-                    self.schedule_undo(undo, lasts.unwrap_or(own), sched);
-                }
-            }
-            SentinelAction::Crash(restart) => {
-                self.kill_sentinel(id, sched);
-                if let Some(after) = restart {
-                    let at = sched.now() + lasts.unwrap_or(after);
-                    sched.schedule(at, ScheduledEvent::SentinelBoot(id).into());
-                }
-            }
-            SentinelAction::HostDown(own) => {
-                let host = self.state.plan.sentinel_host(id);
-                self.trace_sentinel(id, Note::HostDown, sched.now());
-                self.port(id).down += 1;
-                self.state.net.set_host_up(sched, host, false);
-                self.state.net.abort_all(sched, host, |_, _| {});
-                self.end_process(id);
-                self.machine_input(InstanceId::Sentinel(id), real::Input::PowerLoss, sched);
-                let undo = FaultUndo::SentinelHostUp(id);
-                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
-            }
-            SentinelAction::Restart => self.restart_sentinel(id, sched),
-        }
-    }
-
-    /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first. It then
-    /// reads socket by socket, so one peer's hello can overtake another's older vote request.
-    pub(super) fn continue_sentinel(
-        &mut self,
-        id: SentinelId,
-        process: u16,
-        sched: &mut Scheduler,
-    ) {
-        let port = self.port(id);
-        if port.process != process {
-            return;
-        }
-        port.stopped -= 1;
-        let stopped = port.stopped > 0;
-        self.trace_sentinel(id, Note::GoesOn, sched.now());
-        if stopped {
-            return;
-        }
-        if self.is_real() {
-            return self.real_input(InstanceId::Sentinel(id), real::Input::Continue, sched);
-        }
-        group_by_socket(&mut self.port(id).inbox);
-        if std::mem::take(&mut self.port(id).is_late) {
-            self.sentinel_turn(id, Input::Wake, sched);
-        }
-        self.sentinel_ready(id, process, sched);
-    }
-
-    /// Brings a Sentinel's host back up and restarts its process.
-    pub(super) fn sentinel_host_up(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        let host = self.state.plan.sentinel_host(id);
-        let port = self.port(id);
-        port.down -= 1;
-        let down = port.down > 0;
-        if !down {
-            self.trace_sentinel(id, Note::HostUp, sched.now());
-            self.state.net.set_host_up(sched, host, true);
-            self.restart_sentinel(id, sched);
-        }
-    }
-
-    /// Restarts a Sentinel, unless it is running or its host is down.
-    pub(super) fn restart_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        let port = self.port(id);
-        if !port.alive && port.down == 0 {
-            self.trace_sentinel(id, Note::StartsAgain, sched.now());
-            self.start_sentinel(id, sched);
-        }
-    }
-
-    /// Kills a Sentinel. Its kernel survives and closes its connections.
-    pub(super) fn kill_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        let host = self.state.plan.sentinel_host(id);
-        self.trace_sentinel(id, Note::Dies, sched.now());
-        let unread = self.port(id).connections_with_unread_input();
-        self.close_sockets_of_dead_process(host, &unread, sched);
-        self.end_process(id);
-    }
-
-    fn end_process(&mut self, id: SentinelId) {
-        if self.is_real() {
-            self.kill_real(InstanceId::Sentinel(id));
-        }
-        let port = self.port(id);
-        if port.alive {
-            port.sentinel.crash();
-        }
-        port.forget_process();
-    }
-
-    /// Traces an event of a Sentinel's process.
-    fn trace_sentinel(&mut self, by: SentinelId, what: Note, now: Time) {
-        let event = TraceEvent::Sentinel {
-            by,
-            what,
-            about: InstanceId::Sentinel(by),
-            epoch: 0,
-        };
-        self.emit(now, &event);
     }
 }
 

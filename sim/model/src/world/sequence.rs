@@ -106,7 +106,7 @@ impl ActiveRun<'_> {
             Some(InstanceId::Sentinel(id)) => {
                 let sentinel = &self.state.sentinels[usize::from(id.0)];
                 let host = self.state.plan.sentinel_host(id);
-                match sentinel.generation() {
+                match sentinel.running_generation() {
                     None => wants_stopped,
                     Some(_) => {
                         !wants_stopped
@@ -139,8 +139,7 @@ impl ActiveRun<'_> {
                 || node.readiness.link_is_up
                 || node.config.replica_serve_stale_data
         };
-        (node.role.filter(serves))
-            .filter(|_| node.alive && node.stopped == 0 && node.readiness.is_loaded)
+        (node.role.filter(serves)).filter(|_| node.is_running() && node.readiness.is_loaded)
     }
 
     fn is_cluster_healthy(&self, now: Time) -> bool {

@@ -3,25 +3,27 @@
 use std::sync::Arc;
 
 use super::budget::EventBudgetBucket;
-use super::bus::BusLinks;
 use super::clients::SimulatedClient;
 use super::faults::fault_streams;
 use super::names::DnsTargets;
-use super::nodes::NodeProcess;
+use super::nodes::NodeHost;
+use super::process::server_host_owners;
 use super::real::RealServerDriver;
-use super::sentinel::SimulatedSentinel;
-use super::sequence::NodeReadiness;
+use super::sentinel::ModelledSentinel;
+use super::sentinel_hosts::SentinelHost;
+use super::server::ModelledServer;
 use super::{ActiveRun, ScheduledEvent, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
+use crate::real::ServerLauncher;
 use rebound_client::{Backoff, Client, ClientId, ClientRandomStreams, ClientSpec, Input};
-use rebound_engine::{RandomChooser, RandomStreamName, Time};
+use rebound_engine::RandomChooser;
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{NetworkPathPlan, Plan};
 use rebound_server::sentinel::{InstanceId, SentinelHelloInterner, SentinelId};
 use rebound_server::valkey::{
     AddressBook, Behaviour, InitialClusterLayout, Message, MessagePayloadStore, NodeId,
-    RedirectLoopGuard, Server, WriteId,
+    RedirectLoopGuard, WriteId,
 };
 
 /// In a larger cluster, the bus connections that a node opens share their random streams.
@@ -69,7 +71,7 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<InitialClusterLayout>> {
 }
 
 /// Creates a client and registers its random streams.
-fn client_port(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> SimulatedClient {
+fn simulated_client(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> SimulatedClient {
     SimulatedClient {
         latest: rebound_client::ConnSlot(0),
         client: Client::new(client),
@@ -80,31 +82,52 @@ fn client_port(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> Si
     }
 }
 
-/// Creates the Sentinels. Unless they are new, they know each other and the primary's replicas.
-fn sentinels(
+/// Returns the IDs of the plan's nodes.
+fn node_ids(plan: &Plan) -> impl Iterator<Item = NodeId> + use<> {
+    (0..plan.nodes.len() as u16).map(NodeId)
+}
+
+/// Returns the behaviour with which a node starts.
+fn initial_behaviour(plan: &Plan, id: NodeId, default: &'static Behaviour) -> &'static Behaviour {
+    plan.nodes[usize::from(id.0)].behaviour.unwrap_or(default)
+}
+
+/// Creates the modelled servers.
+fn modelled_servers(
+    plan: &Plan,
+    behaviour: &'static Behaviour,
+    chooser: &mut RandomChooser,
+) -> Vec<ModelledServer> {
+    let layout = cluster_spec(plan);
+    let create = |id| {
+        let behaviour = initial_behaviour(plan, id, behaviour);
+        ModelledServer::new(plan, id, layout.as_ref(), behaviour, chooser)
+    };
+    node_ids(plan).map(create).collect()
+}
+
+/// Creates the modelled Sentinels. Unless they are new, they know each other and the primary's replicas.
+fn modelled_sentinels(
     plan: &Plan,
     behaviour: &Behaviour,
     chooser: &mut RandomChooser,
-) -> Vec<SimulatedSentinel> {
+) -> Vec<ModelledSentinel> {
     let Some(watching) = &plan.sentinel else {
         return Vec::new();
     };
     let replicates =
         |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of == Some(watching.primary);
-    let replicas: Vec<NodeId> = (0..plan.nodes.len() as u16)
-        .map(NodeId)
-        .filter(replicates)
-        .collect();
-    let port = |id| {
+    let replicas: Vec<NodeId> = node_ids(plan).filter(replicates).collect();
+    let create = |id| {
         let others = plan.sentinels().filter(|other| *other != id);
         let nodes = replicas.iter().copied().map(InstanceId::Node);
         let known = nodes.chain(others.map(InstanceId::Sentinel));
         let known = known.filter(|_| !watching.new);
-        let mut sentinel = SimulatedSentinel::new(id, watching, known, chooser);
+        let mut sentinel = ModelledSentinel::new(id, watching, known, chooser);
         sentinel.follow(behaviour, !plan.written["sentinel"]["version"].is_null());
         sentinel
     };
-    plan.sentinels().map(port).collect()
+    plan.sentinels().map(create).collect()
 }
 
 /// Returns the host names. They name the network's random streams, so they determine the trace.
@@ -149,9 +172,11 @@ fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
 
 impl WorldState {
     /// Builds the world of a plan. Nodes follow `behaviour` unless the plan binds them to another.
+    /// With a `launcher`, all nodes and Sentinels are real.
     pub(super) fn new(
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
+        launcher: Option<&dyn ServerLauncher>,
         chooser: &mut RandomChooser,
     ) -> WorldState {
         let names = host_names(&plan);
@@ -168,64 +193,30 @@ impl WorldState {
             let first = plan.bus_host(NodeId(0)).0;
             net.set_mesh(first..first + plan.nodes.len() as u32, "bus");
         }
-        let spec = cluster_spec(&plan);
-        let nodes = plan
-            .nodes
-            .iter()
-            .enumerate()
-            .map(|(index, node)| NodeProcess {
-                server: match &spec {
-                    Some(spec) => Server::in_cluster(NodeId(index as u16), spec.clone()),
-                    None => Server::new(NodeId(index as u16)),
-                },
-                behaviour: node.behaviour.unwrap_or(behaviour),
-                config: node.config.clone(),
-                busy_until: Time::ZERO,
-                armed: Time::NEVER,
-                alive: false,
-                begun: Time::NEVER,
-                role: None,
-                readiness: NodeReadiness::new(plan.root_of(NodeId(index as u16))),
-                stopped: 0,
-                interrupted: false,
-                slowed: Vec::new(),
-                process: 0,
-                refusing: 0,
-                down: 0,
-                slots: Vec::new(),
-                excess: Vec::new(),
-                links: Vec::new(),
-                bus: plan.cluster.as_ref().map(|_| {
-                    let stream =
-                        chooser.stream(RandomStreamName::new("node", &node.name, "cluster"));
-                    BusLinks::new(plan.nodes.len(), stream)
-                }),
-                run_ids: chooser.stream(RandomStreamName::new("node", &node.name, "run-id")),
-                phase: chooser.stream(RandomStreamName::new("node", &node.name, "phase")),
-                clock: chooser.stream(RandomStreamName::new("node", &node.name, "clock")),
-                handover: None,
-                operator: Vec::new(),
-                last_set: None,
-                stream_arrival: None,
-            })
-            .collect();
+        let (modelled_servers, modelled_sentinels) = match launcher {
+            None => (
+                modelled_servers(&plan, behaviour, chooser),
+                modelled_sentinels(&plan, behaviour, chooser),
+            ),
+            Some(_) => (Vec::new(), Vec::new()),
+        };
         let (specs, simulated) = match plan.visit {
             None => (client_specs(&plan, behaviour.client_guard), plan.clients()),
             Some(_) => (Vec::new(), 0),
         };
         let clients = (0..simulated)
-            .map(|client| client_port(&plan, ClientId(client), chooser))
+            .map(|client| simulated_client(&plan, ClientId(client), chooser))
             .collect();
         let fault_streams = fault_streams(&plan, chooser);
-        let launcher = crate::real::launcher(behaviour);
         let real =
             launcher.map(|launcher| Box::new(RealServerDriver::new(launcher, &plan, chooser)));
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
         WorldState {
             behaviour,
             net,
-            servers,
-            nodes,
+            host_owners: server_host_owners(&plan, launcher.is_some()),
+            nodes: node_ids(&plan).map(|id| NodeHost::new(&plan, id)).collect(),
+            modelled_servers,
             addresses: plan.addresses.clone(),
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
@@ -233,7 +224,8 @@ impl WorldState {
             names: plan.names.iter().map(|to| DnsTargets::to(to)).collect(),
             clients,
             specs,
-            sentinels: sentinels(&plan, behaviour, chooser),
+            sentinels: vec![SentinelHost::default(); plan.sentinels().count()],
+            modelled_sentinels,
             hellos: SentinelHelloInterner::default(),
             leader: None,
             payloads: MessagePayloadStore::default(),
@@ -264,16 +256,18 @@ impl WorldState {
             plan,
             behaviour,
             net,
-            servers: _,
+            host_owners: _,
             addresses,
             refusing_addresses,
             terminated,
             probing,
             nodes,
+            modelled_servers,
             names,
             clients,
             specs: _,
             sentinels,
+            modelled_sentinels,
             hellos,
             leader,
             payloads,
@@ -293,14 +287,12 @@ impl WorldState {
             real,
         } = self;
         net.reset();
-        for (index, node) in nodes.iter_mut().enumerate() {
-            node.behaviour = plan.nodes[index].behaviour.unwrap_or(*behaviour);
-            let id = NodeId(index as u16);
+        for (id, node) in node_ids(plan).zip(nodes) {
+            *node = NodeHost::new(plan, id);
             addresses.move_node(id, AddressBook::of(id));
-            node.reset(
-                &plan.nodes[index].config,
-                plan.root_of(NodeId(index as u16)),
-            );
+        }
+        for (id, model) in node_ids(plan).zip(modelled_servers) {
+            model.reset(initial_behaviour(plan, id, behaviour), plan.root_of(id));
         }
         refusing_addresses.clear();
         terminated.clear();
@@ -308,7 +300,10 @@ impl WorldState {
         names.clear();
         names.extend(plan.names.iter().map(|to| DnsTargets::to(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);
-        sentinels.iter_mut().for_each(SimulatedSentinel::reset);
+        sentinels.fill(SentinelHost::default());
+        modelled_sentinels
+            .iter_mut()
+            .for_each(ModelledSentinel::reset);
         hellos.clear();
         *leader = None;
         payloads.clear();
@@ -337,13 +332,13 @@ impl ActiveRun<'_> {
             self.boot(NodeId(node), false, sched);
         }
         for client in 0..self.state.clients.len() as u32 {
-            let port = &self.state.clients[client as usize];
-            let between = self.state.plan.groups[port.group].arrive;
-            let at = port.streams.arrival(between, &mut sched.chooser);
+            let simulated = &self.state.clients[client as usize];
+            let between = self.state.plan.groups[simulated.group].arrive;
+            let at = simulated.streams.arrival(between, &mut sched.chooser);
             sched.schedule(at, ScheduledEvent::ClientStart(ClientId(client)).into());
         }
         for sentinel in self.state.plan.sentinels() {
-            self.start_sentinel(sentinel, sched);
+            self.start_sentinel(sentinel, false, sched);
         }
         self.plan_timeline(sched);
         self.plan_faults(sched);

@@ -66,8 +66,8 @@ impl ActiveRun<'_> {
     /// Records an event of a process, and fires the triggers that wait for it.
     pub(super) fn emit_and_trigger(&mut self, event: &TraceEvent, sched: &mut Scheduler) {
         self.emit(sched.now(), event);
-        if let TraceEvent::Node(node, note) = *event {
-            self.state_triggers(node, note, sched);
+        if let TraceEvent::Node(node, event) = *event {
+            self.state_triggers(node, event, sched);
         } else if let TraceEvent::Sentinel { by, what, .. } = *event {
             if what == SentinelEvent::ElectedLeader {
                 self.state.leader = Some(by);
@@ -90,26 +90,22 @@ impl ActiveRun<'_> {
 
     fn run_action(&mut self, action: &TimelineAction, sched: &mut Scheduler) {
         // Operator actions, unlike faults, still run after the faults have healed.
-        if let TimelineAction::Operator(node, commands) = action {
-            for command in commands {
-                self.operator(*node, *command, sched);
-            }
-        } else if let TimelineAction::Send(process, commands) = action {
-            self.send_raw(*process, commands.clone(), sched);
-        } else if let TimelineAction::Exercise(index) = action {
-            self.start_exercise(*index, sched);
-        } else if let TimelineAction::Point(name, nodes) = action {
-            self.point(*name, nodes, sched);
-        } else if let TimelineAction::RestartWith(process, changes) = action {
-            self.restart_with(*process, changes, sched);
-        } else if let TimelineAction::Terminate(process, grace) = action {
-            self.terminate(*process, *grace, sched);
-        } else if let TimelineAction::Restart(node) = action {
-            self.restart(*node, sched);
-        } else if let TimelineAction::Sentinel(id, done) = action
-            && let SentinelAction::Commands(_) | SentinelAction::Restart = done
-        {
-            self.on_sentinel(*id, done, None, sched);
+        let is_operator_action = matches!(
+            action,
+            TimelineAction::Operator(..)
+                | TimelineAction::Send(..)
+                | TimelineAction::Exercise(_)
+                | TimelineAction::Point(..)
+                | TimelineAction::RestartWith(..)
+                | TimelineAction::Terminate(..)
+                | TimelineAction::Restart(_)
+                | TimelineAction::Sentinel(
+                    _,
+                    SentinelAction::Commands(_) | SentinelAction::Restart
+                )
+        );
+        if is_operator_action {
+            self.apply_action(action, None, sched);
         } else {
             self.begin_fault(action, None, sched);
         }
