@@ -1,4 +1,4 @@
-//! `cargo fuzz run history`
+//! `cargo fuzz run --features programs history`
 
 #![cfg_attr(fuzzing, no_main)]
 

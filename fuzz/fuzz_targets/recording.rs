@@ -1,4 +1,4 @@
-//! `cargo fuzz run recording`
+//! `cargo fuzz run --features programs recording`
 
 #![cfg_attr(fuzzing, no_main)]
 

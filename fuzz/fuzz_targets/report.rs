@@ -1,4 +1,4 @@
-//! `cargo fuzz run report`
+//! `cargo fuzz run --features programs report`
 
 #![cfg_attr(fuzzing, no_main)]
 

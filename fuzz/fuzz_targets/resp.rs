@@ -1,4 +1,4 @@
-//! `cargo fuzz run resp`
+//! `cargo fuzz run --features programs resp`
 
 #![cfg_attr(fuzzing, no_main)]
 

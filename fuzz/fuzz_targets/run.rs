@@ -1,4 +1,4 @@
-//! `cargo fuzz run run`
+//! `cargo fuzz run --features programs run`
 
 #![cfg_attr(fuzzing, no_main)]
 

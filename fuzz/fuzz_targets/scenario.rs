@@ -1,4 +1,4 @@
-//! `cargo fuzz run scenario`
+//! `cargo fuzz run --features programs scenario`
 
 #![cfg_attr(fuzzing, no_main)]
 

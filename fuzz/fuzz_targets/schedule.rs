@@ -1,4 +1,4 @@
-//! `cargo fuzz run schedule`
+//! `cargo fuzz run --features programs schedule`
 
 #![cfg_attr(fuzzing, no_main)]
 

@@ -1,4 +1,4 @@
-//! `cargo fuzz run session`
+//! `cargo fuzz run --features programs session`
 
 #![cfg_attr(fuzzing, no_main)]
 

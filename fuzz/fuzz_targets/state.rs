@@ -1,4 +1,4 @@
-//! `cargo fuzz run state`
+//! `cargo fuzz run --features programs state`
 
 #![cfg_attr(fuzzing, no_main)]
 

@@ -1,4 +1,4 @@
-//! `cargo fuzz run words`
+//! `cargo fuzz run --features programs words`
 
 #![cfg_attr(fuzzing, no_main)]
 

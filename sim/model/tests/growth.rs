@@ -1,8 +1,8 @@
 //! Scaling tests: the cost of an event grows neither with the number of clients nor with a client's
 //! open commands. Valgrind counts instructions, so that the tests do not depend on timing.
 
-#[path = "../benches/machine/mod.rs"]
-mod machine;
+#[path = "isolated_server/mod.rs"]
+mod isolated_server;
 
 use std::process::Command;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{self, WriteId};
 
-use machine::{Machine, behaviour};
+use isolated_server::{ServerEnvironment, behaviour};
 
 /// The environment variable that names the run to count: a shape and a number of clients.
 const ASKED: &str = "REBOUND_COUNTED_RUN";
@@ -198,21 +198,21 @@ fn listeners(clients: u64) -> u64 {
 /// All clients `WATCH` one key and then write it, which scenario clients never do. Returns the
 /// number of commands.
 fn watchers(clients: u64) -> u64 {
-    let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
-    let watching = machine.answers(&mut server, &all, |_| valkey::Command::Watch(0));
-    let writing = machine.answers(&mut server, &all, |n| valkey::Command::Set(0, WriteId(n)));
+    let (mut environment, mut server, all) = ServerEnvironment::with_primary(clients as u32);
+    let watching = environment.answers(&mut server, &all, |_| valkey::Command::Watch(0));
+    let writing = environment.answers(&mut server, &all, |n| valkey::Command::Set(0, WriteId(n)));
     (watching + writing) as u64
 }
 
 /// All clients `WAIT` for a missing replica, each in its own turn, which scenario clients never do.
 /// Returns the number of blocked clients.
 fn waiters(clients: u64) -> u64 {
-    let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
+    let (mut environment, mut server, all) = ServerEnvironment::with_primary(clients as u32);
     let wait = |_| valkey::Command::Wait {
         replicas: 1,
         timeout_ms: 0,
     };
-    let waits = |client: &&[_]| machine.answers(&mut server, client, wait) == 0;
+    let waits = |client: &&[_]| environment.answers(&mut server, client, wait) == 0;
     all.chunks(1).filter(waits).count() as u64
 }
 

@@ -1,6 +1,6 @@
 //! The time and memory of large clusters in which one primary crashes.
 //!
-//! `cargo bench -p rebound-sim --bench cluster -- [NODES [VERSION [SECONDS]]]`
+//! `cargo bench --workspace --bench cluster -- [NODES [VERSION [SECONDS]]]`
 //!
 //! Each size runs once, since a run takes seconds. Without arguments there are 50, 200 and 1,000
 //! nodes. The peak memory is that of the process, so the sizes ascend.

@@ -15,7 +15,7 @@ fn main() {
         return;
     }
     let given = std::env::args().skip(1).find(|it| it.ends_with(".json"));
-    let own = || Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/rolling-restart.json");
+    let own = || Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/rolling-restart.json");
     let plan = scenario::load(&given.map_or_else(own, PathBuf::from));
     let plan = Arc::new(plan.unwrap_or_else(|error| panic!("{error}")));
     #[expect(clippy::disallowed_types, reason = "the model does not see this clock")]

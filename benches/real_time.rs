@@ -1,6 +1,6 @@
 //! The speed of real servers in virtual time.
 //!
-//! `REBOUND_SERVERS=PATH[:PATH…] cargo bench -p rebound-host`
+//! `REBOUND_SERVERS=PATH[:PATH…] cargo bench --workspace --bench real_time`
 //!
 //! Each scenario's line ends with a digest of its traces, which a change for speed must not alter.
 
@@ -124,7 +124,7 @@ fn plan(scenario: &Value) -> Result<Arc<Plan>> {
 }
 
 fn from_library(name: &str) -> Result<Arc<Plan>> {
-    let path = format!("{}/../../scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
     Ok(Arc::new(load(path.as_ref())?))
 }
 

@@ -24,21 +24,21 @@ impl RandomSource for First {
 
 /// The environment of a single server.
 #[derive(Default)]
-pub struct Machine {
+pub struct ServerEnvironment {
     config: Config,
     addresses: AddressBook,
     payloads: MessagePayloadStore,
     effects: Vec<Effect>,
 }
 
-impl Machine {
+impl ServerEnvironment {
     /// Creates a machine with a primary that has accepted `clients` connections.
-    pub fn with_primary(clients: u32) -> (Machine, Server, Vec<ConnSlot>) {
-        let mut machine = Machine {
+    pub fn with_primary(clients: u32) -> (ServerEnvironment, Server, Vec<ConnSlot>) {
+        let mut environment = ServerEnvironment {
             addresses: AddressBook::new([("old".to_owned(), 6379)]),
-            ..Machine::default()
+            ..ServerEnvironment::default()
         };
-        machine.config.maxclients = clients;
+        environment.config.maxclients = clients;
         let mut server = Server::new(OLD);
         server.reset(OLD);
         let start = ServerStartMode::Earlier {
@@ -46,10 +46,10 @@ impl Machine {
             clock: HostClock::default(),
             in_turn: false,
         };
-        machine.with_turn(|turn| server.boot(None, start, turn));
-        let accept = |host| server.accept(HostId(host), &machine.config);
+        environment.with_turn(|turn| server.boot(None, start, turn));
+        let accept = |host| server.accept(HostId(host), &environment.config);
         let clients: Vec<ConnSlot> = (1..=clients).filter_map(accept).collect();
-        (machine, server, clients)
+        (environment, server, clients)
     }
 
     /// Runs one turn with a command from each connection, and returns the number of replies.

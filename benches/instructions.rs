@@ -1,6 +1,6 @@
 //! Instruction budgets for whole runs.
 //!
-//! `cargo bench -p rebound-sim --bench instructions` fails when a change makes runs more expensive,
+//! `cargo bench --workspace --bench instructions` fails when a change makes runs more expensive,
 //! even on a busy machine. It needs Valgrind, and the `gungraun-runner` release that matches
 //! `gungraun` in `Cargo.lock`.
 //!
@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 /// The standard benchmark load, at half its length because Valgrind is slow.
 fn two_hundred_clients() -> Value {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/two-hundred-clients.json");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/two-hundred-clients.json");
     let text = std::fs::read_to_string(file).expect("a file beside this one");
     let mut scenario: Value = serde_json::from_str(&text).expect("JSON");
     scenario["phases"] = json!({"faults_until": "4s", "load_until": "5s"});

@@ -1,6 +1,6 @@
 //! Failure detection and bus traffic of a large cluster, on real servers and in the model.
 //!
-//! `REBOUND_SERVERS=PATH cargo bench -p rebound-host --bench large_cluster -- NODES SEEDS`
+//! `REBOUND_SERVERS=PATH cargo bench --workspace --bench large_cluster -- NODES SEEDS`
 //!
 //! The cluster has one replica per shard and the default node timeout. All figures are in virtual
 //! time.

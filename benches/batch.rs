@@ -12,7 +12,7 @@ use rebound_sim::scenario::{self, Plan};
 
 /// A scenario with few clients. Every seed has a finding.
 fn plan() -> Arc<Plan> {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/few-poppers.json");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/few-poppers.json");
     Arc::new(scenario::load(&file).unwrap_or_else(|error| panic!("{error}")))
 }
 

@@ -1,7 +1,8 @@
 //! Benchmarks of whole runs, and of a server and a client in isolation. Machines are noisy, so
 //! compare only results that were measured back to back.
 
-mod machine;
+#[path = "../sim/model/tests/isolated_server/mod.rs"]
+mod isolated_server;
 
 use std::hint::black_box;
 use std::path::Path;
@@ -16,7 +17,7 @@ use rebound_sim::trace::{NoTrace, TraceHasher};
 use rebound_sim::valkey::{AddressBook, ClusterSlotsReplies, Command, Reply, WriteId};
 use serde_json::json;
 
-use machine::{Machine, OLD, behaviour};
+use isolated_server::{OLD, ServerEnvironment, behaviour};
 
 /// Runs of one seed, without a trace; the throughput is events.
 fn run(criterion: &mut Criterion, name: &str, samples: usize, plan: Plan) {
@@ -34,7 +35,7 @@ fn run(criterion: &mut Criterion, name: &str, samples: usize, plan: Plan) {
 
 /// 200 clients, ten virtual seconds.
 fn two_hundred_clients(criterion: &mut Criterion) {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/two-hundred-clients.json");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/two-hundred-clients.json");
     let plan = scenario::load(&file).unwrap_or_else(|error| panic!("{error}"));
     run(criterion, "two hundred clients", 20, plan.clone());
     records(criterion, plan);
@@ -91,8 +92,8 @@ fn ten_thousand_clients(criterion: &mut Criterion) {
 /// One turn of a primary, with a GET from each of a hundred connections; the throughput is
 /// requests.
 fn server_turn(criterion: &mut Criterion) {
-    let (mut machine, mut server, clients) = Machine::with_primary(100);
-    let mut turn = || machine.answers(&mut server, &clients, Command::Get);
+    let (mut environment, mut server, clients) = ServerEnvironment::with_primary(100);
+    let mut turn = || environment.answers(&mut server, &clients, Command::Get);
     assert_eq!(turn(), 100, "every request is answered");
     let mut group = criterion.benchmark_group("server");
     group.throughput(Throughput::Elements(100));
