@@ -255,8 +255,8 @@ fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&report).ok()
 }
 
-fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportPageKind) -> Result<T, String> {
-    serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
+fn deserialize<T: DeserializeOwned>(mut bytes: &[u8], kind: ReportPageKind) -> Result<T, String> {
+    rebound_batch::files::deserialize(&mut bytes).map_err(|error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",
             kind.schema(),

@@ -24,14 +24,22 @@ impl Output {
         if self.quiet() || !std::io::stderr().is_terminal() {
             return work();
         }
-        let progress = &Arc::new(RunProgress::default());
-        thread::scope(|scope| {
-            // Nothing is sent: dropping the sender signals the end, even if `work` panics.
-            let (_running, finished) = channel();
-            scope.spawn(move || show(&sanitize::message(label), progress, &finished));
-            with_run_progress(progress, work)
-        })
+        let (mut work, mut result) = (Some(work), None);
+        show_during(label, &mut || result = work.take().map(|work| work()));
+        result.expect("the work is called once")
     }
+}
+
+/// Shows the progress from a second thread. It is not generic, so that the thread's code is compiled
+/// once.
+fn show_during(label: &str, work: &mut dyn FnMut()) {
+    let progress = &Arc::new(RunProgress::default());
+    thread::scope(|scope| {
+        // Nothing is sent: dropping the sender signals the end, even if `work` panics.
+        let (_running, finished) = channel();
+        scope.spawn(move || show(&sanitize::message(label), progress, &finished));
+        with_run_progress(progress, work);
+    });
 }
 
 fn show(label: &str, progress: &RunProgress, finished: &Receiver<Infallible>) {

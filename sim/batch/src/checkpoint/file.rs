@@ -235,7 +235,8 @@ impl CheckpointFile {
             fields.remove(obsolete);
         }
         T::migrate(&mut fields);
-        serde_json::from_value(fields.into()).map_err(|error| {
+        let text = Value::Object(fields).to_string();
+        files::deserialize(&mut text.as_bytes()).map_err(|error| {
             self.refusal(&format!(
                 "it is damaged: {}",
                 reword_serde_error(&error.to_string())

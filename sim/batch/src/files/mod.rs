@@ -261,12 +261,21 @@ pub fn read_json_log<T: DeserializeOwned>(
     parse_json(BoundedReader::json_log(open_file(path)?, field), path, what)
 }
 
+/// Deserializes JSON. Every stored format is read through this one reader type, so that its
+/// deserializer is compiled once.
+///
+/// # Errors
+/// If reading fails, or the text is not a `T`.
+pub fn deserialize<T: DeserializeOwned>(reader: &mut dyn Read) -> serde_json::Result<T> {
+    serde_json::from_reader(BufReader::new(reader))
+}
+
 fn parse_json<T: DeserializeOwned>(
-    reader: BoundedReader<File>,
+    mut reader: BoundedReader<File>,
     path: &Path,
     what: &str,
 ) -> Result<T, FileError> {
-    serde_json::from_reader(BufReader::new(reader)).map_err(|error| {
+    deserialize(&mut reader).map_err(|error| {
         if error.is_io() {
             FileError::cannot_read(path, std::io::Error::from(error))
         } else {

@@ -30,12 +30,12 @@
 //! # Ok::<(), Error>(())
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::iter::Enumerate;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
-use std::sync::{Mutex, PoisonError};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::error::Error;
@@ -216,33 +216,62 @@ impl Pool {
             stop: StopFlag::default(),
             failed: AtomicBool::new(false),
         };
+        let finished = Mutex::new(VecDeque::new());
         let mut results = ReorderBuffer {
             order: self.order,
-            early: BTreeMap::new(),
+            early: VecDeque::new(),
             next: 0,
             failure: None,
         };
-        std::thread::scope(|scope| {
-            let (sender, receiver) = sync_channel(threads * 4);
-            for _ in 0..threads {
-                let sender = sender.clone();
-                let (shared, state, work) = (&shared, &state, &work);
-                scope.spawn(move || shared.worker(state, work, &sender));
+        let worker = |announce: &dyn Fn() -> bool| {
+            shared.worker(&state, &work, |outcome| {
+                lock(&finished).push_back(outcome);
+                announce()
+            });
+        };
+        run_threads(threads, &worker, &mut |has_outcome| {
+            let oldest = has_outcome.then(|| lock(&finished).pop_front());
+            if let Some((job, outcome)) = oldest.flatten() {
+                results.add(job, outcome, collector);
             }
-            drop(sender);
-            loop {
-                match receiver.recv_timeout(TICK) {
-                    Ok((job, outcome)) => results.add(job, outcome, collector),
-                    Err(RecvTimeoutError::Timeout) => {}
-                    Err(RecvTimeoutError::Disconnected) => break,
-                }
-                if collector.tick().is_break() {
-                    shared.stop.set();
-                }
+            if collector.tick().is_break() {
+                shared.stop.set();
             }
         });
         results.failure.map_or(Ok(()), |(_, failure)| Err(failure))
     }
+}
+
+/// The body of a thread. It calls its argument to announce an outcome. That call blocks while the
+/// collector is far behind, and returns `false` if the collector has panicked.
+type Worker<'a> = dyn Fn(&dyn Fn() -> bool) + Sync + 'a;
+
+/// Runs `worker` on each thread. Until all have returned, calls `wake` with `true` for each
+/// announcement, and with `false` after [`TICK`] without one.
+///
+/// This function is not generic, and its channel carries no data, because each instantiation of
+/// threads and channels would add much code to compile.
+fn run_threads(threads: usize, worker: &Worker<'_>, wake: &mut dyn FnMut(bool)) {
+    std::thread::scope(|scope| {
+        let (sender, receiver) = sync_channel(threads * 4);
+        for _ in 0..threads {
+            let sender = sender.clone();
+            scope.spawn(move || worker(&|| sender.send(()).is_ok()));
+        }
+        drop(sender);
+        loop {
+            match receiver.recv_timeout(TICK) {
+                Ok(()) => wake(true),
+                Err(RecvTimeoutError::Timeout) => wake(false),
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+        }
+    });
+}
+
+/// Locks a queue. Every change leaves it consistent, so a panic elsewhere does not matter.
+fn lock<T>(queue: &Mutex<T>) -> MutexGuard<'_, T> {
+    queue.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The state that all workers share.
@@ -258,7 +287,7 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
         &self,
         state: &impl Fn() -> S,
         work: &impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E>,
-        sender: &SyncSender<(usize, JobOutcome<T, E>)>,
+        deliver: impl Fn((usize, JobOutcome<T, E>)) -> bool,
     ) {
         let mut own = None;
         while let Some((number, job)) = self.take() {
@@ -270,8 +299,7 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
             if !matches!(outcome, JobOutcome::Done(_)) {
                 self.failed.store(true, Ordering::Relaxed);
             }
-            // The receiver is gone only if the collector has panicked.
-            if sender.send((number, outcome)).is_err() {
+            if !deliver((number, outcome)) {
                 return;
             }
         }
@@ -281,16 +309,15 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
         if self.stop.is_set() || self.failed.load(Ordering::Relaxed) {
             return None;
         }
-        let mut jobs = self.jobs.lock().unwrap_or_else(PoisonError::into_inner);
-        jobs.next()
+lock(&self.jobs).next()
     }
 }
 
 /// A buffer that delivers results in the requested order.
 struct ReorderBuffer<T, E> {
     order: ResultOrder,
-    /// Results that arrived before those of earlier jobs.
-    early: BTreeMap<usize, T>,
+    /// The results of the jobs from `next` on, with gaps for those that have none yet.
+    early: VecDeque<Option<T>>,
     /// The next job to deliver.
     next: usize,
     /// The failure with the lowest job index so far.
@@ -318,7 +345,9 @@ impl<T, E> ReorderBuffer<T, E> {
         match self.order {
             ResultOrder::AsDone => collector.done(job, result),
             ResultOrder::OfJobs => {
-                self.early.insert(job, result);
+                let index = job - self.next;
+if self.early.len() <= index { self.early.resize_with(index + 1, || None); }
+self.early[index] = Some(result);
                 self.deliver_ready(collector);
             }
         }
@@ -331,8 +360,9 @@ impl<T, E> ReorderBuffer<T, E> {
             .as_ref()
             .map_or(usize::MAX, |(first, _)| *first);
         while self.next <= last
-            && let Some(result) = self.early.remove(&self.next)
-        {
+            && let Some(result) = self.early.front_mut().and_then(Option::take)
+{
+self.early.pop_front();
             collector.done(self.next, result);
             self.next += 1;
         }
