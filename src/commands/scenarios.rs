@@ -1,6 +1,7 @@
 //! `rebound scenarios`: lists the built-in scenarios by topic, or prints one.
 
 use clap::Args;
+use rebound_engine::CompactSort;
 use rebound_sim::scenario::{ActionClass, Plan, TimelineAction, nearest, quoted, truncate};
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
@@ -149,7 +150,7 @@ fn list() -> Result<ScenarioList, Failure> {
             needs_real_servers: plan.needs_real_servers().is_some(),
         });
     }
-    scenarios.sort_by_key(|entry| (entry.topic, entry.name));
+    scenarios.compact_sort_by_key(|entry| (entry.topic, entry.name));
     Ok(ScenarioList {
         schema: "rebound.scenarios/1",
         scenarios,

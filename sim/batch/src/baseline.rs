@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::{
     Cause, CauseSummary, CheckId, FindingSignature, MODEL, RunReport, SweepReport,
 };
@@ -241,7 +242,7 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
     });
     let resolved = resolved.map(|found| tracked(FindingBaselineStatus::Resolved, found));
     let mut all: Vec<FindingWithStatus> = present.chain(resolved).collect();
-    all.sort_by(|one, other| (one.course, &one.same).cmp(&(other.course, &other.same)));
+    all.compact_sort_by(|one, other| (one.course, &one.same).cmp(&(other.course, &other.same)));
     all
 }
 

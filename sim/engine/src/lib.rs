@@ -29,6 +29,7 @@ pub mod prefetch;
 mod probability;
 mod queue;
 mod replay;
+mod sort;
 mod time;
 
 pub use arena::{ListArena, ListIndex, ListNode};
@@ -44,4 +45,6 @@ pub use positional::LegacyScheduleStream;
 pub use probability::Probability;
 pub use queue::EventQueue;
 pub use replay::{DefaultChoice, ReplayFallback};
+#[doc(hidden)]
+pub use sort::CompactSort;
 pub use time::{Duration, Time};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::format;
 use crate::large_cluster::is_large_cluster;
 use crate::run::RunState;
+use rebound_engine::CompactSort;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{ActionTarget, HostSelector, Plan};
 use rebound_sim::trace::{Event, Record, Sink};
@@ -161,7 +162,7 @@ impl ClusterFocus {
             if !self.nodes.is_empty() {
                 return;
             }
-            shard.sort_by_key(|other| (*other != node, *other != root));
+            shard.compact_sort_by_key(|other| (*other != node, *other != root));
             shard.truncate(room);
         }
         self.nodes.extend(shard);

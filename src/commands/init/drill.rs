@@ -1,6 +1,6 @@
 //! Builds the steps of each failover drill of `rebound init`, such as a crash or an upgrade.
 
-use rebound_engine::Duration;
+use rebound_engine::{CompactSort, Duration};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
@@ -166,7 +166,7 @@ fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimel
 /// Replaces each server like a StatefulSet: from the last replica to the first, then the primaries.
 fn rolling_restart(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
     let mut order: Vec<&NodePlan> = plan.nodes.iter().rev().collect();
-    order.sort_by_key(|node| node.replica_of.is_none());
+    order.compact_sort_by_key(|node| node.replica_of.is_none());
     let (mut steps, mut ends_at) = (Vec::new(), START);
     for node in order {
         let name = &node.name;

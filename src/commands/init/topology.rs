@@ -1,5 +1,6 @@
 //! Builds the node list for `rebound init` from its input files, and adds any missing nodes.
 
+use rebound_engine::CompactSort;
 use rebound_host::info::member;
 use rebound_sim::scenario::MAX_NODES;
 use rebound_sim::valkey::HASH_SLOTS;
@@ -239,7 +240,7 @@ fn listed_shards(
     };
     let mut primaries = members.clone();
     primaries.retain(|entry| entry.primary.is_none());
-    primaries.sort_by_key(|entry| entry.slots.first().map_or(HASH_SLOTS, |range| range.0));
+    primaries.compact_sort_by_key(|entry| entry.slots.first().map_or(HASH_SLOTS, |range| range.0));
     let shard = |primary: &ClusterNodesEntry| {
         let replicas = members
             .iter()

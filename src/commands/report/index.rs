@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rebound_batch::check::{is_unrelated_file, regression_file};
 use rebound_batch::files;
+use rebound_engine::CompactSort;
 use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
 
 use super::Arguments;
@@ -66,7 +67,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
         )));
     }
     let path = index_path(arguments.out.as_deref(), folder)?;
-    pages.sort_by(|a, b| (&a.title, &a.file).cmp(&(&b.title, &b.file)));
+    pages.compact_sort_by(|a, b| (&a.title, &a.file).cmp(&(&b.title, &b.file)));
     Ok(Some((path, page(&pages))))
 }
 

@@ -3,7 +3,7 @@
 //! The state at a record is replayed from the nearest earlier checkpoint, so a step back is as fast
 //! as a step forward.
 
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_net::TcpEvent;
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::{Finding, RunReport};
@@ -409,7 +409,9 @@ impl<'a> Recording<'a> {
         };
         let findings = self.report.findings.iter().enumerate();
         let mut findings: Vec<LocatedFinding> = findings.map(find).collect();
-        findings.sort_by_key(|found| (self.finding(found).shows_at(), found.position, found.rank));
+        findings.compact_sort_by_key(|found| {
+            (self.finding(found).shows_at(), found.position, found.rank)
+        });
         findings
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rebound_engine::CompactSort;
 use rebound_generate::setup::{self, ValkeyRelease};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::{Behaviour, ServerBuild};
@@ -74,7 +75,7 @@ impl AuditSetups {
         let library = options.library.iter().filter(suits_builds);
         let mut library: Vec<Arc<Plan>> = library.filter_map(lighten).collect();
         // Similar scenarios have similar names, and a short audit should meet all kinds.
-        library.sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
+        library.compact_sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
         Ok(AuditSetups {
             user: options.scenarios.clone(),
             library,

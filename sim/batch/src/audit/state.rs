@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::ServerCoverage;
 use serde::{Deserialize, Serialize};
@@ -295,7 +296,7 @@ impl CheckpointedJobState for AuditCheckpointState {
     }
 
     fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
-        shards.sort_by_key(|shard| shard.seeds.0.start);
+        shards.compact_sort_by_key(|shard| shard.seeds.0.start);
         let mut sum = shards.remove(0);
         for shard in shards {
             sum.finished += shard.finished;

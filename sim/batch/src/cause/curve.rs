@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::{RecordedChoice, Time};
+use rebound_engine::{CompactSort, RecordedChoice, Time};
 
 use super::report::{ReproductionRatePoint, differ_significantly};
 use super::variations::{RootCauseExperiment, RootCauseRerunner};
@@ -135,7 +135,7 @@ impl ReproductionCurve {
         let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))
             .then(|| {
                 let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
-                choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
+                choices.compact_sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
                 ReproductionRateChange {
                     from: Time::ZERO,
                     until: Time::ZERO,

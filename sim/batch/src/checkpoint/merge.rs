@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use rebound_engine::CompactSort;
+
 use super::file::{Checkpoint, CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
 use crate::seeds::Seeds;
@@ -53,7 +55,7 @@ impl<'a> ShardSeedRange<'a> {
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
 fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
-    shards.sort_by_key(|shard| shard.seeds.0.start);
+    shards.compact_sort_by_key(|shard| shard.seeds.0.start);
     for shard in &shards {
         let (seeds, done) = (&shard.seeds, shard.finished);
         if done < seeds.count() {

@@ -1,5 +1,6 @@
 //! The options and partial results that `rebound compare` saves in a checkpoint.
 
+use rebound_engine::CompactSort;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
@@ -128,7 +129,7 @@ impl CheckpointedJobState for CompareCheckpointState {
 
     fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
         // Metrics are stored in the order of their seeds.
-        shards.sort_by_key(|shard| shard.seeds.0.start);
+        shards.compact_sort_by_key(|shard| shard.seeds.0.start);
         let mut sum = shards.remove(0);
         count_runs(&seeds, sum.behaviours.len() * sum.scenarios.len())?;
         for later in shards {

@@ -1,5 +1,6 @@
 //! The stage of a cluster failover, and the reason why a node considers its cluster down.
 
+use rebound_engine::CompactSort;
 use rebound_sim::valkey::{
     CannotFailOver, ClusterEvent, ClusterHealth, LinkState, NodeId, VoteRefusal,
 };
@@ -47,7 +48,7 @@ impl DeploymentState<'_> {
             .map(|(id, _)| id)
             .collect();
         let key = |id: &NodeId| (self.node(*id).shard, self.node(*id).promoted_at);
-        voters.sort_by_key(|id| std::cmp::Reverse(key(id)));
+        voters.compact_sort_by_key(|id| std::cmp::Reverse(key(id)));
         voters.dedup_by_key(|id| self.node(*id).shard);
         voters.sort_unstable();
         voters

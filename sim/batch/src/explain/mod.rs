@@ -20,7 +20,7 @@ mod steps;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::results::{ReadOrWrite, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
@@ -87,7 +87,7 @@ impl<'a> WorstOutages<'a> {
                 (reads, writes) => writes.or(reads),
             });
         }
-        all.sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
+        all.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
         Ok(all)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
@@ -179,7 +179,7 @@ impl Sink for OutageRecorder<'_> {
             return;
         };
         let mut commands: Vec<_> = commands.take(MAX_EXAMINED_COMMANDS).collect();
-        commands.sort_by_key(|pending| pending.command);
+        commands.compact_sort_by_key(|pending| pending.command);
         let mut open: Vec<OpenCommand> = Vec::new();
         for pending in commands {
             let (kind, number) = (ReadOrWrite::of(pending.kind), pending.command);

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use rebound_engine::CompactSort;
 use rebound_net::HostId;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::trace::FaultKind;
@@ -25,7 +26,7 @@ impl DeploymentState<'_> {
             .filter(|(_, node)| node.primary.is_none())
             .map(|(id, _)| id)
             .collect();
-        all.sort_by_key(|id| Reverse(self.node(*id).promoted_at));
+        all.compact_sort_by_key(|id| Reverse(self.node(*id).promoted_at));
         all
     }
 

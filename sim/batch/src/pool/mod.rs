@@ -309,7 +309,7 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
         if self.stop.is_set() || self.failed.load(Ordering::Relaxed) {
             return None;
         }
-lock(&self.jobs).next()
+        lock(&self.jobs).next()
     }
 }
 
@@ -346,8 +346,10 @@ impl<T, E> ReorderBuffer<T, E> {
             ResultOrder::AsDone => collector.done(job, result),
             ResultOrder::OfJobs => {
                 let index = job - self.next;
-if self.early.len() <= index { self.early.resize_with(index + 1, || None); }
-self.early[index] = Some(result);
+                if self.early.len() <= index {
+                    self.early.resize_with(index + 1, || None);
+                }
+                self.early[index] = Some(result);
                 self.deliver_ready(collector);
             }
         }
@@ -361,8 +363,8 @@ self.early[index] = Some(result);
             .map_or(usize::MAX, |(first, _)| *first);
         while self.next <= last
             && let Some(result) = self.early.front_mut().and_then(Option::take)
-{
-self.early.pop_front();
+        {
+            self.early.pop_front();
             collector.done(self.next, result);
             self.next += 1;
         }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use std::sync::Arc;
 
-use rebound_engine::{ChoiceValue, RandomChoiceName};
+use rebound_engine::{ChoiceValue, CompactSort, RandomChoiceName};
 
 use super::candidate::ShrinkCandidate;
 use super::edits::{ChoicesToReset, ShrinkEdit, simpler};
@@ -27,7 +27,7 @@ fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
         *counts.entry(name).or_default() += 1;
     }
     let mut names: Vec<_> = counts.into_iter().collect();
-    names.sort_by_key(|(_, count)| Reverse(*count));
+    names.compact_sort_by_key(|(_, count)| Reverse(*count));
     names.into_iter().map(|(name, _)| name.clone()).collect()
 }
 

@@ -1,5 +1,6 @@
 //! The scenario file of a minimised run: its description, expectation and formatting.
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
@@ -144,7 +145,7 @@ pub fn text(scenario: &Value) -> String {
     };
     let rank = |name: &str| ORDER.iter().take_while(|known| **known != name).count();
     let mut names: Vec<&String> = fields.keys().collect();
-    names.sort_by_key(|name| (rank(name), name.as_str()));
+    names.compact_sort_by_key(|name| (rank(name), name.as_str()));
     let lines = names.into_iter().map(|name| {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {
@@ -178,7 +179,7 @@ fn line(value: &Value) -> String {
     match value {
         Value::Object(members) => {
             let mut members: Vec<_> = members.iter().collect();
-            members.sort_by_key(|(name, _)| !FIRST.contains(&name.as_str()));
+            members.compact_sort_by_key(|(name, _)| !FIRST.contains(&name.as_str()));
             let members = members
                 .into_iter()
                 .map(|(name, value)| format!("{}: {}", json!(name), line(value)));

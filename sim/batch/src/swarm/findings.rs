@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::PathBuf;
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -273,7 +274,7 @@ impl FaultSearchFindings {
         fuzzer: &Fuzzer,
     ) -> Vec<FaultSearchFinding> {
         let mut all: Vec<_> = self.0.iter().collect();
-        all.sort_by_key(|(_, known)| known.first_seed);
+        all.compact_sort_by_key(|(_, known)| known.first_seed);
         let finds = all.into_iter().map(|(same, known)| {
             let ways = known
                 .sets
@@ -285,7 +286,7 @@ impl FaultSearchFindings {
                     scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
                 });
             let mut ways: Vec<MinimalFaultSet> = ways.collect();
-            ways.sort_by_key(|set| set.needs.len());
+            ways.compact_sort_by_key(|set| set.needs.len());
             FaultSearchFinding {
                 same: same.clone(),
                 runs: known.runs,

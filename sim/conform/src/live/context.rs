@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::SentinelId;
@@ -344,7 +344,7 @@ impl LiveRunState {
     /// Takes the trace, in time order.
     pub(crate) fn take_records(&self) -> Vec<Record> {
         let mut records = self.records.take();
-        records.sort_by_key(|record| record.at);
+        records.compact_sort_by_key(|record| record.at);
         records
     }
 

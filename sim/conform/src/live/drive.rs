@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{FaultKind, Record, Sink};
@@ -381,7 +381,7 @@ async fn finish(
         clients.waits(client)
     });
     let mut lines = context.take_lines();
-    lines.sort_by(|one, other| one.t.total_cmp(&other.t));
+    lines.compact_sort_by(|one, other| one.t.total_cmp(&other.t));
     Ok(LiveRunResult {
         lines,
         seen,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::{Duration, Time};
+use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, NodeId};
 
@@ -232,8 +232,8 @@ impl RecordedClientTraffic {
                 }
             }
         }
-        clients.ops.sort_by_key(|op| op.issued);
-        clients.probes.sort_by_key(|probe| probe.opened_at);
+        clients.ops.compact_sort_by_key(|op| op.issued);
+        clients.probes.compact_sort_by_key(|probe| probe.opened_at);
         for probe in &mut clients.probes {
             probe.skip_unsupported();
         }

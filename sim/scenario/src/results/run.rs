@@ -1,5 +1,6 @@
 //! The report of one run.
 
+use rebound_engine::CompactSort;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -256,7 +257,7 @@ impl RunReport {
                 count: counts.and_then(|counts| counts.get(&finding.cause)),
             });
         }
-        causes.sort_by_key(|group| !group.findings[0].check.is_root_cause());
+        causes.compact_sort_by_key(|group| !group.findings[0].check.is_root_cause());
         causes
     }
 
@@ -284,7 +285,7 @@ impl<'r> FindingsOfCause<'r> {
     /// Returns the findings, those with the most redirects first.
     pub fn worst_first(&self) -> Vec<&'r Finding> {
         let mut findings = self.findings.clone();
-        findings.sort_by_key(|finding| std::cmp::Reverse(finding.chain.len()));
+        findings.compact_sort_by_key(|finding| std::cmp::Reverse(finding.chain.len()));
         findings
     }
 }

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use rebound_engine::CompactSort;
 use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
@@ -150,7 +151,7 @@ fn parse_text(
         error_at(offset, error.path, error.message)
     };
     let mut errors: Vec<ScenarioError> = errors.into_iter().map(locate).collect();
-    errors.sort_by_key(|error| error.position);
+    errors.compact_sort_by_key(|error| error.position);
     Err(errors)
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use rebound_engine::CompactSort;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Redirect, Reply};
 
@@ -104,7 +105,7 @@ pub(super) fn attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttem
             });
         }
     }
-    attempts.sort_by_key(|attempt| attempt.begun);
+    attempts.compact_sort_by_key(|attempt| attempt.begun);
     attempts
 }
 

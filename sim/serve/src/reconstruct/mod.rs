@@ -10,7 +10,7 @@ pub(crate) use clients::name;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_engine::Duration;
+use rebound_engine::{CompactSort, Duration};
 use rebound_sim::client::{
     ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, ReadResult, WaitReason, WriteRange,
     WrittenKeys,
@@ -95,7 +95,9 @@ impl ReconstructedCommands {
             }
         }
         known.add_subscriptions(transcript);
-        known.events.sort_by_key(|(moment, ..)| moment.number);
+        known
+            .events
+            .compact_sort_by_key(|(moment, ..)| moment.number);
         known
     }
 

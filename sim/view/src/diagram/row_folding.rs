@@ -11,7 +11,7 @@ use super::columns::ColumnSubject;
 use super::{ArrowOutcome, ArrowStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
-use rebound_engine::{Duration, Time};
+use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::client::{ClientId, CommandOutcome};
 
 /// A message that takes at least this long is shown even if it is routine, with separate rows for
@@ -97,7 +97,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
         shown_at(entry) >= filter.from && sent < filter.until
     };
     let mut indices: Vec<usize> = (0..entries.len()).filter(within).collect();
-    indices.sort_by_key(|index| (shown_at(&entries[*index]), entries[*index].order));
+    indices.compact_sort_by_key(|index| (shown_at(&entries[*index]), entries[*index].order));
     if !filter.condensed {
         return indices
             .into_iter()

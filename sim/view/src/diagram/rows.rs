@@ -7,7 +7,7 @@ use super::{
     Arrow, ArrowOutcome, DiagramLifeline, DiagramRow, DiagramRowContent, FoldedDiagramRows,
     HostStatus, Note, SequenceDiagram,
 };
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::HostRole;
 
@@ -88,7 +88,7 @@ pub(super) fn build(
             }
         }
     }
-    drafts.sort_by_key(|draft| (draft.at, draft.order));
+    drafts.compact_sort_by_key(|draft| (draft.at, draft.order));
     join(&mut drafts);
     let most = limit.unwrap_or(usize::MAX);
     let cut = drafts.len().saturating_sub(most) as u64;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use rebound_engine::CompactSort;
 use rebound_net::{ConnId, HostId};
 use rebound_sim::trace::OutgoingMessage;
 use rebound_sim::valkey::Message;
@@ -162,7 +163,7 @@ impl TrackedNetworkState {
         let in_flight = self.in_flight.values().flatten();
         let in_flight = in_flight.map(|flight| (flight.sending, false));
         let mut all: Vec<_> = lost.chain(in_flight).collect();
-        all.sort_by_key(|(sending, _)| (sending.at, sending.from, sending.to));
+        all.compact_sort_by_key(|(sending, _)| (sending.at, sending.from, sending.to));
         all
     }
 }

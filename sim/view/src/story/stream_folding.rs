@@ -12,7 +12,7 @@ use super::sentences::SLOW;
 use super::{StoryKind, StoryLine};
 use crate::format;
 use crate::run::{CommandAttemptKind, RunState};
-use rebound_engine::{Duration, Time};
+use rebound_engine::{CompactSort, Duration, Time};
 use rebound_net::{CloseReason, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::DisplayNames;
@@ -324,7 +324,7 @@ impl RepeatedEventCondenser {
             });
         }
         lines.extend(std::mem::take(&mut self.held).into_values().flatten());
-        lines.sort_by_key(|line| line.at_ns);
+        lines.compact_sort_by_key(|line| line.at_ns);
         lines
     }
 }

@@ -4,7 +4,7 @@ use super::data::{StateBandKind, TimelineStateBand};
 use super::templates::TemplateInterner;
 use crate::format;
 use crate::run::{NodeStateReport, TrackedNodeState};
-use rebound_engine::Time;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::check::Shard;
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{FailoverState, LinkState, NodeId};
@@ -176,7 +176,7 @@ impl StateBandTracker {
                 }
             })
             .collect();
-        bands.sort_by_key(|band| (band.lane, band.from, band.kind, band.until));
+        bands.compact_sort_by_key(|band| (band.lane, band.from, band.kind, band.until));
         bands
     }
 }

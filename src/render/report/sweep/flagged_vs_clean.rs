@@ -1,6 +1,7 @@
 //! The section of a sweep's HTML report that contrasts runs with and without findings.
 
 use rebound_batch::compare::Metric;
+use rebound_engine::CompactSort;
 use rebound_sim::results::{FlaggedCleanContrast, SweepReport};
 
 use crate::render::html::{Cell, Markup, Table, command, markup};
@@ -35,7 +36,7 @@ pub fn section(report: &SweepReport) -> Markup {
         })
         .collect();
     // The sort is stable, so ties stay in name order.
-    clear.sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
+    clear.compact_sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
     let (flagged, clean) = (grouped(flagged), grouped(clean));
     let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
     if clear.is_empty() {

@@ -1,6 +1,7 @@
 //! The text sections of a sweep's page: verdict, totals, findings by check, and the worst seeds.
 
 use itertools::Itertools;
+use rebound_engine::CompactSort;
 use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -93,7 +94,7 @@ pub fn findings(report: &SweepReport) -> Markup {
     let seeds = |check| report.finding_seeds.get(check).copied().unwrap_or(0);
     let mut checks: Vec<_> = report.findings.iter().filter(|it| *it.1 > 0).collect();
     // The sort is stable, so ties stay in alphabetical order.
-    checks.sort_by_key(|(check, _)| std::cmp::Reverse(seeds(*check)));
+    checks.compact_sort_by_key(|(check, _)| std::cmp::Reverse(seeds(*check)));
     if checks.is_empty() {
         return html::section(TITLE, &markup!("<p>No check found anything.</p>\n"));
     }

@@ -1,5 +1,6 @@
 //! Shortens the times and host names in a sentence. JSON and `rebound replay` keep them whole.
 
+use rebound_engine::CompactSort;
 use rebound_sim::scenario::Plan;
 
 /// Formats a virtual time for a sentence, such as `3.32s` or `70.7s`.
@@ -23,7 +24,7 @@ impl Abbreviations {
         let shorter = nodes.map(both).filter(|(full, short)| full != short);
         let mut names =
             Vec::from_iter(shorter.map(|(full, short)| (full.to_owned(), short.into())));
-        names.sort_by_key(|(full, _)| std::cmp::Reverse(full.len()));
+        names.compact_sort_by_key(|(full, _)| std::cmp::Reverse(full.len()));
         Abbreviations { names }
     }
 

@@ -2,6 +2,8 @@
 
 use textwrap::core::display_width;
 
+use rebound_engine::CompactSort;
+
 use crate::render::text::format::wrap_to;
 use crate::render::text::width;
 
@@ -34,7 +36,7 @@ impl OneScreenReport {
     /// Returns the required parts, and as many optional ones as fit into `lines` lines.
     pub fn fit(self, lines: usize) -> String {
         let mut by_rank: Vec<usize> = (0..self.parts.len()).collect();
-        by_rank.sort_by_key(|index| self.parts[*index].0);
+        by_rank.compact_sort_by_key(|index| self.parts[*index].0);
         let mut kept = vec![false; self.parts.len()];
         let mut used = 0;
         for index in by_rank {

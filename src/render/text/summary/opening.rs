@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::explain::RunExplanation;
+use rebound_engine::CompactSort;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
@@ -143,7 +144,7 @@ fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
         .iter()
         .filter(|step| step.outcome != StepOutcome::Applied);
     let (cut_off, mut missed): (Vec<&StepReport>, Vec<&StepReport>) = missed.partition(is_cut_off);
-    missed.sort_by_key(|step| (!step.failed(), step.may_fail));
+    missed.compact_sort_by_key(|step| (!step.failed(), step.may_fail));
     let explain = |step: &&StepReport| {
         let what = if step.outcome == StepOutcome::Interrupted {
             "was interrupted"

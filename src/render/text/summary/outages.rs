@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use rebound_batch::explain::{ExplainedOutage, RunExplanation};
+use rebound_engine::CompactSort;
 
 use crate::render::text::format::{count, short_span};
 use crate::render::text::summary::{Abbreviations, paragraph, short_time};
@@ -53,7 +54,7 @@ pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
 pub fn rows(outage: &ExplainedOutage, most: usize) -> Vec<(u64, String)> {
     let totals = outage.totals();
     let mut longest: Vec<usize> = (0..totals.len()).collect();
-    longest.sort_by_key(|index| Reverse(totals[*index].1));
+    longest.compact_sort_by_key(|index| Reverse(totals[*index].1));
     if totals.len() > most {
         longest.truncate(most - 1);
     }

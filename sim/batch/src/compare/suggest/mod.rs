@@ -17,6 +17,7 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::RunReport;
 
 use super::metrics::{Metric, RunMetrics};
@@ -117,7 +118,7 @@ pub fn suggest(
         .iter()
         .map(|trial| search.judge(trial, &before, finalists.len()));
     let mut ranked: Vec<RankedSuggestion> = ranked.collect();
-    ranked.sort_by_key(|it| Reverse((it.is_recommended, it.reductions, it.gain)));
+    ranked.compact_sort_by_key(|it| Reverse((it.is_recommended, it.reductions, it.gain)));
     if let Some((label, parts)) = both_label.zip(parts) {
         search.place_combination(&mut ranked, &label, &parts);
     }
@@ -214,7 +215,7 @@ impl ScenarioChangeSearch {
         let runs = (self.pool).map(&seeds, |seed| Ok((*seed, baseline.run(*seed, false)?)))?;
         self.baseline.extend(runs);
         let harm = [Metric::LostWrites, Metric::WriteOutage, Metric::Failed];
-        seeds.sort_by_key(|seed| Reverse(harm.map(|it| self.baseline[seed].1.value(it))));
+        seeds.compact_sort_by_key(|seed| Reverse(harm.map(|it| self.baseline[seed].1.value(it))));
         seeds.truncate(count as usize);
         seeds.sort_unstable();
         Ok(seeds)

@@ -5,6 +5,8 @@
 
 use std::cmp::Reverse;
 
+use rebound_engine::CompactSort;
+
 use super::change::CandidateChange;
 use super::settings::for_phase;
 use crate::compare::variants::ScenarioVariant;
@@ -71,7 +73,7 @@ pub(super) fn candidates(
 fn changes(variant: &ScenarioVariant, outage: &ExplainedOutage) -> Vec<CandidateChange> {
     let mut phases = outage.totals();
     phases.retain(|(_, nanos, _)| *nanos >= outage.length_ns() / 5);
-    phases.sort_by_key(|(_, nanos, _)| Reverse(*nanos));
+    phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));
     let settings = phases.iter().filter_map(|(it, ..)| it.setting.as_deref());
     settings
         .filter_map(|setting| for_phase(variant, setting))

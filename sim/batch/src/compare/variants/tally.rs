@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_engine::CompactSort;
 use rebound_sim::results::{CheckId, RunReport};
 
 use super::ScenarioVariant;
@@ -71,7 +72,7 @@ impl<'a> VariantTally<'a> {
             Some(ExecutedTimelineStep::new(step.index, &step.action, at_ns))
         });
         let mut steps: Vec<ExecutedTimelineStep> = timed.collect();
-        steps.sort_by_key(|step| step.at_ns);
+        steps.compact_sort_by_key(|step| step.at_ns);
         let summary = VariantSummary {
             label: self.variant.label.clone(),
             figures: self.figures(baseline, variants),

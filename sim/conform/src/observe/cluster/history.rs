@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_engine::CompactSort;
 use rebound_sim::valkey::{ElectionReset, VoteRefusal};
 
 use crate::observe::statistics::Millis;
@@ -180,7 +181,8 @@ impl ClusterHistory {
     /// Sorts the milestones, which come from several sources, and drops those that repeat a state
     /// which the node already had.
     pub(super) fn normalize(&mut self) {
-        self.milestones.sort_by(|a, b| a.at.total_cmp(&b.at));
+        self.milestones
+            .compact_sort_by(|a, b| a.at.total_cmp(&b.at));
         let end = self.end;
         self.milestones.retain(|milestone| milestone.at <= end);
         let mut suspected = BTreeSet::new();
@@ -326,7 +328,7 @@ impl ClusterHistory {
             }
         }
         let mut nodes: Vec<&str> = epochs.keys().copied().collect();
-        nodes.sort_by_key(|node| epochs[node]);
+        nodes.compact_sort_by_key(|node| epochs[node]);
         nodes.join(" < ")
     }
 }
@@ -373,7 +375,7 @@ impl<'a> ShardWriteTimes<'a> {
         let longest = self.at.iter_mut().map(|(owner, at)| {
             at.retain(|at| *at > 0.0);
             at.extend([0.0, last]);
-            at.sort_by(f64::total_cmp);
+            at.compact_sort_by(f64::total_cmp);
             let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
             (shard(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
         });

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_engine::CompactSort;
 use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, NodeMention, ReplicationLogEvent};
 use rebound_sim::valkey::{CannotFailOver, HashSlot};
 
@@ -265,7 +266,7 @@ fn longest_chain(hops: &[RecordedRedirect], errs: &[FailedCommandAttempt]) -> u3
                 .map(|FailedCommandAttempt(_, at, _)| (*at, false)),
         )
         .collect();
-    steps.sort_by(|a, b| a.0.total_cmp(&b.0));
+    steps.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
     let rows = steps.split(|(_, redirect)| !redirect);
     rows.map(|row| row.len() as u32).max().unwrap_or(0)
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_engine::CompactSort;
 use rebound_host::server_log::{SentinelLogEvent, SentinelLogSubject};
 use rebound_sim::sentinel::SentinelEvent;
 
@@ -73,7 +74,7 @@ impl SentinelHistory {
         let end = history.end;
         let during = |said: &SentinelLogEntry| said.at >= -CLOCK && said.at <= end;
         history.said.retain(during);
-        history.said.sort_by(|a, b| a.at.total_cmp(&b.at));
+        history.said.compact_sort_by(|a, b| a.at.total_cmp(&b.at));
         history
     }
 }

@@ -3,6 +3,8 @@
 pub(crate) mod exceedance;
 pub(crate) mod kuiper;
 
+use rebound_engine::CompactSort;
+
 use kuiper::{MeasurementWithBounds, probability};
 
 /// The p-value below which two samples count as different.
@@ -27,7 +29,7 @@ pub(crate) fn range(values: impl IntoIterator<Item = f64>) -> Option<(f64, f64)>
 /// Returns the minimum, the upper median and the maximum.
 pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
     let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
+    sorted.compact_sort_by(f64::total_cmp);
     Some([*sorted.first()?, sorted[sorted.len() / 2], *sorted.last()?])
 }
 
@@ -60,7 +62,7 @@ pub(crate) fn binomial_p_value(successes: usize, trials: usize, share: f64) -> f
 /// Returns the largest significant p-value by Holm's method, which keeps the probability of any
 /// false difference at most `level`. It is negative if none is significant.
 pub(crate) fn holm(mut p_values: Vec<f64>, level: f64) -> f64 {
-    p_values.sort_by(f64::total_cmp);
+    p_values.compact_sort_by(f64::total_cmp);
     let left = (1..=p_values.len()).rev();
     let differ = p_values.into_iter().zip(left);
     let differ = differ.take_while(|(one, left)| one * *left as f64 <= level);

@@ -1,5 +1,6 @@
 //! The parser of recordings, which reports the first problem in one clear message.
 
+use rebound_engine::CompactSort;
 use rebound_sim::scenario::{hint, quoted, reword_serde_error};
 use serde_json::error::Category;
 use serde_json::{Map, Value};
@@ -105,7 +106,7 @@ pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
         return Err(truncation_error(latest, "without an \"end\" line"));
     }
     // The sort is stable, so simultaneous lines keep their order in the file.
-    lines[1..].sort_by(|a, b| a.t.total_cmp(&b.t));
+    lines[1..].compact_sort_by(|a, b| a.t.total_cmp(&b.t));
     Ok(lines)
 }
 
