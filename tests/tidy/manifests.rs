@@ -1,7 +1,8 @@
-//! Checks that every package inherits the workspace's lints and explains its dependencies.
+//! Checks that every package inherits the workspace's lints, explains its dependencies and runs its
+//! debug assertions.
 
 use crate::complaint::{Complaint, assert_none};
-use crate::repository::{Package, packages, read};
+use crate::repository::{Package, packages, read, sources};
 
 #[test]
 fn packages_keep_the_workspaces_lints() {
@@ -21,6 +22,38 @@ fn dependencies_have_reasons() {
         .iter()
         .flat_map(|package| dependencies(package, &manifests))
         .collect();
+    assert_none(complaints);
+}
+
+#[test]
+fn no_debug_assertion_is_turned_off() {
+    let (packages, sources) = (packages(), sources("rs"));
+    let overrides = &packages[0].manifest["profile"]["dev"]["package"];
+    let is_off = |package: &&Package| {
+        let setting = overrides
+            .get(&package.name)
+            .and_then(|it| it.get("debug-assertions"));
+        setting.and_then(toml::Value::as_bool) == Some(false)
+    };
+    let mut complaints = Vec::new();
+    for package in packages.iter().filter(is_off) {
+        let folder = package.path("src/");
+        for source in sources.iter().filter(|it| it.path.starts_with(&folder)) {
+            if let Some(index) = source
+                .text
+                .lines()
+                .position(|it| it.contains("debug_assert"))
+            {
+                let fix = format!("debug assertions for {} in the dev profile", package.name);
+                complaints.push(Complaint::new(
+                    &source.path,
+                    index + 1,
+                    "a debug assertion that never runs",
+                    fix,
+                ));
+            }
+        }
+    }
     assert_none(complaints);
 }
 
