@@ -5,8 +5,6 @@
 //! Each size runs once, since a run takes seconds. Without arguments there are 50, 200 and 1,000
 //! nodes. The peak memory is that of the process, so the sizes ascend.
 
-#![expect(clippy::disallowed_types, reason = "a benchmark measures real time")]
-
 use std::error::Error;
 use std::sync::Arc;
 use std::time::Instant;

@@ -18,7 +18,6 @@ fn main() {
     let own = || Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/rolling-restart.json");
     let plan = scenario::load(&given.map_or_else(own, PathBuf::from));
     let plan = Arc::new(plan.unwrap_or_else(|error| panic!("{error}")));
-    #[expect(clippy::disallowed_types, reason = "the model does not see this clock")]
     let start = std::time::Instant::now();
     let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(1, &mut NoTrace);
     println!(

@@ -64,22 +64,32 @@ fn fix_faults(
     (fixed, left_out)
 }
 
-/// Returns `action` with its duration set to `lasts`. Faults of Sentinels, disks and zones keep the
-/// longest duration that the scenario allows.
+/// Returns `action` with its duration set to `lasts`.
 fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
     let mut action = action.clone();
-    if !matches!(
-        action,
-        TimelineAction::Sentinel(..) | TimelineAction::Disk(..) | TimelineAction::Zone(..)
-    ) {
-        action.set_duration(lasts);
-    }
+    action.set_duration(lasts);
     action
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_random_fault_of_a_sentinel_lasts_as_long_as_the_seed_drew() {
+        let text = r#"{
+            "name": "watched",
+            "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+            "sentinel": {},
+            "faults": {"may": [
+                {"between": ["1s", "2s"], "lasts": ["1s", "2s"], "do": {"pause": {"node": "sentinel/0"}}}
+            ]}
+        }"#;
+        let plan = rebound_sim::scenario::parse(text, "watched.json").expect("a scenario");
+        let drawn = random_faults(&plan, 0)[0].lasts;
+        let (fixed, _) = plan_for_seed(&Arc::new(plan), 0);
+        assert_eq!(fixed.timeline[0].action.duration(), Some(drawn));
+    }
 
     #[test]
     fn snapshots_are_as_fast_as_on_real_servers() {

@@ -239,14 +239,7 @@ impl ActiveRun<'_> {
                 }
             }
             TimelineAction::HostDown(id, own) => {
-                self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
-                self.state.nodes[usize::from(id.0)].down += 1;
-                for host in self.hosts_of(id) {
-                    self.state.net.set_host_up(sched, host, false);
-                    self.state.net.abort_all(sched, host, |_, _| {});
-                }
-                self.discard_node_process(id);
-                self.send_input(InstanceId::Node(id), Input::PowerLoss, sched);
+                self.power_off(id, sched);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Restart(node) => self.restart(node, sched),
@@ -279,6 +272,18 @@ impl ActiveRun<'_> {
                 self.send_input(process, Input::JumpClock(nanos), sched);
             }
         }
+    }
+
+    /// Takes a node's host down. Its connections end without a packet.
+    fn power_off(&mut self, id: NodeId, sched: &mut Scheduler) {
+        self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
+        self.state.nodes[usize::from(id.0)].down += 1;
+        for host in self.hosts_of(id) {
+            self.state.net.set_host_up(sched, host, false);
+            self.state.net.abort_all(sched, host, |_, _| {});
+        }
+        self.discard_node_process(id);
+        self.send_input(InstanceId::Node(id), Input::PowerLoss, sched);
     }
 
     /// Returns whether any fault is in effect.

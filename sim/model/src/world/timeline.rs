@@ -4,9 +4,10 @@ use super::steps::TimelineStepProblem;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
-use rebound_scenario::scenario::{SentinelAction, StepTiming, TimelineAction, Trigger};
+use rebound_scenario::scenario::{
+    ActionTarget, RequiredProcessState, SentinelTarget, StepTiming, TimelineAction, Trigger,
+};
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
-use rebound_server::valkey::NodeId;
 
 /// A step that waits for its trigger.
 #[derive(Copy, Clone, Debug)]
@@ -90,24 +91,10 @@ impl ActiveRun<'_> {
 
     fn run_action(&mut self, action: &TimelineAction, sched: &mut Scheduler) {
         // Operator actions, unlike faults, still run after the faults have healed.
-        let is_operator_action = matches!(
-            action,
-            TimelineAction::Operator(..)
-                | TimelineAction::Send(..)
-                | TimelineAction::Exercise(_)
-                | TimelineAction::Point(..)
-                | TimelineAction::RestartWith(..)
-                | TimelineAction::Terminate(..)
-                | TimelineAction::Restart(_)
-                | TimelineAction::Sentinel(
-                    _,
-                    SentinelAction::Commands(_) | SentinelAction::Restart
-                )
-        );
-        if is_operator_action {
-            self.apply_action(action, None, sched);
-        } else {
+        if action.description().is_fault() {
             self.begin_fault(action, None, sched);
+        } else {
+            self.apply_action(action, None, sched);
         }
     }
 
@@ -137,71 +124,57 @@ impl ActiveRun<'_> {
         sentinel: Option<SentinelId>,
         now: Time,
     ) -> Option<TimelineStepProblem> {
-        let state = &*self.state;
-        let node = |id: NodeId| &state.nodes[usize::from(id.0)];
-        let not_serving = |id| {
-            if node(id).alive {
-                None
-            } else if node(id).has_process(now) {
-                Some(TimelineStepProblem::StillBooting(id))
-            } else {
-                Some(TimelineStepProblem::NotRunning(InstanceId::Node(id)))
-            }
+        if let TimelineAction::Zone(_, parts) = action {
+            let mut obstacles = parts.iter().map(|part| self.obstacle(part, sentinel, now));
+            let first = obstacles.next().flatten();
+            return first.filter(|_| obstacles.all(|obstacle| obstacle.is_some()));
+        }
+        let process = match action.target() {
+            ActionTarget::Node(id) => Some(InstanceId::Node(id)),
+            ActionTarget::Sentinel(SentinelTarget::This(id)) => Some(InstanceId::Sentinel(id)),
+            ActionTarget::Sentinel(SentinelTarget::Leader) => match sentinel {
+                Some(id) => Some(InstanceId::Sentinel(id)),
+                None => return Some(TimelineStepProblem::NoLeader),
+            },
+            ActionTarget::Zone(_)
+            | ActionTarget::Paths(_)
+            | ActionTarget::Name(_)
+            | ActionTarget::Deployment => None,
         };
-        let too_late = state.healed.then_some(TimelineStepProblem::AfterHealing);
-        match *action {
-            TimelineAction::Point(..) | TimelineAction::JumpClock(..) => None,
-            TimelineAction::Operator(id, _)
-            | TimelineAction::Send(InstanceId::Node(id), _)
-            | TimelineAction::Terminate(InstanceId::Node(id), _) => not_serving(id),
-            TimelineAction::Send(process @ InstanceId::Sentinel(id), _)
-            | TimelineAction::Terminate(process @ InstanceId::Sentinel(id), _) => {
-                (!state.recorder.steps.is_running(id))
-                    .then_some(TimelineStepProblem::NotRunning(process))
-            }
-            TimelineAction::Wait | TimelineAction::Exercise(_) => None,
-            TimelineAction::Zone(_, ref parts) => {
-                let mut obstacles = parts.iter().map(|part| self.obstacle(part, sentinel, now));
-                let first = obstacles.next().flatten();
-                first.filter(|_| obstacles.all(|obstacle| obstacle.is_some()))
-            }
-            TimelineAction::RestartWith(process @ InstanceId::Sentinel(id), _) => {
-                (state.recorder.steps.is_running(id))
-                    .then_some(TimelineStepProblem::AlreadyRunning(process))
-            }
-            TimelineAction::Restart(id) | TimelineAction::RestartWith(InstanceId::Node(id), _)
-                if node(id).down > 0 =>
-            {
-                Some(TimelineStepProblem::HostIsDown(id))
-            }
-            TimelineAction::Restart(id) | TimelineAction::RestartWith(InstanceId::Node(id), _) => {
-                (node(id).has_process(now))
-                    .then_some(TimelineStepProblem::AlreadyRunning(InstanceId::Node(id)))
-            }
-            TimelineAction::Crash(id, _) => too_late.or_else(|| not_serving(id)),
-            TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..) => {
-                too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))
-            }
-            TimelineAction::Paths(..)
-            | TimelineAction::Reset(_)
-            | TimelineAction::Refuse(..)
-            | TimelineAction::Disk(..)
-            | TimelineAction::HostDown(..) => too_late,
-            TimelineAction::Sentinel(_, ref action) => {
-                let Some(sentinel) = sentinel else {
-                    return Some(TimelineStepProblem::NoLeader);
-                };
-                let process = InstanceId::Sentinel(sentinel);
-                let is_running = state.recorder.steps.is_running(sentinel);
-                let dead = (!is_running).then_some(TimelineStepProblem::NotRunning(process));
-                match action {
-                    SentinelAction::Commands(_) => dead,
-                    SentinelAction::Restart => {
-                        is_running.then_some(TimelineStepProblem::AlreadyRunning(process))
-                    }
-                    SentinelAction::Pause(_) | SentinelAction::Crash(_) => too_late.or(dead),
-                    SentinelAction::HostDown(_) => too_late,
+        let description = action.description();
+        if description.is_fault() && self.state.healed {
+            return Some(TimelineStepProblem::AfterHealing);
+        }
+        self.unmet_requirement(process?, description.requires?, now)
+    }
+
+    /// Returns the reason why `process` is not in the `required` state, if it is not.
+    fn unmet_requirement(
+        &self,
+        process: InstanceId,
+        required: RequiredProcessState,
+        now: Time,
+    ) -> Option<TimelineStepProblem> {
+        let is_started = match process {
+            InstanceId::Node(id) => {
+                let node = &self.state.nodes[usize::from(id.0)];
+                if required == RequiredProcessState::Dead && node.down > 0 {
+                    return Some(TimelineStepProblem::HostIsDown(id));
                 }
+                if required == RequiredProcessState::Serving && !node.alive && node.has_process(now)
+                {
+                    return Some(TimelineStepProblem::StillBooting(id));
+                }
+                node.has_process(now)
+            }
+            InstanceId::Sentinel(id) => self.state.recorder.steps.is_running(id),
+        };
+        match required {
+            RequiredProcessState::Started | RequiredProcessState::Serving => {
+                (!is_started).then_some(TimelineStepProblem::NotRunning(process))
+            }
+            RequiredProcessState::Dead => {
+                is_started.then_some(TimelineStepProblem::AlreadyRunning(process))
             }
         }
     }

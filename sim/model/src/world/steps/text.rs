@@ -1,10 +1,9 @@
 //! Text that describes a scenario's steps, and the reasons why a step did not take effect.
 
 use crate::world::steps::TimelineStepProblem;
-use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    AwaitedState, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, StepWait,
-    TimelineAction, TimelineStep, Trigger, TriggerMessage, nearest,
+    AwaitedState, Plan, StepTiming, StepWait, TimelineAction, TimelineStep, Trigger,
+    TriggerMessage, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
@@ -15,7 +14,7 @@ pub(super) fn step(plan: &Plan, step: &TimelineStep) -> String {
             let (subject, state) = awaited(plan, wait);
             format!("wait until {subject} is {state}")
         }
-        (_, own) => action(plan, own),
+        (_, action) => action.text(plan),
     }
 }
 
@@ -27,126 +26,6 @@ fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
             ("the previous step".to_owned(), wait.state.name())
         }
         None => ("the cluster".to_owned(), "healthy"),
-    }
-}
-
-/// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
-fn action(plan: &Plan, action: &TimelineAction) -> String {
-    let on_node = |verb: &str, node: &NodeId| format!("{verb} {}", plan.node_name(*node));
-    match action {
-        TimelineAction::Zone(zone, parts) => {
-            // Each part reads as a verb, a node's name, and perhaps details.
-            let (first, target) = (self::action(plan, &parts[0]), plan.zones.target(*zone));
-            let mut words: Vec<&str> = first.split(' ').collect();
-            words[1] = &target;
-            words.join(" ")
-        }
-        TimelineAction::Operator(node, commands) => {
-            let commands: Vec<String> = commands.iter().map(|it| command(plan, *it)).collect();
-            on_node(&format!("{} on", commands.join("; ")), node)
-        }
-        TimelineAction::Point(name, nodes) => {
-            let name = &plan
-                .addresses
-                .entry(Addr((plan.nodes.len() + name) as u16))
-                .host;
-            let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
-            format!("point {name} to {}", nodes.join(", "))
-        }
-        TimelineAction::Sentinel(which, action) => {
-            let sentinel = match which {
-                SentinelTarget::This(sentinel) => plan.names().sentinel(*sentinel),
-                SentinelTarget::Leader => "sentinel/leader".to_owned(),
-            };
-            format!("{} {sentinel}", sentinel_action(plan, action))
-        }
-        TimelineAction::Paths(_, PathFault::Cut(_), lasts) => format!("cut for {lasts}"),
-        TimelineAction::Paths(_, PathFault::Clog(_), lasts) => format!("clog for {lasts}"),
-        TimelineAction::Paths(_, PathFault::Spike(_), lasts) => format!("spike for {lasts}"),
-        TimelineAction::Paths(_, PathFault::Loss(_), lasts) => format!("loss for {lasts}"),
-        TimelineAction::Reset(_) => "reset".to_owned(),
-        TimelineAction::Pause(node, _) => on_node("pause", node),
-        TimelineAction::Refuse(node, _) => on_node("refuse", node),
-        TimelineAction::Slow(node, ..) => on_node("slow", node),
-        TimelineAction::Crash(node, _) => on_node("crash", node),
-        TimelineAction::HostDown(node, _) => on_node("host_down", node),
-        TimelineAction::Restart(node) => on_node("restart", node),
-        TimelineAction::Send(process, commands) => {
-            let commands = commands
-                .clone()
-                .map(|index| &plan.real.commands[index as usize]);
-            let commands: Vec<String> = commands.map(ToString::to_string).collect();
-            format!(
-                "{} on {}",
-                commands.join("; "),
-                plan.names().party(*process)
-            )
-        }
-        TimelineAction::RestartWith(process, changes) => {
-            let version = changes
-                .version
-                .as_ref()
-                .map(|it| format!(" as {}", it.name));
-            let address = changes
-                .address
-                .map(|(to, _)| format!(" at {}", plan.addresses.entry(to).host));
-            format!(
-                "restart {}{}{}",
-                plan.names().party(*process),
-                version.unwrap_or_default(),
-                address.unwrap_or_default()
-            )
-        }
-        TimelineAction::Terminate(process, _) => {
-            format!("terminate {}", plan.names().party(*process))
-        }
-        TimelineAction::Exercise(_) => "exercise".to_owned(),
-        TimelineAction::Wait => "wait".to_owned(),
-        TimelineAction::Disk(process, fault, _) => {
-            format!("{} {}", fault.action_name(), plan.names().party(*process))
-        }
-        TimelineAction::JumpClock(process, _) => {
-            format!("jump_clock {}", plan.names().party(*process))
-        }
-    }
-}
-
-fn sentinel_action(plan: &Plan, action: &SentinelAction) -> String {
-    match action {
-        SentinelAction::Commands(commands) => {
-            let address = |addr| {
-                let entry = plan.addresses.entry(addr);
-                (entry.host.clone(), entry.port)
-            };
-            let commands = commands.iter().map(|command| {
-                let mut words = command.words("", address);
-                words.retain(|word| !word.is_empty());
-                words.join(" ")
-            });
-            format!("{} on", commands.collect::<Vec<_>>().join("; "))
-        }
-        SentinelAction::Pause(_) => "pause".to_owned(),
-        SentinelAction::Crash(_) => "crash".to_owned(),
-        SentinelAction::HostDown(_) => "host_down".to_owned(),
-        SentinelAction::Restart => "restart".to_owned(),
-    }
-}
-
-/// Spells a command as a scenario does, with node names in place of cluster IDs.
-fn command(plan: &Plan, command: Command) -> String {
-    let address = |addr| {
-        let entry = plan.addresses.entry(addr);
-        (entry.host.clone(), entry.port)
-    };
-    match request(command, None, address) {
-        Ok(words) if !matches!(command, Command::Script(..)) => {
-            let mut text = words.join(" ");
-            for node in plan.buses() {
-                text = text.replace(&cluster_id(node), plan.node_name(node));
-            }
-            text
-        }
-        Ok(_) | Err(_) => command.kind().name().to_owned(),
     }
 }
 
