@@ -244,10 +244,8 @@ fn no_defect_is_forgotten() {
 /// The table of `docs/reference/defects.md`.
 #[test]
 fn the_page_lists_each_defect() {
-    let row = |defect: InjectedDefect| {
-        let [name, what, source] = [defect.name(), defect.description(), defect.source()];
-        format!("| `{name}` | {what} | {source} |\n")
-    };
+    let row =
+        |defect: InjectedDefect| format!("| `{}` | {} |\n", defect.name(), defect.description());
     let table: String = InjectedDefect::ALL.into_iter().map(row).collect();
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/defects.md");
     let page = std::fs::read_to_string(page).expect("docs/reference/defects.md can be read");

@@ -1,5 +1,8 @@
 //! Scaling tests: the cost of an event grows neither with the number of clients nor with a client's
 //! open commands. Valgrind counts instructions, so that the tests do not depend on timing.
+//!
+//! A few operations take linear time. The cost of a server's turn grows with its replicas, and that
+//! of a client's reconnection or Sentinel switch grows with its open commands.
 
 #[path = "isolated_server/mod.rs"]
 mod isolated_server;
