@@ -288,6 +288,19 @@ fn a_clock_jump_tilts_a_sentinel() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_clock_jump_after_the_faults_have_healed_is_a_failed_step() {
+    let workspace = Workspace::new();
+    let jump = json!({"then": true, "do": {"jump_clock": {"node": "old", "back": "5s"}}});
+    let timeline = json!([command("3500ms", "old", "PING"), jump]);
+    pair(&workspace, json!({"clients": [], "timeline": timeline}));
+    let report = workspace.json("run s.json", &server("9.1.0"));
+    assert_eq!(report["verdict"], "inconclusive");
+    let reason = report["steps"][1]["reason"].as_str().unwrap();
+    assert!(reason.contains("faults_until"), "{reason}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
     let workspace = Workspace::new();
     let failover = command("1s", "sentinel/0", "SENTINEL FAILOVER mymaster COORDINATED");
