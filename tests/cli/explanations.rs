@@ -74,6 +74,21 @@ fn an_outage_that_never_ends_comes_before_a_shorter_one() {
 }
 
 #[test]
+fn a_sweep_explains_an_outage_that_never_ends_and_gives_it_no_length() {
+    let file = input("never-recovers");
+    let text = Lab::empty()
+        .run(&["sweep", &file, "--seeds", "0..2"])
+        .stdout;
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        text.contains("Seed 0: Writes of app never recovered"),
+        "{text}"
+    );
+    assert!(text.contains("replicated each other"), "{text}");
+    assert!(!text.contains("unavailable for up to"), "{text}");
+}
+
+#[test]
 fn sentinel_counts_a_loading_primary_as_alive() {
     assert_says("loading-primary", &["counts a loading primary as alive"]);
 }

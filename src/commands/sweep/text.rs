@@ -3,14 +3,14 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{
-    ChainLengthBucket, CheckId, Finding, MODEL, SweepReport, TruncatedSeedList, Verdict,
+    ChainLengthBucket, CheckId, MODEL, RunReport, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::NoTrace;
 
 use super::finished::FinishedSweep;
 use crate::commands::run;
@@ -21,7 +21,7 @@ use crate::render::text::format::{
 };
 use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
-use crate::render::text::summary::{SummaryOpening, paragraph};
+use crate::render::text::summary::{SummaryOpening, outages, paragraph};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::{baseline, latency, width};
@@ -60,14 +60,13 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         let done = seeds_done(report, finished.seeds);
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
-    text.extend(
-        SummaryOpening::of_sweep(report)
-            .paragraphs()
-            .map(|it| paragraph(it, "")),
-    );
+    let featured = FeaturedRun::of(finished);
+    let outage = featured.as_ref().and_then(|run| run.outage.as_ref());
+    let opening = SummaryOpening::of_explained_sweep(report, outage);
+    text.extend(opening.paragraphs().map(|it| paragraph(it, "")));
     let names =
         current_plan(finished).map_or_else(Abbreviations::default, |it| Abbreviations::of(it));
-    text.extend(main_finding(finished).map(|finding| run::explain(out, &finding, &names)));
+    text.extend(featured.map(|run| run.text(out, &names)));
     if let (Some(seed), Some(plan)) = (seed_to_inspect(report), current_plan(finished)) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
@@ -108,19 +107,44 @@ pub fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
     finished.plan.filter(|_| finished.report.model == MODEL)
 }
 
-/// Repeats the seed that the text points to, since a sweep keeps no explanations.
-fn main_finding(finished: &FinishedSweep<'_>) -> Option<Finding> {
-    let seed = featured_seed(finished.report)?;
-    let case = RunSpec::new(
-        Arc::clone(current_plan(finished)?),
-        finished.behaviour,
-        seed,
-    );
-    let report = case.run(&mut NoTrace).ok()?;
-    let mut findings = report.worst_first().into_iter();
-    findings
-        .find(|it| it.check != CheckId::BudgetExceeded)
-        .cloned()
+/// The run that stands for a flagged sweep.
+struct FeaturedRun {
+    seed: u64,
+    report: RunReport,
+    /// Its longest outage, if that is long enough to explain.
+    outage: Option<ExplainedOutage>,
+}
+
+impl FeaturedRun {
+    /// Repeats the seed that the text points to, since a sweep keeps no explanations.
+    fn of(finished: &FinishedSweep<'_>) -> Option<FeaturedRun> {
+        let seed = featured_seed(finished.report)?;
+        let plan = Arc::clone(current_plan(finished)?);
+        let (report, all) = run_with_phases(&RunSpec::new(plan, finished.behaviour, seed)).ok()?;
+        let outage = all.into_iter().next().filter(outages::is_notable);
+        Some(FeaturedRun {
+            seed,
+            report,
+            outage,
+        })
+    }
+
+    /// Returns the phases of the outage, and the most harmful finding.
+    fn text(&self, out: &Output, names: &Abbreviations) -> String {
+        let mut findings = self.report.worst_first().into_iter();
+        let finding = findings.find(|it| it.check != CheckId::BudgetExceeded);
+        let outranks_outage = finding.is_some_and(|it| !it.check.description().follows_outage);
+        let finding = finding.map_or(String::new(), |it| run::explain(out, it, names));
+        let outage = self.outage.as_ref().map_or(String::new(), |outage| {
+            let headline = format!("Seed {}: {}", self.seed, outages::headline(outage));
+            outages::text_below(&headline, outage, out.verbose(), names)
+        });
+        if outranks_outage {
+            finding + &outage
+        } else {
+            outage + &finding
+        }
+    }
 }
 
 /// Returns the figures and hashes of the runs.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::explain::RunExplanation;
+use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::CompactSort;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
@@ -62,6 +62,16 @@ impl SummaryOpening {
     }
 
     pub fn of_sweep(report: &SweepReport) -> SummaryOpening {
+        SummaryOpening::of_explained_sweep(report, None)
+    }
+
+    /// Like [`of_sweep`](Self::of_sweep), but gives no length of outages if the `example` that
+    /// follows never ended. That length would only be the rest of the run.
+    pub fn of_explained_sweep(
+        report: &SweepReport,
+        example: Option<&ExplainedOutage>,
+    ) -> SummaryOpening {
+        let never_ended = example.is_some_and(|outage| !outage.ended);
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
@@ -82,7 +92,7 @@ impl SummaryOpening {
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
         let totals = ClientImpactMetrics {
             figures: RunOrSweepMetrics::of_sweep(report),
-            groups: &report.groups,
+            groups: if never_ended { &[] } else { &report.groups },
             findings: &report.findings,
             longest_chain: None,
             checks_off: &report.checks_off,

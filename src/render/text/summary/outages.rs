@@ -20,7 +20,12 @@ const INDENT: &str = "          ";
 /// Returns the outages that are long enough to explain, the longest first.
 pub fn notable(explanation: &RunExplanation) -> &[ExplainedOutage] {
     let outages = &explanation.outages;
-    &outages[..outages.partition_point(|it| it.length_ns() >= MIN_EXPLAINED_NS)]
+    &outages[..outages.partition_point(is_notable)]
+}
+
+/// Returns whether an outage is long enough to explain.
+pub fn is_notable(outage: &ExplainedOutage) -> bool {
+    outage.length_ns() >= MIN_EXPLAINED_NS
 }
 
 /// Returns the sentence that says whose commands failed, and for how long.
@@ -76,7 +81,17 @@ pub fn rows(outage: &ExplainedOutage, most: usize) -> Vec<(u64, String)> {
 
 /// Returns an outage's headline and its phases, after a blank line.
 pub fn text(outage: &ExplainedOutage, verbose: bool, names: &Abbreviations) -> String {
-    let mut text = format!("\n{}", paragraph(&names.apply(&headline(outage)), ""));
+    text_below(&headline(outage), outage, verbose, names)
+}
+
+/// Like [`text`], with another headline.
+pub fn text_below(
+    headline: &str,
+    outage: &ExplainedOutage,
+    verbose: bool,
+    names: &Abbreviations,
+) -> String {
+    let mut text = format!("\n{}", paragraph(&names.apply(headline), ""));
     for (nanos, why) in rows(outage, if verbose { usize::MAX } else { MAX_PHASES }) {
         let length = format!("{:>1$}  ", short_span(nanos), INDENT.len() - 2);
         text += &paragraph(&names.apply(&why), INDENT).replacen(INDENT, &length, 1);
