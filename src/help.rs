@@ -65,7 +65,7 @@ const EXAMPLES: &[&str] = &[
 ];
 
 /// Returns whether a global option affects `command`. Every command accepts all of them.
-fn applies(option: &str, command: &str) -> bool {
+fn option_applies_to(option: &str, command: &str) -> bool {
     let prints_a_file = matches!(command, "schema" | "completions" | "man");
     let is_a_listing = prints_a_file || matches!(command, "behaviours" | "policies" | "scenarios");
     match option {
@@ -101,14 +101,14 @@ pub fn arrange(program: Command) -> Command {
             // A command's own copy of a global option takes the place of the inherited one.
             let options = globals.iter().cloned();
             let command = command.args(options.map(|option| describe(option, Some(&name))));
-            let mut after = examples(&name);
+            let mut after = render_examples(&name);
             if let Some(notes) = command.get_after_help() {
                 after = format!("{notes}\n\n{after}");
             }
             let ignored = globals
                 .iter()
-                .filter(|option| !applies(option.get_id().as_str(), &name));
-            let ignored: String = ignored.map(synopsis).collect();
+                .filter(|option| !option_applies_to(option.get_id().as_str(), &name));
+            let ignored: String = ignored.map(option_synopsis).collect();
             if !ignored.is_empty() {
                 after = format!("{after}\n\nAccepted but ignored:{ignored}");
             }
@@ -120,7 +120,7 @@ pub fn arrange(program: Command) -> Command {
 fn describe(option: Arg, command: Option<&str>) -> Arg {
     let id = option.get_id().to_string();
     let option = option
-        .hide(command.is_some_and(|command| !applies(&id, command)))
+        .hide(command.is_some_and(|command| !option_applies_to(&id, command)))
         .display_order(900);
     let help = match id.as_str() {
         "format" => "Output format; mermaid and svg are for `replay`",
@@ -133,7 +133,7 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
 }
 
 /// Returns a line break, and a line with the names and values of `option`.
-fn synopsis(option: &Arg) -> String {
+fn option_synopsis(option: &Arg) -> String {
     let short = option.get_short().map(|short| format!("-{short},"));
     let (short, long) = (
         short.unwrap_or_default(),
@@ -169,7 +169,7 @@ fn command_list(program: &Command) -> String {
     text
 }
 
-fn examples(command: &str) -> String {
+fn render_examples(command: &str) -> String {
     let own = (EXAMPLES.iter()).filter(|example| example.split(' ').next() == Some(command));
     let lines: Vec<String> = own.map(|example| format!("  rebound {example}")).collect();
     format!("Examples:\n{}", lines.join("\n"))
@@ -191,7 +191,7 @@ mod tests {
             let name = command.get_name();
             let groups = GROUPS.iter().filter(|(_, names)| names.contains(&name));
             assert_eq!(groups.count(), 1, "{name}");
-            let text = examples(name);
+            let text = render_examples(name);
             assert!(text.lines().count() > 1, "{name} has no example");
             for line in text.lines().skip(1) {
                 let words = line.split_whitespace().take_while(|word| *word != ">");

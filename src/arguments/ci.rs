@@ -43,7 +43,7 @@ pub struct CiArguments {
 impl CiArguments {
     /// Returns whether any format was requested.
     pub fn is_given(&self) -> bool {
-        self.outputs().next().is_some() || self.annotations
+        self.output_files().next().is_some() || self.annotations
     }
 
     /// Returns whether `--html` was given.
@@ -84,7 +84,7 @@ impl CiArguments {
     /// Returns `--summary`, or an error if another format was requested: a comparison has no
     /// verdict to put in one.
     pub fn summary_only(&self) -> Result<&CiSummaryArgument, Failure> {
-        let other = self.outputs().find(|(option, _)| *option != "--summary");
+        let other = self.output_files().find(|(option, _)| *option != "--summary");
         let other = other.map(|(option, _)| option);
         match other.or(self.annotations.then_some("--annotations")) {
             None => Ok(&self.summary),
@@ -95,7 +95,7 @@ impl CiArguments {
     }
 
     /// Returns each output file with its option.
-    fn outputs(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+    fn output_files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
         [
             ("--junit", &self.junit),
             ("--sarif", &self.sarif),
@@ -114,7 +114,7 @@ impl CiArguments {
 
     /// Like [`probe`](Self::probe), with one more option and its file.
     pub fn probe_with(&self, extra: Option<(&'static str, &Path)>) -> Result<(), Failure> {
-        let outputs: Vec<_> = self.outputs().chain(extra).collect();
+        let outputs: Vec<_> = self.output_files().chain(extra).collect();
         for (_, path) in outputs.iter().filter(|(option, _)| *option != "--summary") {
             files::probe(path)?;
         }

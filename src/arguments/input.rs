@@ -104,7 +104,7 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
         // The tokens of UTF-16 can be counted only after decoding.
         std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
     }
-    recognise(json).or_else(|message| {
+    detect_format(json).or_else(|message| {
         // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
         let extension = path.extension().and_then(|it| it.to_str());
         if matches!(extension, Some("jsonc" | "yaml" | "yml"))
@@ -142,7 +142,7 @@ struct JsonSchemaTag {
 
 /// Detects the format of `bytes`. An error is the rest of a sentence that starts with the file
 /// name.
-fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
+fn detect_format(bytes: &[u8]) -> Result<ReportInput, String> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(format!("is empty: {EXPECTED}"));
@@ -313,7 +313,7 @@ mod tests {
     use super::*;
 
     fn error_for(text: &str) -> String {
-        match recognise(text.as_bytes()) {
+        match detect_format(text.as_bytes()) {
             Ok(_) => panic!("{text} is taken"),
             Err(message) => message,
         }
@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn a_scenario_is_recognised_but_not_parsed() {
         assert!(matches!(
-            recognise(b"\xef\xbb\xbf{\"nodes\": 1}"),
+            detect_format(b"\xef\xbb\xbf{\"nodes\": 1}"),
             Ok(ReportInput::Scenario)
         ));
     }

@@ -68,7 +68,7 @@ impl RunArguments {
     /// Loads the scenario, behaviour and schedule for `seed`, or the session if the file is one.
     pub fn case(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
         if session::is_session(&self.scenario) {
-            return self.session(seed);
+            return self.load_session(seed);
         }
         let mut target = self.behaviour.clone();
         target.servers.stop_at = self.stop_at;
@@ -82,7 +82,7 @@ impl RunArguments {
 
     /// Loads a session. Its seed and behaviour are fixed, but the options may repeat them, as
     /// printed replay commands do.
-    fn session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
+    fn load_session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
         let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
         if seed.is_some_and(|seed| seed != case.seed) {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;

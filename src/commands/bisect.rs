@@ -89,7 +89,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
             "Rules that differ between {} (affected) and {} (not affected)",
             turn.with, turn.without
         )));
-        text.push_str(&rules(turn, report.seeds));
+        text.push_str(&describe_rules(turn, report.seeds));
     }
     let is_fix = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
     let (fixes, others): (Vec<&BehaviourFindingRate>, Vec<&BehaviourFindingRate>) =
@@ -130,7 +130,7 @@ fn version_rows(tried: &[BehaviourFindingRate], seeds: u64) -> String {
 }
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
-fn rules(turn: &BisectedVersionPair, seeds: u64) -> String {
+fn describe_rules(turn: &BisectedVersionPair, seeds: u64) -> String {
     let matters = |rule: &&BisectedRuleEffect| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);
     let describe = |rule: &BisectedRuleEffect| {

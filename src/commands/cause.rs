@@ -60,7 +60,7 @@ fn text(report: &RootCauseReport) -> String {
     text.push_str(&row("found at", &instant(report.found_ns)));
     if report.futures > 0 {
         text.push_str(&row("inevitable", &inevitable_since(report)));
-        text.push_str(&curve(report));
+        text.push_str(&plot_curve(report));
     }
     for turn in &report.turns {
         text.push_str(&describe_turn(turn, report.futures));
@@ -72,7 +72,7 @@ fn text(report: &RootCauseReport) -> String {
     if !report.steps.is_empty() {
         text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
-            text.push_str(&relevance(&step.words, step.survives));
+            text.push_str(&format_relevance(&step.words, step.survives));
         }
     }
     text
@@ -94,7 +94,7 @@ fn inevitable_since(report: &RootCauseReport) -> String {
 }
 
 /// Plots the number of continuations that reproduce the finding, over virtual time.
-fn curve(report: &RootCauseReport) -> String {
+fn plot_curve(report: &RootCauseReport) -> String {
     let heading = format!(
         "\nrandom continuations that reproduce it, out of {}\n",
         report.futures
@@ -140,7 +140,7 @@ fn describe_choices(heading: &str, choices: &[RandomChoiceAblation]) -> String {
     let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
     let mut text = format!("\n{heading}\n");
     for choice in decisive.iter().chain(others.iter().take(MAX_UNNEEDED)) {
-        text.push_str(&relevance(&choice.words, choice.survives));
+        text.push_str(&format_relevance(&choice.words, choice.survives));
     }
     if others.len() > MAX_UNNEEDED {
         let more = others.len() - MAX_UNNEEDED;
@@ -150,7 +150,7 @@ fn describe_choices(heading: &str, choices: &[RandomChoiceAblation]) -> String {
 }
 
 /// Formats a step or a choice, which is not needed if the finding `survives` without it.
-fn relevance(words: &str, survives: bool) -> String {
+fn format_relevance(words: &str, survives: bool) -> String {
     let relevance = if survives {
         "not needed"
     } else {

@@ -127,7 +127,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         "{} under {}: {}\n",
         report.scenario,
         report.behaviour,
-        bounds(&report.bounds)
+        describe_bounds(&report.bounds)
     );
     let holding = report.checks.iter().filter(|check| check.broken.is_none());
     let holding: Vec<&str> = holding.map(|it| it.check.name()).collect();
@@ -185,7 +185,7 @@ fn join_with_or(names: &[&str]) -> String {
     }
 }
 
-fn bounds(bounds: &ExplorationBounds) -> String {
+fn describe_bounds(bounds: &ExplorationBounds) -> String {
     let mut parts = vec![
         count(bounds.clients.into(), "client"),
         count(bounds.commands.into(), "command") + " each",

@@ -117,7 +117,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             .collect(),
     };
     out.report(&report, |out| match chosen[..] {
-        [one] => detail(out, one),
+        [one] => render_detail(out, one),
         _ => list(out, &chosen),
     })?;
     Ok(Exit::Clean)
@@ -165,7 +165,7 @@ fn description(out: &Output, preset: &ClientLibraryPreset) -> String {
     format!("{}{represents}{}", wrap(&name, ""), faint(out, &source))
 }
 
-fn detail(out: &Output, preset: &ClientLibraryPreset) -> String {
+fn render_detail(out: &Output, preset: &ClientLibraryPreset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
     let mut table = AlignedTable::new(2, [Left, Left]);

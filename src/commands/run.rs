@@ -206,7 +206,7 @@ fn add_body(
     }
     if out.verbose() {
         add_outages(layout, out, context);
-        layout.required(findings(out, report, context));
+        layout.required(render_findings(out, report, context));
     } else {
         add_causes(layout, out, report, context);
     }
@@ -228,7 +228,7 @@ fn add_body(
     layout.required(not_judged_row(report.real_servers.as_ref()));
     layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
-        layout.required(details(report));
+        layout.required(verbose_details(report));
     } else {
         layout.optional(4, latency::outages(&report.groups));
     }
@@ -315,7 +315,7 @@ fn truncate(explanation: &str) -> String {
 }
 
 /// Returns the figures that only `--verbose` prints.
-fn details(report: &RunReport) -> String {
+fn verbose_details(report: &RunReport) -> String {
     let opened = format!("{} opened", grouped(report.connections_opened));
     let mut text = row("events", &events(report)) + &row("connections", &opened);
     for step in &report.steps {
@@ -346,7 +346,7 @@ fn unused_choices_row(choices: &[String]) -> String {
 const PRINTED_PER_CAUSE: usize = 2;
 
 /// Lists the findings by cause, starting with the most important check.
-fn findings(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
+fn render_findings(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
     let mut text = String::new();
     for group in report.by_cause() {
         let printed = group.findings.len().min(PRINTED_PER_CAUSE);

@@ -43,7 +43,7 @@ pub enum Style {
 
 impl Style {
     /// Returns the ANSI escape sequence that starts the style.
-    const fn code(self) -> &'static str {
+    const fn escape_sequence(self) -> &'static str {
         match self {
             Style::Bold => "\x1b[1m",
             Style::Good => "\x1b[32m",
@@ -59,11 +59,11 @@ const RESET: &str = "\x1b[0m";
 /// The only escape sequences that reach the terminal.
 const STYLE_CODES: [&str; 6] = [
     RESET,
-    Style::Bold.code(),
-    Style::Good.code(),
-    Style::Bad.code(),
-    Style::Warning.code(),
-    Style::Faint.code(),
+    Style::Bold.escape_sequence(),
+    Style::Good.escape_sequence(),
+    Style::Bad.escape_sequence(),
+    Style::Warning.escape_sequence(),
+    Style::Faint.escape_sequence(),
 ];
 
 impl Output {
@@ -133,7 +133,7 @@ impl Output {
         if !self.color {
             return text.to_owned();
         }
-        format!("{}{text}{RESET}", style.code())
+        format!("{}{text}{RESET}", style.escape_sequence())
     }
 
     /// Prints `text`, escaping all control characters except newlines, tabs and [`Style`] codes.

@@ -27,7 +27,7 @@ const UNRECORDED: &str = "an unrecorded cause";
 pub struct FindingsOfReport {
     scenario: String,
     runs: u64,
-    found: BTreeMap<FindingSignature, FindingFrequency>,
+    findings: BTreeMap<FindingSignature, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
     unclassified: BTreeSet<FindingSignature>,
 }
@@ -64,16 +64,16 @@ impl FindingsOfReport {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
-            found,
+            findings: found,
         }
     }
 
     /// Returns whether this report has the finding `same` of the report `source`.
-    fn has(&self, same: &FindingSignature, source: &FindingsOfReport) -> bool {
+    fn has_finding(&self, same: &FindingSignature, source: &FindingsOfReport) -> bool {
         let is_of_check = |other: &FindingSignature| other.check == same.check;
-        self.found.contains_key(same)
+        self.findings.contains_key(same)
             || self.unclassified.iter().any(is_of_check)
-            || (source.unclassified.contains(same) && self.found.keys().any(is_of_check))
+            || (source.unclassified.contains(same) && self.findings.keys().any(is_of_check))
     }
 
     /// Returns the scenario's name.
@@ -91,7 +91,7 @@ impl From<&RunReport> for FindingsOfReport {
         };
         let found = report.findings.iter().map(|finding| {
             let same = if finding.cause.is_empty() {
-                unrecorded(finding.check)
+                signature_without_cause(finding.check)
             } else {
                 FindingSignature::of(finding)
             };
@@ -125,14 +125,14 @@ impl From<&SweepReport> for FindingsOfReport {
                 && !report.causes.contains_key(name)
             {
                 let seed = report.finding_first.get(name).cloned().unwrap_or_default();
-                found.insert(unrecorded(check), FindingFrequency { runs, of, seed });
+                found.insert(signature_without_cause(check), FindingFrequency { runs, of, seed });
             }
         }
         FindingsOfReport::new(&report.scenario, &report.model, of, found)
     }
 }
 
-fn unrecorded(check: CheckId) -> FindingSignature {
+fn signature_without_cause(check: CheckId) -> FindingSignature {
     FindingSignature {
         check,
         cause: UNRECORDED.to_owned(),
@@ -219,8 +219,8 @@ pub fn check_scenario(reports: &[FindingsOfReport], scenario: &str) -> Result<()
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
 pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<FindingWithStatus> {
     let last = earlier.last();
-    let was_last = |same: &FindingSignature| last.is_some_and(|last| last.has(same, now));
-    let was_ever = |same: &FindingSignature| earlier.iter().any(|one| one.has(same, now));
+    let was_last = |same: &FindingSignature| last.is_some_and(|last| last.has_finding(same, now));
+    let was_ever = |same: &FindingSignature| earlier.iter().any(|one| one.has_finding(same, now));
     let tracked =
         |course, (same, seen): (&FindingSignature, &FindingFrequency)| FindingWithStatus {
             course,
@@ -228,7 +228,7 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
             seen: seen.clone(),
             runs_now: now.runs,
         };
-    let present = now.found.iter().map(|found| {
+    let present = now.findings.iter().map(|found| {
         let course = match (was_last(found.0), was_ever(found.0)) {
             (true, _) => FindingBaselineStatus::Ongoing,
             (false, true) => FindingBaselineStatus::Regressed,
@@ -237,8 +237,8 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
         tracked(course, found)
     });
     let resolved = last.into_iter().flat_map(|last| {
-        let found = last.found.iter();
-        found.filter(move |(same, _)| !now.has(same, last))
+        let found = last.findings.iter();
+        found.filter(move |(same, _)| !now.has_finding(same, last))
     });
     let resolved = resolved.map(|found| tracked(FindingBaselineStatus::Resolved, found));
     let mut all: Vec<FindingWithStatus> = present.chain(resolved).collect();
@@ -292,7 +292,7 @@ mod tests {
         let errors = |model, code: &str| {
             let same = FindingSignature {
                 cause: code.to_owned(),
-                ..unrecorded(CheckId::ErrorSurfaced)
+                ..signature_without_cause(CheckId::ErrorSurfaced)
             };
             let seen = FindingFrequency {
                 runs: 1,

@@ -71,7 +71,7 @@ pub struct BehaviourFindingRate {
 }
 
 impl BehaviourFindingRate {
-    fn none(behaviour: &Behaviour) -> BehaviourFindingRate {
+    fn without_runs(behaviour: &Behaviour) -> BehaviourFindingRate {
         BehaviourFindingRate {
             behaviour: behaviour.name.to_owned(),
             runs: 0,
@@ -130,7 +130,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         try_run(&options.plan, options.behaviour, runner, seed).into()
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (mut same, mut under) = (None, BehaviourFindingRate::none(options.behaviour));
+    let (mut same, mut under) = (None, BehaviourFindingRate::without_runs(options.behaviour));
     // Runs arrive in seed order, so the first finding does not depend on the threads.
     let mut count = |_: usize, report: RunReport| {
         if same.is_none() {
@@ -143,7 +143,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let bisection = Bisection {
         options,
         pool,
-        same: same.as_ref(),
+        signature: same.as_ref(),
     };
     let (versions, turns, remedies) = match same {
         None => Default::default(),
@@ -172,7 +172,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
 struct Bisection<'a> {
     options: &'a BisectOptions,
     pool: Pool,
-    same: Option<&'a FindingSignature>,
+    signature: Option<&'a FindingSignature>,
 }
 
 impl Bisection<'_> {
@@ -183,9 +183,9 @@ impl Bisection<'_> {
         let plan = &self.options.plan;
         self.pool.map(behaviours, |behaviour| {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
-            let mut runs = BehaviourFindingRate::none(behaviour);
+            let mut runs = BehaviourFindingRate::without_runs(behaviour);
             for seed in self.options.seeds.0.clone() {
-                runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.same);
+                runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.signature);
             }
             Ok(runs)
         })

@@ -24,11 +24,11 @@ thread_local! {
 }
 
 impl Panic {
-    fn caught(payload: &(dyn Any + Send)) -> Panic {
+    fn from_payload(payload: &(dyn Any + Send)) -> Panic {
         let recorded = LAST.with_borrow_mut(Option::take);
         let recorded = recorded.or_else(|| payload.downcast_ref().map(ServerError::to_string));
         Panic {
-            message: recorded.unwrap_or_else(|| message(payload).to_owned()),
+            message: recorded.unwrap_or_else(|| payload_message(payload).to_owned()),
         }
     }
 }
@@ -46,14 +46,14 @@ pub fn install_hook(also_print: bool) {
 }
 
 fn with_place(panic: &PanicHookInfo<'_>) -> String {
-    let message = message(panic.payload());
+    let message = payload_message(panic.payload());
     match panic.location() {
         Some(at) => format!("{message} ({}:{})", at.file(), at.line()),
         None => message.to_owned(),
     }
 }
 
-fn message(payload: &(dyn Any + Send)) -> &str {
+fn payload_message(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
     text.or(payload.downcast_ref::<String>().map(String::as_str))
         .unwrap_or("no message")
@@ -65,7 +65,7 @@ fn message(payload: &(dyn Any + Send)) -> &str {
 /// If `work` panics.
 pub fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
     // Unwind safety holds because callers drop whatever a panic leaves half-done.
-    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| Panic::caught(&*payload))
+    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| Panic::from_payload(&*payload))
 }
 
 /// Executes `run`, naming its scenario, behaviour and seed in any error.
@@ -123,7 +123,7 @@ pub fn catch_with_context<T>(
             Some(error) => Error::Input(error.to_string()),
             None => Error::Panicked {
                 what: what(),
-                panic: Panic::caught(&*payload),
+                panic: Panic::from_payload(&*payload),
             },
         }
     })

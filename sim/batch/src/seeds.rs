@@ -20,7 +20,7 @@ impl Seeds {
     }
 
     /// Returns the range as reports store it, with `done` of its seeds finished.
-    pub(crate) fn span(&self, done: u64) -> SweepSeedCoverage {
+    pub(crate) fn to_coverage(&self, done: u64) -> SweepSeedCoverage {
         let (from, to) = (self.0.start.to_string(), self.0.end.to_string());
         SweepSeedCoverage { from, to, done }
     }

@@ -11,7 +11,7 @@ use crate::seeds::Seeds;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Shard {
     number: u64,
-    of: u64,
+    shard_count: u64,
 }
 
 impl Shard {
@@ -22,7 +22,7 @@ impl Shard {
     pub fn new(number: u64, of: u64) -> Result<Shard, String> {
         match (number, of) {
             (_, 0) => Err("expected at least one shard".to_owned()),
-            (number, of) if (1..=of).contains(&number) => Ok(Shard { number, of }),
+            (number, of) if (1..=of).contains(&number) => Ok(Shard { number, shard_count: of }),
             _ => Err(format!(
                 "there is no shard {number} of {of}: expected 1/{of} to {of}/{of}"
             )),
@@ -35,14 +35,14 @@ impl Shard {
     /// If there are more shards than seeds.
     pub fn seeds(self, whole: &Seeds) -> Result<Seeds, String> {
         let count = whole.count();
-        if self.of > count {
+        if self.shard_count > count {
             return Err(format!(
                 "{} shards of {count} seeds ({whole}): expected at most {count}",
-                self.of
+                self.shard_count
             ));
         }
         let from = |parts: u64| {
-            let earlier_seeds = u128::from(count) * u128::from(parts) / u128::from(self.of);
+            let earlier_seeds = u128::from(count) * u128::from(parts) / u128::from(self.shard_count);
             whole.0.start + earlier_seeds as u64
         };
         Ok(Seeds(from(self.number - 1)..from(self.number)))
@@ -67,7 +67,7 @@ impl FromStr for Shard {
 
 impl fmt::Display for Shard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.of)
+        write!(f, "{}/{}", self.number, self.shard_count)
     }
 }
 

@@ -102,7 +102,7 @@ impl RunSpec {
         let (report, choices) = match self.given_choices() {
             Some(given) => (self.run(sink)?, given.clone()),
             None => {
-                let (report, decided) = self.decided(sink)?;
+                let (report, decided) = self.run_recording_choices(sink)?;
                 (report, decided.into_iter().collect())
             }
         };
@@ -114,7 +114,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn decided(
+    pub(crate) fn run_recording_choices(
         &self,
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {

@@ -63,7 +63,7 @@ impl ClientSpec {
 
     /// Returns one spec for each command in the mix, which issues only that command.
     pub fn each_command(&self) -> Vec<ClientSpec> {
-        let each = self.mix.each().map(|mix| ClientSpec {
+        let each = self.mix.single_command_mixes().map(|mix| ClientSpec {
             mix,
             ..self.clone()
         });
@@ -105,7 +105,7 @@ impl ClientSpec {
     }
 
     /// Returns the address of the Sentinel with this index, wrapping around.
-    pub(crate) fn sentinel(&self, place: u16) -> Addr {
+    pub(crate) fn sentinel_addr(&self, place: u16) -> Addr {
         let (first, count) = self.sentinels;
         Addr(first.0 + place % count.max(1))
     }

@@ -156,7 +156,7 @@ impl CommandMix {
     /// Returns the name of each command, as scenarios spell it, with its frequency.
     pub fn shares(&self) -> impl Iterator<Item = (&'static str, u32)> {
         WorkloadCommandKind::ALL
-            .map(|command| (command.into(), command.share(self)))
+            .map(|command| (command.into(), command.weight_in(self)))
             .into_iter()
     }
 }
@@ -165,7 +165,7 @@ impl WorkloadCommandKind {
     const ALL: [WorkloadCommandKind; WorkloadCommandKind::COUNT] =
         *WorkloadCommandKind::VARIANTS.first_chunk().unwrap();
 
-    const fn share(self, mix: &CommandMix) -> u32 {
+    const fn weight_in(self, mix: &CommandMix) -> u32 {
         match self {
             WorkloadCommandKind::Get => mix.get,
             WorkloadCommandKind::Set => mix.set,
@@ -197,7 +197,7 @@ impl CommandMixWeights {
     pub(crate) fn of(mix: &CommandMix) -> CommandMixWeights {
         let mut sum = 0;
         let upto = WorkloadCommandKind::ALL.into_iter().filter_map(|kind| {
-            let share = kind.share(mix);
+            let share = kind.weight_in(mix);
             sum += u64::from(share);
             (share > 0).then_some((sum, kind))
         });
@@ -207,7 +207,7 @@ impl CommandMixWeights {
     }
 
     /// Returns one single-command mix for each command.
-    pub(crate) fn each(&self) -> impl Iterator<Item = CommandMixWeights> {
+    pub(crate) fn single_command_mixes(&self) -> impl Iterator<Item = CommandMixWeights> {
         self.upto.iter().map(|(_, kind)| CommandMixWeights {
             upto: vec![(1, *kind)],
         })
@@ -221,7 +221,7 @@ impl CommandMixWeights {
 
     /// Returns the command that `drawn` selects, where `drawn` is less than the total.
     #[inline]
-    pub(crate) fn at(&self, drawn: u64) -> WorkloadCommandKind {
+    pub(crate) fn select_command(&self, drawn: u64) -> WorkloadCommandKind {
         let place = self.upto.iter().find(|(sum, _)| drawn < *sum);
         place.map_or(WorkloadCommandKind::Ping, |(_, kind)| *kind)
     }

@@ -143,7 +143,7 @@ pub(crate) fn sanitize(text: &str) -> String {
 }
 
 /// Returns an observation that agrees if there are no `differences`.
-pub(crate) fn observation(
+pub(crate) fn compared_aspect(
     what: impl Into<String>,
     compared: usize,
     differences: impl IntoIterator<Item = ModelVsRecordingMismatch>,
@@ -169,7 +169,7 @@ pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> C
     }
 }
 
-pub(crate) fn difference(
+pub(crate) fn mismatch_at(
     at_ms: f64,
     recorded: impl Into<String>,
     model: impl Into<String>,

@@ -34,7 +34,7 @@ pub struct RandomStreamName {
     /// The byte range of the subject in `name`.
     subject: (u32, u32),
     /// The subject, if it is not part of `name`.
-    called: Option<Box<str>>,
+    subject_name: Option<Box<str>>,
 }
 
 impl RandomStreamName {
@@ -44,7 +44,7 @@ impl RandomStreamName {
         RandomStreamName {
             name: format!("{kind}/{subject}/{purpose}"),
             subject: (begins as u32, (begins + subject.len()) as u32),
-            called: None,
+            subject_name: None,
         }
     }
 
@@ -52,14 +52,14 @@ impl RandomStreamName {
     #[must_use]
     pub fn called(self, subject: &str) -> RandomStreamName {
         RandomStreamName {
-            called: Some(subject.into()),
+            subject_name: Some(subject.into()),
             ..self
         }
     }
 
     fn subject(&self) -> &str {
         let (from, to) = self.subject;
-        self.called
+        self.subject_name
             .as_deref()
             .unwrap_or(&self.name[from as usize..to as usize])
     }
@@ -72,7 +72,7 @@ impl<T: Into<String>> From<T> for RandomStreamName {
         RandomStreamName {
             subject: (0, name.len() as u32),
             name,
-            called: None,
+            subject_name: None,
         }
     }
 }
@@ -104,7 +104,7 @@ pub struct RandomChooser {
     mode: ReplayableRngMode,
     /// Indexed by stream: the position of the next draw in its batch, or [`DRAWS`] if that is
     /// exhausted. One byte each keeps this table cached in a large world.
-    next: Vec<u8>,
+    next_draw: Vec<u8>,
     batches: Vec<RandomDrawBatch>,
     /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
     /// key.
@@ -113,7 +113,7 @@ pub struct RandomChooser {
     /// The current virtual time. It lives here so that recorded choices can be timestamped.
     pub(crate) now: Time,
     /// Indexed by stream: its interned subject, once it has been needed.
-    named: Vec<Option<ChoiceSubjectId>>,
+    subject_ids: Vec<Option<ChoiceSubjectId>>,
     subjects: ChoiceSubjectTable,
 }
 
@@ -125,7 +125,7 @@ impl RandomChooser {
     pub fn stream(&mut self, name: impl Into<RandomStreamName>) -> StreamId {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
-        self.next.push(DRAWS);
+        self.next_draw.push(DRAWS);
         self.batches.push(RandomDrawBatch(Default::default()));
         self.sources.push((xxh3_64(name.name.as_bytes()), 0));
         self.names.push(name);
@@ -150,7 +150,7 @@ impl RandomChooser {
         self.key = [0; 32];
         self.key[..8].copy_from_slice(&seed.to_le_bytes());
         self.key[8..24].copy_from_slice(&purpose);
-        self.next.fill(DRAWS);
+        self.next_draw.fill(DRAWS);
         for (_, batches) in &mut self.sources {
             *batches = 0;
         }
@@ -188,7 +188,7 @@ impl RandomChooser {
 
     fn draws_taken(&self, index: usize) -> usize {
         let (_, batches) = self.sources[index];
-        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next[index])
+        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next_draw[index])
     }
 
     /// Returns the choices since [`record`](Self::record), in order. It is empty if recording was
@@ -245,7 +245,7 @@ impl RandomChooser {
         default: DefaultChoice,
     ) -> u64 {
         let spec = || RandomChoiceSpec::number(n.saturating_sub(1), default);
-        self.ask(stream, topic, spec, |raw| scale(raw, n))
+        self.ask(stream, topic, spec, |raw| scale_to_range(raw, n))
     }
 
     /// Returns a number up to `most`, which `answer` derives from a uniform `u64`. The default is
@@ -272,7 +272,7 @@ impl RandomChooser {
     ) -> [u64; 2] {
         let raw = self.draw(stream);
         let halves = [raw >> 32, raw & u64::from(u32::MAX)];
-        let mut answers = [scale(halves[0] << 32, n[0]), scale(halves[1] << 32, n[1])];
+        let mut answers = [scale_to_range(halves[0] << 32, n[0]), scale_to_range(halves[1] << 32, n[1])];
         if !matches!(self.mode, ReplayableRngMode::Seeded) {
             for ((answer, topic), n) in answers.iter_mut().zip(topics).zip(n) {
                 let spec = RandomChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));
@@ -293,7 +293,7 @@ impl RandomChooser {
     ) -> Duration {
         let spec = || RandomChoiceSpec::duration((shortest, longest), shortest);
         let width = (longest - shortest).0.saturating_add(1);
-        let answer = |raw| shortest.0 + scale(raw, width);
+        let answer = |raw| shortest.0 + scale_to_range(raw, width);
         Duration(self.ask(stream, topic, spec, answer))
     }
 
@@ -322,7 +322,7 @@ impl RandomChooser {
         let median = || distribution.sample(1 << 63);
         let spec = || RandomChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median());
         let drawn = distribution.sample(self.draw(stream));
-        Duration(self.decide(stream, topic, spec, drawn.0))
+        Duration(self.apply_schedule(stream, topic, spec, drawn.0))
     }
 
     /// Every choice consumes one draw in every mode, so that replaying one choice shifts no other.
@@ -335,12 +335,12 @@ impl RandomChooser {
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
         let drawn = answer(self.draw(stream));
-        self.decide(stream, topic, spec, drawn)
+        self.apply_schedule(stream, topic, spec, drawn)
     }
 
     /// Returns `drawn`, unless a schedule overrides it.
     #[inline(always)]
-    fn decide(
+    fn apply_schedule(
         &mut self,
         stream: StreamId,
         topic: impl Into<RandomChoicePurpose>,
@@ -359,8 +359,8 @@ impl RandomChooser {
     #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let index = stream.0 as usize;
-        let next = self.next[index];
-        self.next[index] = next + 1;
+        let next = self.next_draw[index];
+        self.next_draw[index] = next + 1;
         match self.batches[index].0.get(usize::from(next)) {
             Some(ready) => u64::from_le_bytes(*ready),
             None => self.draw_from_new_batch(index),
@@ -373,7 +373,7 @@ impl RandomChooser {
     pub fn prefetch(&self, stream: StreamId) {
         let index = stream.0 as usize;
         let batch = &self.batches[index];
-        if let Some(ready) = batch.0.get(usize::from(self.next[index])) {
+        if let Some(ready) = batch.0.get(usize::from(self.next_draw[index])) {
             prefetch::beginning(ready, 1);
         } else {
             prefetch::whole(batch);
@@ -399,7 +399,7 @@ impl RandomChooser {
             }
         }
         *batches += 1;
-        self.next[index] = 1;
+        self.next_draw[index] = 1;
         u64::from_le_bytes(self.batches[index].0[0])
     }
 
@@ -412,10 +412,10 @@ impl RandomChooser {
         drawn: u64,
     ) -> u64 {
         let index = stream.0 as usize;
-        if self.named.len() <= index {
-            self.named.resize(self.names.len(), None);
+        if self.subject_ids.len() <= index {
+            self.subject_ids.resize(self.names.len(), None);
         }
-        let subject = *self.named[index]
+        let subject = *self.subject_ids[index]
             .get_or_insert_with(|| self.subjects.number(self.names[index].subject()));
         let position = self.draws_taken(index) - 1;
         match &mut self.mode {
@@ -446,7 +446,7 @@ const MAX_DELAY: Duration = Duration::secs(3_600);
 
 /// Maps a uniform `u64` to `0..n` by multiplication.
 #[inline]
-fn scale(raw: u64, n: u64) -> u64 {
+fn scale_to_range(raw: u64, n: u64) -> u64 {
     ((u128::from(raw) * u128::from(n)) >> 64) as u64
 }
 

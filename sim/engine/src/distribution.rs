@@ -52,7 +52,7 @@ impl Distribution {
             let exponent = log2_q32(median.0) + ratio * i128::from(quantile) / (1 << 24);
             exp2_q32(exponent)
         };
-        Ok(Distribution::table(|p| {
+        Ok(Distribution::from_quantiles(|p| {
             let half = 1 << 15;
             at(if p >= 255 << 8 {
                 UPPER_TAIL[p - (255 << 8)]
@@ -70,7 +70,7 @@ impl Distribution {
     /// An exponential distribution with the given mean, cut at the quantile 1 − 1/131,072
     /// (11.8 times the mean).
     pub fn exponential(mean: Duration) -> Distribution {
-        Distribution::table(|p| {
+        Distribution::from_quantiles(|p| {
             let of_mean = EXPONENTIAL[match p.checked_sub(LAST_SEGMENT) {
                 Some(in_last) => SEGMENTS - 1 + in_last,
                 None => p >> 8,
@@ -99,7 +99,7 @@ impl Distribution {
                 ));
             }
         }
-        Ok(Distribution::table(|p| {
+        Ok(Distribution::from_quantiles(|p| {
             let wanted = p as u128 * 1_000_000;
             let scaled = |ppm: u32| u128::from(ppm) << 16;
             let Some(next) = points.iter().position(|(ppm, _)| scaled(*ppm) >= wanted) else {
@@ -115,7 +115,7 @@ impl Distribution {
     }
 
     /// Builds a table from the quantile function, which is evaluated at p/65,536.
-    fn table(quantile: impl Fn(usize) -> u64) -> Distribution {
+    fn from_quantiles(quantile: impl Fn(usize) -> u64) -> Distribution {
         let longest = quantile(1 << 16);
         let shift = 32_u32.saturating_sub(longest.leading_zeros());
         let at = |p| (quantile(p) >> shift) as u32;

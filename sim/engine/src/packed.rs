@@ -15,7 +15,7 @@ pub struct PackedRows<const N: usize> {
     /// The rows after the last block, which are too few to fill one.
     tail: Vec<[u64; N]>,
     /// The number of rows that have been removed from the first block, or else from `tail`.
-    removed: usize,
+    removed_rows: usize,
     /// The size of the blocks.
     bytes: u64,
 }
@@ -82,7 +82,7 @@ impl<const N: usize> PackedRows<N> {
     /// Returns the number of rows.
     #[inline]
     pub fn len(&self) -> usize {
-        self.blocks.len() * BLOCK_ROWS + self.tail.len() - self.removed
+        self.blocks.len() * BLOCK_ROWS + self.tail.len() - self.removed_rows
     }
 
     /// Returns whether there are no rows.
@@ -106,7 +106,7 @@ impl<const N: usize> PackedRows<N> {
     /// Returns the row at `index`, counted from the oldest.
     #[inline]
     pub fn get(&self, index: usize) -> Option<[u64; N]> {
-        let index = index + self.removed;
+        let index = index + self.removed_rows;
         match self.blocks.get(index / BLOCK_ROWS) {
             Some(block) => Some(block.row(index % BLOCK_ROWS)),
             None => (self.tail.get(index - self.blocks.len() * BLOCK_ROWS)).copied(),
@@ -120,12 +120,12 @@ impl<const N: usize> PackedRows<N> {
 
     /// Removes the oldest row, if there is one.
     pub fn remove_first(&mut self) {
-        self.removed += usize::from(!self.is_empty());
-        if self.removed == BLOCK_ROWS
+        self.removed_rows += usize::from(!self.is_empty());
+        if self.removed_rows == BLOCK_ROWS
             && let Some(block) = self.blocks.pop_front()
         {
             self.bytes -= block.memory();
-            self.removed = 0;
+            self.removed_rows = 0;
         }
     }
 

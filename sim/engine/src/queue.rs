@@ -115,7 +115,7 @@ impl<E: Copy> EventQueue<E> {
             *first = self
                 .entries
                 .insert(*first, || QueueEntry { at, order, event });
-            return self.occupy(bucket);
+            return self.mark_occupied(bucket);
         }
         self.push_slow(at, order, event);
     }
@@ -123,7 +123,7 @@ impl<E: Copy> EventQueue<E> {
     #[inline]
     fn push_to_wheel(&mut self, entry: QueueEntry<E>) {
         let id = self.entries.insert(ListIndex::END, || entry);
-        self.place(id, entry.at);
+        self.insert_into_bucket(id, entry.at);
     }
 
     /// The slow path of `push`, which can also insert into `ahead`. To keep that short, it moves
@@ -144,12 +144,12 @@ impl<E: Copy> EventQueue<E> {
     }
 
     #[inline]
-    fn place(&mut self, id: ListIndex, at: Time) {
+    fn insert_into_bucket(&mut self, id: ListIndex, at: Time) {
         let Some(bucket) = self.bucket_of(at) else {
             return self.make_due(id);
         };
         self.entries[id].next = std::mem::replace(&mut self.buckets[bucket], id);
-        self.occupy(bucket);
+        self.mark_occupied(bucket);
     }
 
     /// Returns the bucket for `at`, or `None` up to the end of the current tick.
@@ -174,7 +174,7 @@ impl<E: Copy> EventQueue<E> {
     }
 
     #[inline]
-    fn occupy(&mut self, bucket: usize) {
+    fn mark_occupied(&mut self, bucket: usize) {
         self.occupied[bucket / 64] |= 1 << (bucket % 64);
         self.occupied_words |= 1 << (bucket / 64);
     }
@@ -198,7 +198,7 @@ impl<E: Copy> EventQueue<E> {
         let id = self.unlink_earliest()?;
         let QueueEntry { at, event, .. } = self.entries[id].value;
         if at >= end {
-            self.place(id, at);
+            self.insert_into_bucket(id, at);
             return None;
         }
         self.entries.remove(id);
@@ -207,13 +207,13 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Returns the time of the earliest event, or [`Time::NEVER`] if there is none.
-    pub(crate) fn earliest(&mut self) -> Time {
+    pub(crate) fn earliest_time(&mut self) -> Time {
         if let Some(first) = self.ahead.front() {
             return first.at;
         }
         self.unlink_earliest().map_or(Time::NEVER, |id| {
             let at = self.entries[id].value.at;
-            self.place(id, at);
+            self.insert_into_bucket(id, at);
             at
         })
     }
@@ -261,7 +261,7 @@ impl<E: Copy> EventQueue<E> {
         let mut id = first;
         while let Some(link) = self.entries.get(id) {
             let next = link.next;
-            self.place(id, link.value.at);
+            self.insert_into_bucket(id, link.value.at);
             id = next;
         }
         let replay = self.buckets[(bucket + 1) % BUCKETS];
@@ -415,7 +415,7 @@ mod tests {
                     prop_assert!(lookahead.zip(&sorted).all(|(event, (_, next))| event == *next));
                     let earliest = sorted.first().map_or(Time::NEVER, |(at, _)| *at);
                     if span % 2 == 0 {
-                        prop_assert_eq!(queue.earliest(), earliest);
+                        prop_assert_eq!(queue.earliest_time(), earliest);
                     }
                     let due = if earliest < ahead { sorted.pop_first() } else { None };
                     prop_assert_eq!(queue.pop_before(ahead), due);

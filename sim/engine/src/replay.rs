@@ -38,14 +38,14 @@ enum ChoiceValueUnit {
 }
 
 impl ChoiceValueUnit {
-    fn answer(self, value: u64) -> ChoiceValue {
+    fn to_choice_value(self, value: u64) -> ChoiceValue {
         match self {
             ChoiceValueUnit::Nanoseconds => ChoiceValue::Time(Duration(value)),
             ChoiceValueUnit::One => ChoiceValue::Number(value),
         }
     }
 
-    fn value(self, answer: ChoiceValue) -> Option<u64> {
+    fn to_raw_value(self, answer: ChoiceValue) -> Option<u64> {
         match (self, answer) {
             (ChoiceValueUnit::Nanoseconds, ChoiceValue::Time(time)) => Some(time.0),
             (ChoiceValueUnit::One, ChoiceValue::Number(number)) => Some(number),
@@ -121,7 +121,7 @@ impl ChoiceSubjectTable {
         subject
     }
 
-    fn choice(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
+    fn choice_name(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
         RandomChoiceName {
             subject: self.names[key.subject.0 as usize].clone(),
             what: what.to_owned(),
@@ -158,7 +158,7 @@ impl RandomChoiceLog {
         let key = self.counts.next_key(subject, topic);
         let calm = spec.default_at(key.number);
         if value != calm {
-            let [answer, calm] = [value, calm].map(|value| spec.unit.answer(value));
+            let [answer, calm] = [value, calm].map(|value| spec.unit.to_choice_value(value));
             self.entries.push(ChoiceLogEntry {
                 at,
                 key,
@@ -182,7 +182,7 @@ impl RandomChoiceLog {
     pub fn choices(self, subjects: &ChoiceSubjectTable) -> Vec<RecordedChoice> {
         let choice = |entry: ChoiceLogEntry| RecordedChoice {
             at: entry.at,
-            name: subjects.choice(entry.key, entry.what),
+            name: subjects.choice_name(entry.key, entry.what),
             answer: entry.answer,
             calm: entry.calm,
         };
@@ -214,7 +214,7 @@ struct ReplayedChoice {
 pub(super) struct ScheduleReplayState {
     fallback: ReplayFallback,
     counts: RandomDrawCounts,
-    given: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>>,
+    given_choices: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>>,
     /// Indexed by subject: `true` if the schedule has a choice for it.
     subjects: Vec<bool>,
 }
@@ -246,7 +246,7 @@ impl ScheduleReplayState {
         ScheduleReplayState {
             fallback,
             counts: RandomDrawCounts::default(),
-            given,
+            given_choices: given,
             subjects: with_any,
         }
     }
@@ -262,12 +262,12 @@ impl ScheduleReplayState {
         let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
         let number = match (has_any, spec.default) {
             // Most subjects are not in the schedule, so their draws need no counting.
-            (false, DefaultChoice::Always(value)) => return self.fallback(topic, drawn, value),
+            (false, DefaultChoice::Always(value)) => return self.fallback_value(topic, drawn, value),
             (true, _) | (false, DefaultChoice::InTurn) => {
                 let key = self.counts.next_key(subject, topic);
-                let given = self.given.get_mut(&key).into_iter().flatten();
+                let given = self.given_choices.get_mut(&key).into_iter().flatten();
                 for given in given.filter(|given| given.what == topic.what) {
-                    if let Some(value) = spec.unit.value(given.answer) {
+                    if let Some(value) = spec.unit.to_raw_value(given.answer) {
                         given.used = true;
                         return value.clamp(spec.range.0, spec.range.1);
                     }
@@ -275,10 +275,10 @@ impl ScheduleReplayState {
                 key.number
             }
         };
-        self.fallback(topic, drawn, spec.default_at(number))
+        self.fallback_value(topic, drawn, spec.default_at(number))
     }
 
-    fn fallback(&self, topic: RandomChoicePurpose, drawn: u64, default: u64) -> u64 {
+    fn fallback_value(&self, topic: RandomChoicePurpose, drawn: u64, default: u64) -> u64 {
         match self.fallback {
             ReplayFallback::Calm => default,
             ReplayFallback::SeededBut(topics) if topics.contains(&topic.what) => default,
@@ -288,9 +288,9 @@ impl ScheduleReplayState {
 
     /// Returns the choices that the run has not used, sorted.
     pub fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<RandomChoiceName> {
-        let unmet = self.given.iter().flat_map(|(key, given)| {
+        let unmet = self.given_choices.iter().flat_map(|(key, given)| {
             let given = given.iter().filter(|given| !given.used);
-            given.map(|given| subjects.choice(*key, &given.what))
+            given.map(|given| subjects.choice_name(*key, &given.what))
         });
         let mut unmet: Vec<_> = unmet.collect();
         unmet.sort();

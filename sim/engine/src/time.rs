@@ -126,7 +126,7 @@ const TOO_LONG: &str = "is longer than a run can be";
 
 /// Returns the nanoseconds in a decimal `number` of `scale` nanoseconds. An error is the end of a
 /// sentence about the duration.
-fn scaled(number: &str, unit: &str, scale: u64) -> Result<u64, String> {
+fn parse_scaled_nanos(number: &str, unit: &str, scale: u64) -> Result<u64, String> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if number.is_empty() || fraction.contains('.') || number.ends_with('.') {
         return Err(format!(
@@ -182,7 +182,7 @@ impl Duration {
                     "has its units out of order: expected for example \"1m30s\"",
                 ));
             }
-            let nanos = scaled(number, unit, scale).map_err(|why| fail(&why))?;
+            let nanos = parse_scaled_nanos(number, unit, scale).map_err(|why| fail(&why))?;
             total = total.checked_add(nanos).ok_or_else(|| fail(TOO_LONG))?;
             if tail.is_empty() {
                 return Ok(Duration(total));
@@ -194,7 +194,7 @@ impl Duration {
 
 impl Duration {
     /// Formats the duration in the largest unit that divides it, so that it parses back exactly.
-    pub(crate) fn exact(self) -> String {
+    pub(crate) fn format_exact(self) -> String {
         let (unit, scale) = UNITS
             .iter()
             .find(|(_, scale)| self.0.is_multiple_of(*scale))
@@ -258,7 +258,7 @@ impl fmt::Display for Time {
 
 impl serde::Serialize for Duration {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(&self.exact())
+        to.collect_str(&self.format_exact())
     }
 }
 

@@ -40,7 +40,7 @@ const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 
 impl RequestedSearchBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
-    pub(crate) fn sequence(self) -> Vec<ExplorationBounds> {
+    pub(crate) fn bounds_in_order(self) -> Vec<ExplorationBounds> {
         let (clients, commands) = (self.clients, self.commands);
         let fits = |(c, n): &(u8, u8)| {
             clients.is_none_or(|clients| clients == *c)

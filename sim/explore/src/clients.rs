@@ -29,7 +29,7 @@ impl TransitionExecutor<'_> {
     pub(crate) fn call(&mut self, client: u8, input: Input) {
         let index = usize::from(client);
         let snapshot = &mut self.state.clients[index];
-        if snapshot.left {
+        if snapshot.is_removed {
             return;
         }
         let specs = &self.scenario.clients[index].specs;
@@ -69,12 +69,12 @@ impl TransitionExecutor<'_> {
                         .push_back((client, Input::Connected(slot)));
                 } else {
                     let fails = self.state.now + CONNECT_ATTEMPT;
-                    self.state.failing.push((fails, client, slot));
+                    self.state.failing_attempts.push((fails, client, slot));
                 }
             }
             Effect::Send(slot, request) => {
-                if let Some(wire) = self.opened(ConnectionOpener::Client(client, slot)) {
-                    self.state.wires[wire].asked += 1;
+                if let Some(wire) = self.conn_opened_by(ConnectionOpener::Client(client, slot)) {
+                    self.state.wires[wire].open_requests += 1;
                     self.send(
                         wire,
                         ConnectionDirection::Forward,
@@ -84,9 +84,9 @@ impl TransitionExecutor<'_> {
             }
             Effect::Close(slot) => {
                 self.state
-                    .failing
+                    .failing_attempts
                     .retain(|(_, of, tried)| (*of, *tried) != (client, slot));
-                if let Some(wire) = self.opened(ConnectionOpener::Client(client, slot)) {
+                if let Some(wire) = self.conn_opened_by(ConnectionOpener::Client(client, slot)) {
                     self.close(wire, ConnectionDirection::Forward);
                 }
             }
@@ -121,7 +121,7 @@ impl TransitionExecutor<'_> {
                         || saw != ReadResult::Value(StoredValue::Number(0)));
                 if outcome == CommandOutcome::Served && wrote {
                     for write in 0..u32::from(writes.count) {
-                        self.state.acknowledged |= 1 << (writes.first.0 + write);
+                        self.state.acknowledged_writes |= 1 << (writes.first.0 + write);
                     }
                 }
                 if let Some(code) = outcome.code()
@@ -144,9 +144,9 @@ impl TransitionExecutor<'_> {
     /// Fails the connection attempts that are due.
     pub(crate) fn fail_due_connects(&mut self) {
         let now = self.state.now;
-        let failing = std::mem::take(&mut self.state.failing);
+        let failing = std::mem::take(&mut self.state.failing_attempts);
         let (due, others): (Vec<_>, Vec<_>) = failing.into_iter().partition(|(at, ..)| *at <= now);
-        self.state.failing = others;
+        self.state.failing_attempts = others;
         for (_, client, slot) in due {
             self.call(client, Input::ConnectFailed(slot, ConnectFailure::Refused));
         }
@@ -154,7 +154,7 @@ impl TransitionExecutor<'_> {
 
     /// Removes a client that violated `bounce`, because it would be redirected forever.
     fn retire_client(&mut self, client: u8) {
-        self.state.clients[usize::from(client)].left = true;
+        self.state.clients[usize::from(client)].is_removed = true;
         for wire in &mut self.state.wires {
             if matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client) {
                 wire.queues.iter_mut().for_each(Vec::clear);
@@ -162,6 +162,6 @@ impl TransitionExecutor<'_> {
             }
         }
         self.client_inputs.retain(|(of, _)| *of != client);
-        self.state.failing.retain(|(_, of, _)| *of != client);
+        self.state.failing_attempts.retain(|(_, of, _)| *of != client);
     }
 }

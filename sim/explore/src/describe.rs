@@ -17,10 +17,10 @@ use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InF
 impl ScenarioStateSpace {
     /// Describes each step in one line, skipping handshake messages.
     pub(crate) fn describe_steps(&self, steps: &[SearchStep]) -> Vec<String> {
-        let mut state = self.first();
+        let mut state = self.initial_state();
         let mut words = Vec::new();
         for step in steps {
-            let next = self.after(&state, *step);
+            let next = self.state_after(&state, *step);
             if !matches!(*step, SearchStep::Deliver(wire, direction)
                 if state.wires[usize::from(wire)].is_handshake_next(direction))
             {
@@ -45,7 +45,7 @@ impl UntimedScenario {
             SearchStep::Begin { client, start, .. } => {
                 let start = self.clients[usize::from(client)].start[usize::from(start)];
                 let at = self.plan.names().host_at(start);
-                format!("{} starts at {at}", self.client(client))
+                format!("{} starts at {at}", self.client_name(client))
             }
             SearchStep::Deliver(place, direction) => {
                 self.describe_delivery(wire(place), direction, now)
@@ -66,7 +66,7 @@ impl UntimedScenario {
                 } else {
                     ""
                 };
-                let opener = self.opener(wire.opener);
+                let opener = self.opener_name(wire.opener);
                 format!(
                     "the connection of {opener} to {} breaks{lost}",
                     node(wire.to)
@@ -81,7 +81,7 @@ impl UntimedScenario {
         }
     }
 
-    fn client(&self, client: u8) -> String {
+    fn client_name(&self, client: u8) -> String {
         self.plan.client_name(self.client_id(client))
     }
 
@@ -94,17 +94,17 @@ impl UntimedScenario {
         ClientId(before.sum::<u32>() + place as u32)
     }
 
-    fn host(&self, opener: ConnectionOpener) -> HostId {
+    fn host_of(&self, opener: ConnectionOpener) -> HostId {
         match opener {
             ConnectionOpener::Node(node, _) => self.plan.node_host(node),
             ConnectionOpener::Client(client, _) => self.plan.client_host(self.client_id(client)),
         }
     }
 
-    fn opener(&self, opener: ConnectionOpener) -> String {
+    fn opener_name(&self, opener: ConnectionOpener) -> String {
         match opener {
             ConnectionOpener::Node(node, _) => self.plan.node_name(node).to_owned(),
-            ConnectionOpener::Client(client, _) => self.client(client),
+            ConnectionOpener::Client(client, _) => self.client_name(client),
         }
     }
 
@@ -114,7 +114,7 @@ impl UntimedScenario {
         direction: ConnectionDirection,
         now: Time,
     ) -> String {
-        let (opener, to) = (self.host(wire.opener), self.plan.node_host(wire.to));
+        let (opener, to) = (self.host_of(wire.opener), self.plan.node_host(wire.to));
         let (from, to) = match direction {
             ConnectionDirection::Forward => (opener, to),
             ConnectionDirection::Backward => (to, opener),

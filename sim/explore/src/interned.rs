@@ -47,7 +47,7 @@ impl<T: Clone + Hash> Interned<T> {
     }
 
     /// Returns the hash, computing it if needed, and deduplicates the value against `known`.
-    pub(crate) fn seal(&mut self, known: &mut InternTable<T>) -> u64 {
+    pub(crate) fn hash_and_deduplicate(&mut self, known: &mut InternTable<T>) -> u64 {
         if let Some(fingerprint) = self.0.fingerprint {
             return fingerprint;
         }

@@ -24,7 +24,7 @@ pub(crate) struct ScenarioStateSpace {
     pub scenario: UntimedScenario,
     scratch: Mutex<TransitionBuffers>,
     /// A bit for each check whose first violation has been reported.
-    known: AtomicU8,
+    reported_checks: AtomicU8,
     checks: Vec<CheckId>,
     /// Set to end the search.
     halt: Arc<AtomicBool>,
@@ -46,7 +46,7 @@ impl ScenarioStateSpace {
         ScenarioStateSpace {
             scenario,
             scratch: Mutex::default(),
-            known: AtomicU8::new(0),
+            reported_checks: AtomicU8::new(0),
             checks: checks.to_vec(),
             halt: Arc::clone(halt),
             remaining_states: AtomicU64::new(most),
@@ -60,7 +60,7 @@ impl ScenarioStateSpace {
     }
 
     /// Returns the initial state, in which the replicas are synchronized and no client has started.
-    pub(crate) fn first(&self) -> ModelCheckerState {
+    pub(crate) fn initial_state(&self) -> ModelCheckerState {
         let UntimedScenario { plan, bounds, .. } = &self.scenario;
         let node = |(index, node): (usize, &rebound_sim::scenario::NodePlan)| {
             let id = NodeId(index as u16);
@@ -79,7 +79,7 @@ impl ScenarioStateSpace {
         let explored = |index: usize| ExploredClientState {
             client: Interned::new(Client::new(ClientId(index as u32))),
             begun: false,
-            left: false,
+            is_removed: false,
             program: 0,
             next_write: WriteId(index as u32 * writes),
         };
@@ -90,20 +90,20 @@ impl ScenarioStateSpace {
             waits: bounds.waits,
         };
         let mut state = ModelCheckerState::new(nodes, clients, left);
-        self.transition(&mut state, |transition| transition.start(START_TIME));
+        self.apply_transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
 
     /// Returns the state after a step.
-    pub(crate) fn after(&self, last: &ModelCheckerState, step: SearchStep) -> ModelCheckerState {
+    pub(crate) fn state_after(&self, last: &ModelCheckerState, step: SearchStep) -> ModelCheckerState {
         let mut state = last.clone();
         state.depth += 1;
-        self.transition(&mut state, |transition| transition.take(step));
+        self.apply_transition(&mut state, |transition| transition.take(step));
         state
     }
 
     /// Runs `act` and also returns the connection events that it caused.
-    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<ExploredNetworkEvent>) {
+    pub(crate) fn with_recorded_events<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<ExploredNetworkEvent>) {
         self.scratch().events = Some(Vec::new());
         let done = act();
         let events = self.scratch().events.take();
@@ -127,7 +127,7 @@ impl ScenarioStateSpace {
         self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn transition(
+    fn apply_transition(
         &self,
         state: &mut ModelCheckerState,
         act: impl FnOnce(&mut TransitionExecutor<'_>),
@@ -168,7 +168,7 @@ impl Model for ScenarioStateSpace {
     type Action = SearchStep;
 
     fn init_states(&self) -> Vec<Box<ModelCheckerState>> {
-        vec![Box::new(self.first())]
+        vec![Box::new(self.initial_state())]
     }
 
     fn actions(&self, state: &Box<ModelCheckerState>, steps: &mut Vec<SearchStep>) {
@@ -206,10 +206,10 @@ impl Model for ScenarioStateSpace {
         if idle && !unfinished {
             return;
         }
-        if (idle || state.left.waits > 0) && state.now < state.until {
+        if (idle || state.remaining_faults.waits > 0) && state.now < state.until {
             steps.push(SearchStep::Wait);
         }
-        if state.left.losses > 0 {
+        if state.remaining_faults.losses > 0 {
             let whole = |wire: &ExploredConnection| !wire.cut && wire.has == [true, true];
             steps.extend(
                 wires()
@@ -217,7 +217,7 @@ impl Model for ScenarioStateSpace {
                     .map(|(index, _)| SearchStep::Break(index)),
             );
         }
-        if state.left.crashes > 0 {
+        if state.remaining_faults.crashes > 0 {
             steps.extend(nodes.filter(|node| !down(node)).map(SearchStep::Crash));
         }
     }
@@ -227,11 +227,11 @@ impl Model for ScenarioStateSpace {
         last: &Box<ModelCheckerState>,
         step: SearchStep,
     ) -> Option<Box<ModelCheckerState>> {
-        Some(Box::new(self.after(last, step)))
+        Some(Box::new(self.state_after(last, step)))
     }
 
     fn format_step(&self, last: &Box<ModelCheckerState>, step: SearchStep) -> Option<String> {
-        let next = self.after(last, step);
+        let next = self.state_after(last, step);
         Some(format!(
             "{}\n{next:?}",
             self.scenario.describe_step(last, step, next.now)
@@ -252,21 +252,21 @@ type StatePredicate = fn(&ScenarioStateSpace, &Box<ModelCheckerState>) -> bool;
 /// One predicate for each of [`CHECKS`], because `stateright` takes function pointers, not
 /// closures.
 const PREDICATES: [StatePredicate; CHECKS.len()] = [
-    |all, state| all.holds(state, CHECKS[0]),
-    |all, state| all.holds(state, CHECKS[1]),
-    |all, state| all.holds(state, CHECKS[2]),
-    |all, state| all.holds(state, CHECKS[3]),
-    |all, state| all.holds(state, CHECKS[4]),
+    |all, state| all.check_holds(state, CHECKS[0]),
+    |all, state| all.check_holds(state, CHECKS[1]),
+    |all, state| all.check_holds(state, CHECKS[2]),
+    |all, state| all.check_holds(state, CHECKS[3]),
+    |all, state| all.check_holds(state, CHECKS[4]),
 ];
 
 impl ScenarioStateSpace {
     /// Returns `false` only for the first state that violates `check`. That state has the shortest
     /// path, and `stateright` would replace it with any later one.
-    fn holds(&self, state: &ModelCheckerState, check: CheckId) -> bool {
+    fn check_holds(&self, state: &ModelCheckerState, check: CheckId) -> bool {
         if !state.broken.has(check) {
             return true;
         }
         let bit = ViolatedChecks::bit(check);
-        self.known.fetch_or(bit, Ordering::Relaxed) & bit != 0
+        self.reported_checks.fetch_or(bit, Ordering::Relaxed) & bit != 0
     }
 }

@@ -14,7 +14,7 @@ const LATENCY: Duration = Duration::micros(50);
 
 impl TimedInterleaving<'_> {
     /// Returns the scenario with the steps at their times.
-    pub(crate) fn scenario(&self, check: CheckId) -> Value {
+    pub(crate) fn timed_scenario(&self, check: CheckId) -> Value {
         let (plan, behaviour) = (&self.scenario.plan, self.scenario.behaviour);
         let written = &plan.written;
         let mut fields = plan.runnable_fields();
@@ -32,8 +32,8 @@ impl TimedInterleaving<'_> {
         fields.insert("name".to_owned(), json!(name));
         fields.insert("behaviour".to_owned(), json!(behaviour.name));
         fields.insert("network".to_owned(), json!({"latency": LATENCY}));
-        fields.insert("clients".to_owned(), self.clients(written));
-        fields.insert("timeline".to_owned(), self.timeline(written));
+        fields.insert("clients".to_owned(), self.clients_json(written));
+        fields.insert("timeline".to_owned(), self.timeline_json(written));
         let until = end.since(Time::ZERO);
         // The run ends as early as it can, because its clients may bounce forever.
         let last = self.times.last().copied().unwrap_or(START_TIME);
@@ -51,7 +51,7 @@ impl TimedInterleaving<'_> {
         Value::Object(fields)
     }
 
-    fn clients(&self, written: &Value) -> Value {
+    fn clients_json(&self, written: &Value) -> Value {
         let mut groups = Vec::new();
         for (step, at) in self.path.steps.iter().zip(&self.times) {
             let SearchStep::Begin { client, start, .. } = *step else {
@@ -84,7 +84,7 @@ impl TimedInterleaving<'_> {
         Value::Array(groups)
     }
 
-    fn timeline(&self, written: &Value) -> Value {
+    fn timeline_json(&self, written: &Value) -> Value {
         let mut steps = self.scenario.steps.iter();
         let mut items = Vec::new();
         for (index, (step, at)) in self.path.steps.iter().zip(&self.times).enumerate() {
@@ -105,7 +105,7 @@ impl TimedInterleaving<'_> {
                 SearchStep::Crash(node) => json!({"crash": {"node": name(node)}}),
                 SearchStep::Restart(node) => json!({"restart": {"node": name(node)}}),
                 SearchStep::Break(wire) => {
-                    let wire = &self.path.before[index].wires[usize::from(wire)];
+                    let wire = &self.path.states[index].wires[usize::from(wire)];
                     let from = match wire.opener {
                         ConnectionOpener::Node(node, _) => name(node).to_owned(),
                         ConnectionOpener::Client(client, _) => {

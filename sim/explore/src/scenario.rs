@@ -109,7 +109,7 @@ impl UntimedScenario {
             let what = "\"terminate\", or a restart with a version or an address";
             return refuse(what, "SHUTDOWN, crashes and plain restarts");
         }
-        let clients = clients(plan, behaviour, bounds);
+        let clients = explored_clients(plan, behaviour, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
         }
@@ -120,7 +120,7 @@ impl UntimedScenario {
                 .map(|node| node.behaviour.unwrap_or(behaviour))
                 .collect(),
             clients,
-            steps: steps(plan),
+            steps: untimed_steps(plan),
             stuck_after: plan.checks.stuck_client.within + Duration::secs(1),
             plan: plan.clone(),
             bounds,
@@ -170,13 +170,13 @@ impl UntimedScenario {
     }
 
     /// Returns the supported checks that the scenario enables.
-    pub(crate) fn checks(&self) -> impl Iterator<Item = CheckId> {
+    pub(crate) fn enabled_checks(&self) -> impl Iterator<Item = CheckId> {
         let on = |check: &CheckId| self.plan.checks.enabled(*check);
         CHECKS.into_iter().filter(on)
     }
 }
 
-fn steps(plan: &Plan) -> Vec<(usize, UntimedTimelineStep)> {
+fn untimed_steps(plan: &Plan) -> Vec<(usize, UntimedTimelineStep)> {
     let items = plan.timeline.iter().enumerate();
     let steps = items.flat_map(|(index, item)| {
         let steps = scripted_steps(&item.action).into_iter().flatten();
@@ -207,7 +207,7 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
 }
 
 /// Returns the clients, dealt round-robin from the groups and sorted by group.
-fn clients(
+fn explored_clients(
     plan: &Plan,
     behaviour: &'static Behaviour,
     bounds: ExplorationBounds,
@@ -216,7 +216,7 @@ fn clients(
     let dealt = (0..groups).cycle().take(bounds.clients.into());
     let mut places: Vec<usize> = dealt.collect();
     places.sort_unstable();
-    let specs = specs(plan, behaviour, bounds);
+    let specs = group_specs(plan, behaviour, bounds);
     let explored = |group: usize| ExploredClientSpec {
         group,
         start: plan.groups[group].start.clone(),
@@ -226,7 +226,7 @@ fn clients(
 }
 
 /// Returns each group's specification, reduced to sequential commands on one key.
-fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) -> Vec<ClientSpec> {
+fn group_specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) -> Vec<ClientSpec> {
     let mut plan = plan.clone();
     for group in &mut plan.groups {
         let workload = &mut group.workload;

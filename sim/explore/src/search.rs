@@ -49,7 +49,7 @@ impl ExploreOptions {
     /// The checks that the model checker supports.
     pub const SUPPORTED_CHECKS: &[CheckId] = &CHECKS;
 
-    fn scenario(&self, bounds: ExplorationBounds) -> Result<UntimedScenario, Error> {
+    fn untimed_scenario(&self, bounds: ExplorationBounds) -> Result<UntimedScenario, Error> {
         UntimedScenario::new(&self.plan, self.behaviour, bounds).map_err(Error::Input)
     }
 }
@@ -86,8 +86,8 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    let first = options.scenario(ExplorationBounds::default())?;
-    let mut wanted: Vec<CheckId> = first.checks().collect();
+    let first = options.untimed_scenario(ExplorationBounds::default())?;
+    let mut wanted: Vec<CheckId> = first.enabled_checks().collect();
     if let Some(check) = options.check {
         if !wanted.contains(&check) {
             return Err(Error::Input(not_explored(check, &wanted)));
@@ -96,8 +96,8 @@ pub fn explore(
     }
     let mut found = BTreeMap::new();
     let mut last = None;
-    for bounds in options.asked.sequence() {
-        let scenario = match options.scenario(bounds) {
+    for bounds in options.asked.bounds_in_order() {
+        let scenario = match options.untimed_scenario(bounds) {
             // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
             scenario => scenario?,
@@ -158,8 +158,8 @@ pub fn browse<E: From<Error>>(
     port: u16,
     ready: impl FnOnce() -> Result<(), E>,
 ) -> Result<Infallible, E> {
-    let scenario = options.scenario(options.asked.sequence()[0])?;
-    let checks: Vec<CheckId> = scenario.checks().collect();
+    let scenario = options.untimed_scenario(options.asked.bounds_in_order()[0])?;
+    let checks: Vec<CheckId> = scenario.enabled_checks().collect();
     let here = (Ipv4Addr::LOCALHOST, port);
     let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
     drop(TcpListener::bind(here).map_err(taken)?);
@@ -218,7 +218,7 @@ fn search(
     for check in checks {
         if let Some(path) = discoveries.get(check.name()) {
             let steps = path.clone().into_actions();
-            let order = counterexample(options, model, &steps, *check)?;
+            let order = build_counterexample(options, model, &steps, *check)?;
             broken.push((*check, order));
         }
     }
@@ -232,13 +232,13 @@ fn search(
     })
 }
 
-fn counterexample(
+fn build_counterexample(
     options: &ExploreOptions,
     model: &ScenarioStateSpace,
     steps: &[SearchStep],
     check: CheckId,
 ) -> Result<Counterexample, Error> {
-    let run = confirm(model, steps, check).map(|it| smallest(it, check, options.threads));
+    let run = confirm(model, steps, check).map(|it| minimise_timed_run(it, check, options.threads));
     Ok(Counterexample {
         bounds: model.scenario.bounds,
         steps: model.describe_steps(steps),
@@ -247,7 +247,7 @@ fn counterexample(
 }
 
 /// Minimises the timed run of a counterexample.
-fn smallest(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
+fn minimise_timed_run(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
     let plan = parse(&scenario.to_string(), "explored.json")?;
     let behaviour = plan.behaviour;
     let case = RunSpec::new(Arc::new(plan), behaviour, 1);

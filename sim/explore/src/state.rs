@@ -46,7 +46,7 @@ pub(crate) struct ExploredClientState {
     pub client: Interned<Client>,
     pub begun: bool,
     /// Set once the client has been removed from the exploration.
-    pub left: bool,
+    pub is_removed: bool,
     /// The kinds of its remaining commands, as digits of a number. The lowest digit is next.
     pub program: u32,
     pub next_write: WriteId,
@@ -74,17 +74,17 @@ pub(crate) struct ModelCheckerState {
     pub(crate) clients: Vec<ExploredClientState>,
     pub(crate) wires: Vec<ExploredConnection>,
     /// The connection attempts that will fail: the time, the client and its slot.
-    pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
+    pub(crate) failing_attempts: Vec<(Time, u8, ConnSlot)>,
     pub(crate) snapshots: Interned<RdbSnapshotStore>,
     /// The number of scripted steps taken.
     pub(crate) steps: u8,
-    pub(crate) left: FaultBudget,
+    pub(crate) remaining_faults: FaultBudget,
     /// The time at which the interleaving ends if no further step is taken.
     pub(crate) until: Time,
     /// The time since which there have been several primaries.
     pub(crate) several_since: Option<Time>,
     /// A bit for each acknowledged write.
-    pub(crate) acknowledged: u64,
+    pub(crate) acknowledged_writes: u64,
     pub(crate) broken: ViolatedChecks,
     /// The hash of all fields above.
     fingerprint: u64,
@@ -103,13 +103,13 @@ impl ModelCheckerState {
             nodes,
             clients,
             wires: Vec::new(),
-            failing: Vec::new(),
+            failing_attempts: Vec::new(),
             snapshots: Interned::new(RdbSnapshotStore::default()),
             steps: 0,
-            left,
+            remaining_faults: left,
             until: Time::NEVER,
             several_since: None,
-            acknowledged: 0,
+            acknowledged_writes: 0,
             broken: ViolatedChecks::default(),
             fingerprint: 0,
             depth: 0,
@@ -117,7 +117,7 @@ impl ModelCheckerState {
     }
 
     /// Sorts the connections into canonical order and computes the state's hash.
-    pub(crate) fn seal(&mut self, interned: &mut InternTables) {
+    pub(crate) fn sort_and_hash(&mut self, interned: &mut InternTables) {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
         let ModelCheckerState {
@@ -126,36 +126,36 @@ impl ModelCheckerState {
             nodes,
             clients,
             wires,
-            failing,
+            failing_attempts: failing,
             snapshots,
             steps,
-            left,
+            remaining_faults: left,
             until,
             several_since,
-            acknowledged,
+            acknowledged_writes: acknowledged,
             broken,
             fingerprint,
         } = self;
         let mut hasher = Xxh3Default::new();
         for node in nodes {
-            let process = node.process.seal(&mut interned.processes);
+            let process = node.process.hash_and_deduplicate(&mut interned.processes);
             (process, node.up).hash(&mut hasher);
         }
         for snapshot in clients {
-            let client = snapshot.client.seal(&mut interned.clients);
+            let client = snapshot.client.hash_and_deduplicate(&mut interned.clients);
             let ExploredClientState {
                 client: _,
                 begun,
-                left,
+                is_removed: left,
                 program,
                 next_write,
             } = snapshot;
             (client, begun, left, program, next_write).hash(&mut hasher);
         }
         for wire in wires {
-            wire.state.seal(&mut interned.wires).hash(&mut hasher);
+            wire.state.hash_and_deduplicate(&mut interned.wires).hash(&mut hasher);
         }
-        let snapshots = snapshots.seal(&mut interned.snapshots);
+        let snapshots = snapshots.hash_and_deduplicate(&mut interned.snapshots);
         (now, failing, snapshots, steps).hash(&mut hasher);
         (left, until, several_since, acknowledged, broken).hash(&mut hasher);
         *fingerprint = hasher.finish();
@@ -178,7 +178,7 @@ impl PartialEq for ModelCheckerState {
 /// The text that the state browser shows.
 impl fmt::Debug for ModelCheckerState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "at {}, {:?} left", self.now, self.left)?;
+        writeln!(f, "at {}, {:?} left", self.now, self.remaining_faults)?;
         for (number, node) in self.nodes.iter().enumerate() {
             let server = &node.process.get().server;
             let role = match (node.up, server.primary()) {
@@ -193,7 +193,7 @@ impl fmt::Debug for ModelCheckerState {
             writeln!(f, "{:?} > node {}", wire.opener, wire.to.0)?;
             for (direction, items) in ["sends", "is sent"].iter().zip(&wire.queues) {
                 for item in items {
-                    writeln!(f, "    {direction} {:?}", item.what)?;
+                    writeln!(f, "    {direction} {:?}", item.payload)?;
                 }
             }
         }

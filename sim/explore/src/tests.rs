@@ -136,7 +136,7 @@ fn found(
     let behaviour = behaviour_named(behaviour).expect("a behaviour");
     let mut scenario = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
     scenario.reduced = reduced;
-    let checks: Vec<CheckId> = scenario.checks().collect();
+    let checks: Vec<CheckId> = scenario.enabled_checks().collect();
     let halt = Arc::default();
     let all = ScenarioStateSpace::new(scenario, &checks, &halt, 200_000);
     let checker = all.checker().spawn_bfs().join();

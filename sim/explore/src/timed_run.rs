@@ -43,9 +43,9 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 pub(crate) struct InterleavingWithNetEvents {
     pub steps: Vec<SearchStep>,
     events: Vec<Vec<ExploredNetworkEvent>>,
-    first: Vec<ExploredNetworkEvent>,
+    initial_events: Vec<ExploredNetworkEvent>,
     /// The state before each step, and the final state.
-    pub before: Vec<ModelCheckerState>,
+    pub states: Vec<ModelCheckerState>,
     /// The clients, in the order in which they start.
     begun: Vec<u8>,
 }
@@ -60,9 +60,9 @@ pub(crate) fn confirm(
     let path = exploration.path(steps);
     GAPS.iter().find_map(|gap| {
         let timing = TimedInterleaving::new(&exploration.scenario, &path, *gap);
-        let mut scenario = timing.scenario(check);
-        let choices = timing.choices(&scenario)?;
-        let (report, _) = follow(&mut runner(&scenario, MAX_EVENTS)?, &choices)?;
+        let mut scenario = timing.timed_scenario(check);
+        let choices = timing.delay_choices(&scenario)?;
+        let (report, _) = run_with_choices(&mut limited_runner(&scenario, MAX_EVENTS)?, &choices)?;
         scenario["choices"] = serde_json::to_value(&choices).ok()?;
         let shown = report.found().any(|found| found == check.name());
         shown.then_some(scenario)
@@ -93,7 +93,7 @@ impl Sink for SentMessageLog {
 }
 
 /// Returns a runner for `scenario` that stops after `events` events.
-fn runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
+fn limited_runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
     let mut plan = parse(&scenario.to_string(), "explored.json").ok()?;
     plan.limits.max_events = plan.limits.max_events.min(events);
     let behaviour = plan.behaviour;
@@ -101,14 +101,14 @@ fn runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
 }
 
 /// Runs with `choices`. Returns `None` if the model panics.
-fn follow(runner: &mut ScenarioRunner, choices: &Schedule) -> Option<(RunReport, SentMessageLog)> {
+fn run_with_choices(runner: &mut ScenarioRunner, choices: &Schedule) -> Option<(RunReport, SentMessageLog)> {
     let mut log = SentMessageLog::default();
     let report = catch_panic(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
 }
 
 /// Returns a key that matches a message of the exploration with its counterpart in the run.
-fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64) {
+fn message_match_key(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64) {
     let what = std::mem::discriminant(&message);
     match message {
         Message::Request(request) => (
@@ -126,11 +126,11 @@ fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64)
 struct PlannedSegmentArrival {
     wire: u32,
     direction: ConnectionDirection,
-    what: InFlightPayload,
+    payload: InFlightPayload,
     /// The number of earlier payloads with the same key.
     number: usize,
     /// The approximate time of sending.
-    sent: Time,
+    sent_at: Time,
     at: Time,
 }
 
@@ -149,7 +149,7 @@ impl<'t> TimedInterleaving<'t> {
         gap: Duration,
     ) -> TimedInterleaving<'t> {
         let mut last = START_TIME;
-        let times = path.before[1..].iter().map(|state| {
+        let times = path.states[1..].iter().map(|state| {
             last = (last + gap).max(state.now);
             last
         });
@@ -179,12 +179,12 @@ impl<'t> TimedInterleaving<'t> {
     }
 
     /// Returns the delays that make each segment arrive on time.
-    fn choices(&self, scenario: &Value) -> Option<Schedule> {
-        let mut runner = runner(scenario, PROBE_EVENTS)?;
-        let mut schedule = self.kinds();
-        for arrival in self.arrivals() {
-            let (_, log) = follow(&mut runner, &schedule)?;
-            if let Some((name, sent)) = self.segment(&arrival, &log) {
+    fn delay_choices(&self, scenario: &Value) -> Option<Schedule> {
+        let mut runner = limited_runner(scenario, PROBE_EVENTS)?;
+        let mut schedule = self.command_choices();
+        for arrival in self.planned_arrivals() {
+            let (_, log) = run_with_choices(&mut runner, &schedule)?;
+            if let Some((name, sent)) = self.segment_delay_choice(&arrival, &log) {
                 let delay = ChoiceValue::Time(arrival.at.since(sent));
                 schedule.choices.insert(name, delay);
             }
@@ -193,7 +193,7 @@ impl<'t> TimedInterleaving<'t> {
     }
 
     /// Returns the choices that select the clients' commands.
-    fn kinds(&self) -> Schedule {
+    fn command_choices(&self) -> Schedule {
         let mut choices = BTreeMap::new();
         for step in &self.path.steps {
             let SearchStep::Begin {
@@ -208,7 +208,7 @@ impl<'t> TimedInterleaving<'t> {
             for number in 1..=u32::from(self.scenario.bounds.commands) {
                 if program % kinds > 0 {
                     let name = RandomChoiceName {
-                        subject: self.client(client),
+                        subject: self.client_name(client),
                         what: "kind".to_owned(),
                         part: None,
                         number,
@@ -223,7 +223,7 @@ impl<'t> TimedInterleaving<'t> {
 
     /// Returns the segments that steps deliver, and the undelivered ones, which arrive after the
     /// end.
-    fn arrivals(&self) -> Vec<PlannedSegmentArrival> {
+    fn planned_arrivals(&self) -> Vec<PlannedSegmentArrival> {
         // The segments in flight, by connection and direction.
         let mut in_flight: BTreeMap<(u32, ConnectionDirection), VecDeque<PlannedSegmentArrival>> =
             BTreeMap::new();
@@ -232,7 +232,7 @@ impl<'t> TimedInterleaving<'t> {
         let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
         let first = self
             .path
-            .first
+            .initial_events
             .iter()
             .map(|events| (Time::ZERO, false, events));
         let steps = self
@@ -252,7 +252,7 @@ impl<'t> TimedInterleaving<'t> {
                 ExploredNetworkEvent::Made(..) => {}
                 ExploredNetworkEvent::Sent(wire, direction, what, first) => {
                     let message_kind = match what {
-                        InFlightPayload::Message(message) => Some(kind(message)),
+                        InFlightPayload::Message(message) => Some(message_match_key(message)),
                         InFlightPayload::End(_) => None,
                     };
                     let key = (wire, direction, message_kind);
@@ -263,9 +263,9 @@ impl<'t> TimedInterleaving<'t> {
                             PlannedSegmentArrival {
                                 wire,
                                 direction,
-                                what,
+                                payload: what,
                                 number,
-                                sent: at,
+                                sent_at: at,
                                 at: end,
                             },
                         );
@@ -275,7 +275,7 @@ impl<'t> TimedInterleaving<'t> {
                     let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
-                        if segment.what == what {
+                        if segment.payload == what {
                             arrivals
                                 .extend(is_step.then_some(PlannedSegmentArrival { at, ..segment }));
                             break;
@@ -286,29 +286,29 @@ impl<'t> TimedInterleaving<'t> {
             }
         }
         arrivals.extend(in_flight.into_values().flatten());
-        arrivals.sort_by_key(|arrival| arrival.sent);
+        arrivals.sort_by_key(|arrival| arrival.sent_at);
         arrivals
     }
 
-    fn client(&self, client: u8) -> String {
+    fn client_name(&self, client: u8) -> String {
         let name = self.names[usize::from(client)].as_deref();
         format!("{}/0", name.unwrap_or_default())
     }
 
     /// Returns the name of the delay choice for a segment, and its time of sending.
-    fn segment(
+    fn segment_delay_choice(
         &self,
         arrival: &PlannedSegmentArrival,
         log: &SentMessageLog,
     ) -> Option<(RandomChoiceName, Time)> {
         let events = self
             .path
-            .first
+            .initial_events
             .iter()
             .chain(self.path.events.iter().flatten());
         let made = events.filter_map(|events| match events {
             ExploredNetworkEvent::Made(number, opener, to) => {
-                Some((*number, self.host(*opener), *to))
+                Some((*number, self.host_of(*opener), *to))
             }
             ExploredNetworkEvent::Sent(..) | ExploredNetworkEvent::Arrived(..) => None,
         });
@@ -336,14 +336,14 @@ impl<'t> TimedInterleaving<'t> {
             .filter(|sent| sent.conn == conn && sent.from == sender);
         let mut instants: Vec<Time> = sent.clone().map(|sent| sent.at).collect();
         instants.dedup();
-        let at = match arrival.what {
+        let at = match arrival.payload {
             InFlightPayload::Message(message) => {
-                let mut matching = sent.filter(|sent| kind(sent.message) == kind(message));
+                let mut matching = sent.filter(|sent| message_match_key(sent.message) == message_match_key(message));
                 matching.nth(arrival.number)?.at
             }
             InFlightPayload::End(_) => {
-                instants.push(arrival.sent);
-                arrival.sent
+                instants.push(arrival.sent_at);
+                arrival.sent_at
             }
         };
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
@@ -361,7 +361,7 @@ impl<'t> TimedInterleaving<'t> {
     }
 
     /// Returns the run's host for `opener`. Clients are numbered in the order in which they start.
-    fn host(&self, opener: ConnectionOpener) -> HostId {
+    fn host_of(&self, opener: ConnectionOpener) -> HostId {
         match opener {
             ConnectionOpener::Node(node, _) => HostId(node.0.into()),
             ConnectionOpener::Client(client, _) => {
@@ -376,7 +376,7 @@ impl<'t> TimedInterleaving<'t> {
         let nodes = self.scenario.plan.nodes.len() as u32;
         match host.0.checked_sub(nodes) {
             None => self.scenario.plan.nodes[host.0 as usize].name.clone(),
-            Some(index) => self.client(self.path.begun[index as usize]),
+            Some(index) => self.client_name(self.path.begun[index as usize]),
         }
     }
 }
@@ -384,21 +384,21 @@ impl<'t> TimedInterleaving<'t> {
 impl ScenarioStateSpace {
     /// Replays `steps` and records their connection events.
     fn path(&self, steps: &[SearchStep]) -> InterleavingWithNetEvents {
-        let (mut state, first) = self.recording(|| self.first());
+        let (mut state, first) = self.with_recorded_events(|| self.initial_state());
         let mut path = InterleavingWithNetEvents {
             steps: steps.to_vec(),
             events: Vec::new(),
-            first,
-            before: vec![state.clone()],
+            initial_events: first,
+            states: vec![state.clone()],
             begun: Vec::new(),
         };
         for step in steps {
-            let (next, events) = self.recording(|| self.after(&state, *step));
+            let (next, events) = self.with_recorded_events(|| self.state_after(&state, *step));
             if let SearchStep::Begin { client, .. } = *step {
                 path.begun.push(client);
             }
             path.events.push(events);
-            path.before.push(next.clone());
+            path.states.push(next.clone());
             state = next;
         }
         path

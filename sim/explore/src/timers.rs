@@ -22,7 +22,7 @@ impl ModelCheckerState {
 
     fn has_open_commands(&self) -> bool {
         let open = |snapshot: &ExploredClientState| {
-            !snapshot.left && snapshot.client.get().open_commands() > 0
+            !snapshot.is_removed && snapshot.client.get().open_commands() > 0
         };
         self.clients.iter().any(open)
     }
@@ -32,9 +32,9 @@ impl ModelCheckerState {
         let nodes = self.nodes.iter().filter(|node| node.up);
         let nodes = nodes.map(|node| node.process.get().server.next_wake());
         let clients = self.clients.iter();
-        let clients = clients.filter(|snapshot| snapshot.begun && !snapshot.left);
+        let clients = clients.filter(|snapshot| snapshot.begun && !snapshot.is_removed);
         let clients = clients.map(|snapshot| snapshot.client.get().next_due());
-        let failing = self.failing.iter().map(|(at, ..)| *at);
+        let failing = self.failing_attempts.iter().map(|(at, ..)| *at);
         let timers = nodes.chain(clients).chain(failing);
         timers.min().unwrap_or(Time::NEVER)
     }
@@ -46,7 +46,7 @@ impl TransitionExecutor<'_> {
     pub(crate) fn wait(&mut self) -> bool {
         let chosen = self.state.wires.iter().any(|wire| wire.is_busy());
         if chosen {
-            self.state.left.waits = self.state.left.waits.saturating_sub(1);
+            self.state.remaining_faults.waits = self.state.remaining_faults.waits.saturating_sub(1);
         }
         self.busy = false;
         while !self.busy {
@@ -55,7 +55,7 @@ impl TransitionExecutor<'_> {
                 self.state.now = self.state.until;
                 break;
             }
-            self.timers(next);
+            self.fire_timers(next);
         }
         // Marks all nodes as changed, so that their timestamps are canonicalised against the new
         // time.
@@ -66,25 +66,25 @@ impl TransitionExecutor<'_> {
     }
 
     /// Fires the timers that are due at `at`.
-    fn timers(&mut self, at: Time) {
+    fn fire_timers(&mut self, at: Time) {
         self.state.now = self.state.now.max(at);
         let now = self.state.now;
         for node in 0..self.state.nodes.len() {
             let ExploredNodeState { process, up } = &self.state.nodes[node];
             if *up && process.get().server.next_wake() <= now {
-                self.turn(NodeId(node as u16));
+                self.run_turn(NodeId(node as u16));
             }
         }
         self.fail_due_connects();
         for client in 0..self.state.clients.len() {
             let snapshot = &self.state.clients[client];
-            if snapshot.begun && !snapshot.left && snapshot.client.get().next_due() <= now {
+            if snapshot.begun && !snapshot.is_removed && snapshot.client.get().next_due() <= now {
                 self.call(client as u8, Input::Wake);
             }
         }
         // Repeated acknowledgements were delivered directly, and still need a turn.
-        while let Some(node) = self.ready() {
-            self.turn(node);
+        while let Some(node) = self.server_with_input() {
+            self.run_turn(node);
         }
     }
 
@@ -103,7 +103,7 @@ impl TransitionExecutor<'_> {
             } else if let Some(wire) = carries(ConnectionDirection::Backward) {
                 self.deliver(wire, ConnectionDirection::Backward);
             } else if self.state.next_timer() <= end {
-                self.timers(self.state.next_timer());
+                self.fire_timers(self.state.next_timer());
             } else {
                 break;
             }
@@ -115,7 +115,7 @@ impl TransitionExecutor<'_> {
     /// equivalent to delaying its consequences. This does not hold while a timer or a fault could
     /// still intervene.
     pub(crate) fn commuting_delivery(&self) -> Option<(usize, ConnectionDirection)> {
-        if !self.scenario.reduced || !self.state.left.is_spent() {
+        if !self.scenario.reduced || !self.state.remaining_faults.is_spent() {
             return None;
         }
         let find = |(index, wire): (usize, &ExploredConnection)| {
@@ -139,7 +139,7 @@ impl TransitionExecutor<'_> {
         let first = wire.peek(direction);
         let own = self.state.wires.iter().filter(|wire| {matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0]) });
         matches!(first, Some(InFlightPayload::Message(Message::Reply { .. })))
-            && own.map(|wire| u32::from(wire.asked)).sum::<u32>() == 1
+            && own.map(|wire| u32::from(wire.open_requests)).sum::<u32>() == 1
     }
 
     /// Records the checks that the state violates.
@@ -181,7 +181,7 @@ impl TransitionExecutor<'_> {
         let has =
             |node: &ExploredNodeState, write| node.process.get().server.data().has(WriteId(write));
         let acknowledged =
-            (0..MAX_WRITES).filter(|write| self.state.acknowledged >> write & 1 == 1);
+            (0..MAX_WRITES).filter(|write| self.state.acknowledged_writes >> write & 1 == 1);
         let any_primary = nodes.iter().any(ExploredNodeState::is_primary);
         acknowledged.into_iter().any(|write| {
             let mut holders = nodes

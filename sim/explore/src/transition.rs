@@ -123,11 +123,11 @@ impl<'m> TransitionExecutor<'m> {
                 self.run_scripted(step);
             }
             SearchStep::Break(wire) => {
-                self.state.left.losses -= 1;
+                self.state.remaining_faults.losses -= 1;
                 self.break_wire(usize::from(wire));
             }
             SearchStep::Crash(node) => {
-                self.state.left.crashes -= 1;
+                self.state.remaining_faults.crashes -= 1;
                 self.kill(node);
             }
             SearchStep::Restart(node) => self.restart(node),
@@ -138,7 +138,7 @@ impl<'m> TransitionExecutor<'m> {
         }
         self.check_properties();
         self.canonicalise();
-        self.state.seal(&mut self.scratch.interned);
+        self.state.sort_and_hash(&mut self.scratch.interned);
     }
 
     /// Canonicalises the changed processes, so that equivalent states have equal hashes.
@@ -161,7 +161,7 @@ impl<'m> TransitionExecutor<'m> {
             UntimedTimelineStep::Operator(node, commands) => {
                 for (order, command) in commands.into_iter().enumerate() {
                     if self.state.nodes[usize::from(node.0)].up {
-                        self.server(node)
+                        self.server_mut(node)
                             .operator(RequestTag::own(order as u32), command);
                     }
                 }
@@ -177,8 +177,8 @@ impl<'m> TransitionExecutor<'m> {
         loop {
             if let Some((client, input)) = self.client_inputs.pop_front() {
                 self.call(client, input);
-            } else if let Some(node) = self.ready() {
-                self.turn(node);
+            } else if let Some(node) = self.server_with_input() {
+                self.run_turn(node);
             } else if let Some((wire, direction)) = self.commuting_delivery() {
                 self.deliver(wire, direction);
             } else {
@@ -188,13 +188,13 @@ impl<'m> TransitionExecutor<'m> {
     }
 
     /// Returns a server that has unprocessed input.
-    pub(crate) fn ready(&self) -> Option<NodeId> {
+    pub(crate) fn server_with_input(&self) -> Option<NodeId> {
         let ready = |node: &ExploredNodeState| node.up && node.process.get().server.has_input();
         let index = self.state.nodes.iter().position(ready)?;
         Some(NodeId(index as u16))
     }
 
-    pub(crate) fn server(&mut self, node: NodeId) -> &mut Server {
+    pub(crate) fn server_mut(&mut self, node: NodeId) -> &mut Server {
         &mut self.state.nodes[usize::from(node.0)]
             .process
             .make_mut()
@@ -202,11 +202,11 @@ impl<'m> TransitionExecutor<'m> {
     }
 
     /// Runs one turn of a server's event loop.
-    pub(crate) fn turn(&mut self, node: NodeId) {
+    pub(crate) fn run_turn(&mut self, node: NodeId) {
         self.with_turn(node, |process, turn| {
             process.turn(turn);
         });
-        self.effects(node);
+        self.apply_effects(node);
     }
 
     fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut EventLoopTurn<'_>)) {
@@ -232,24 +232,24 @@ impl<'m> TransitionExecutor<'m> {
     }
 
     /// Applies a server's effects.
-    fn effects(&mut self, node: NodeId) {
+    fn apply_effects(&mut self, node: NodeId) {
         self.start_segments();
         let mut effects = std::mem::take(&mut self.scratch.node_effects);
         for effect in effects.drain(..) {
-            self.effect(node, effect);
+            self.apply_effect(node, effect);
         }
         self.scratch.node_effects = effects;
     }
 
-    fn effect(&mut self, node: NodeId, effect: Effect) {
+    fn apply_effect(&mut self, node: NodeId, effect: Effect) {
         match effect {
             Effect::Send(slot, message) => {
-                if let Some(wire) = self.accepted(node, slot) {
+                if let Some(wire) = self.conn_accepted_by(node, slot) {
                     self.send(wire, ConnectionDirection::Backward, message);
                 }
             }
             Effect::Close(slot) => {
-                if let Some(wire) = self.accepted(node, slot) {
+                if let Some(wire) = self.conn_accepted_by(node, slot) {
                     self.close(wire, ConnectionDirection::Backward);
                 }
             }
@@ -263,17 +263,17 @@ impl<'m> TransitionExecutor<'m> {
                 } else {
                     Input::LinkFailed(link, ConnectFailure::Refused)
                 };
-                self.server(node).deliver(input);
+                self.server_mut(node).deliver(input);
             }
             Effect::LinkSend(link, message) => {
-                if let Some(wire) = self.opened(ConnectionOpener::Node(node, link))
+                if let Some(wire) = self.conn_opened_by(ConnectionOpener::Node(node, link))
                     && !self.absorb_repeated_ack(wire, message)
                 {
                     self.send(wire, ConnectionDirection::Forward, message);
                 }
             }
             Effect::LinkClose(link) => {
-                if let Some(wire) = self.opened(ConnectionOpener::Node(node, link)) {
+                if let Some(wire) = self.conn_opened_by(ConnectionOpener::Node(node, link)) {
                     self.close(wire, ConnectionDirection::Forward);
                 }
             }
@@ -297,22 +297,22 @@ impl<'m> TransitionExecutor<'m> {
         };
         let offset = offset.bytes();
         let wire = &mut self.state.wires[wire];
-        if std::mem::replace(&mut wire.acked, offset) != offset {
+        if std::mem::replace(&mut wire.acked_offset, offset) != offset {
             return false;
         }
         let (to, slot) = (wire.to, wire.slot);
         if wire.queues[0].is_empty() && wire.has[1] && !wire.cut {
-            self.server(to).deliver(Input::Request(slot, request));
+            self.server_mut(to).deliver(Input::Request(slot, request));
         }
         true
     }
 
-    fn accepted(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
+    fn conn_accepted_by(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
         let is = |wire: &ExploredConnection| wire.to == node && wire.slot == slot && wire.has[1];
         self.state.wires.iter().position(is)
     }
 
-    pub(crate) fn opened(&self, opener: ConnectionOpener) -> Option<usize> {
+    pub(crate) fn conn_opened_by(&self, opener: ConnectionOpener) -> Option<usize> {
         let is = |wire: &ExploredConnection| wire.opener == opener && wire.has[0];
         self.state.wires.iter().position(is)
     }
@@ -414,20 +414,20 @@ impl<'m> TransitionExecutor<'m> {
                         InFlightPayload::Message(_) => continue,
                         InFlightPayload::End(how) => Input::Closed(slot, how),
                     };
-                    self.server(to).deliver(input);
+                    self.server_mut(to).deliver(input);
                 }
                 (ConnectionDirection::Backward, ConnectionOpener::Node(node, link)) => {
                     let input = match what {
                         InFlightPayload::Message(message) => Input::LinkMessage(link, message),
                         InFlightPayload::End(_) => Input::LinkClosed(link),
                     };
-                    self.server(node).deliver(input);
+                    self.server_mut(node).deliver(input);
                 }
                 (ConnectionDirection::Backward, ConnectionOpener::Client(client, slot)) => {
                     let input = match what {
                         InFlightPayload::Message(Message::Reply { tag, reply }) => {
                             let wire = &mut self.state.wires[wire];
-                            wire.asked = wire.asked.saturating_sub(1);
+                            wire.open_requests = wire.open_requests.saturating_sub(1);
                             client::Input::Reply(slot, tag, reply)
                         }
                         InFlightPayload::Message(_) => continue,
@@ -467,7 +467,7 @@ impl<'m> TransitionExecutor<'m> {
     fn restart(&mut self, node: NodeId) {
         if !std::mem::replace(&mut self.state.nodes[usize::from(node.0)].up, true) {
             self.boot(node, ServerStartMode::Now);
-            self.effects(node);
+            self.apply_effects(node);
         }
     }
 
@@ -498,10 +498,10 @@ impl<'m> TransitionExecutor<'m> {
         }
         // Effects are applied only now, so that every primary is up when its replicas dial.
         for (node, effect) in wanted {
-            self.effect(node, effect);
+            self.apply_effect(node, effect);
         }
         self.run_until(begins);
         self.state.until = begins + self.scenario.stuck_after;
-        self.state.seal(&mut self.scratch.interned);
+        self.state.sort_and_hash(&mut self.scratch.interned);
     }
 }

@@ -37,7 +37,7 @@ pub(crate) enum InFlightPayload {
 /// A queued payload. `joined` is set if it shares a segment with the previous one.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct QueuedPayload {
-    pub what: InFlightPayload,
+    pub payload: InFlightPayload,
     pub joined: bool,
 }
 
@@ -63,9 +63,9 @@ pub(crate) struct ExploredConnectionState {
     /// Set if the network has broken the connection.
     pub cut: bool,
     /// The number of requests without a reply.
-    pub asked: u8,
+    pub open_requests: u8,
     /// The latest acknowledged replication offset.
-    pub acked: u64,
+    pub acked_offset: u64,
 }
 
 impl Deref for ExploredConnection {
@@ -96,8 +96,8 @@ impl ExploredConnection {
             queues: [Vec::new(), Vec::new()],
             has: [true; 2],
             cut: false,
-            asked: 0,
-            acked: 0,
+            open_requests: 0,
+            acked_offset: 0,
         };
         ExploredConnection {
             number,
@@ -120,7 +120,7 @@ impl ExploredConnectionState {
 
     /// Returns the payload that arrives next in `direction`.
     pub(crate) fn peek(&self, direction: ConnectionDirection) -> Option<InFlightPayload> {
-        Some(self.queues[direction as usize].first()?.what)
+        Some(self.queues[direction as usize].first()?.payload)
     }
 
     /// Returns whether anything is in flight.
@@ -159,7 +159,7 @@ impl ExploredConnectionState {
         let is_open = self.has[1 - direction as usize] && !self.cut;
         if is_open {
             self.direction(direction).push(QueuedPayload {
-                what,
+                payload: what,
                 joined: !first,
             });
         }
@@ -169,7 +169,7 @@ impl ExploredConnectionState {
     pub(crate) fn take(&mut self, direction: ConnectionDirection) -> Vec<InFlightPayload> {
         let items = self.direction(direction);
         let more = items.iter().skip(1).take_while(|item| item.joined).count();
-        items.drain(..1 + more).map(|item| item.what).collect()
+        items.drain(..1 + more).map(|item| item.payload).collect()
     }
 }
 

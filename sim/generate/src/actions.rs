@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 use crate::ScenarioBackend;
 use crate::config;
 use crate::draw::Draw;
-use crate::network::ends;
+use crate::network::random_path_ends;
 use crate::servers::GeneratedDeployment;
 use crate::times::FaultAndLoadDeadlines;
 use crate::topology::Topology;
 
 /// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
 /// it.
-pub(crate) fn timeline(
+pub(crate) fn random_timeline(
     servers: &GeneratedDeployment,
     times: FaultAndLoadDeadlines,
     draw: &mut Draw,
@@ -22,19 +22,19 @@ pub(crate) fn timeline(
     let mut failover_at = None;
     if !draw.once_in(8) {
         let at = draw.millis(times.faults_until / 10, times.faults_until * 6 / 10);
-        let (node, first) = failover(servers, draw);
+        let (node, first) = random_failover_command(servers, draw);
         let command = json!({"command": {"node": node, "run": [first]}});
         items.push(json!({"at": format!("{at}ms"), "do": command, "may_fail": true}));
         failover_at = Some(at);
     }
     for _ in 0..draw.between(0, 4) {
-        items.push(item(servers, times, failover_at, draw));
+        items.push(random_item(servers, times, failover_at, draw));
     }
     Value::Array(items)
 }
 
 /// Returns the optional faults, for half of all scenarios.
-pub(crate) fn faults(
+pub(crate) fn random_faults(
     servers: &GeneratedDeployment,
     times: FaultAndLoadDeadlines,
     draw: &mut Draw,
@@ -47,7 +47,7 @@ pub(crate) fn faults(
             let from = draw.between(0, times.faults_until - 2);
             let to = draw.between(from, times.faults_until - 1);
             let lasts = draw.between(1, 400);
-            let action = fault(servers, draw);
+            let action = random_fault(servers, draw);
             let mut may = json!({});
             may["chance_ppm"] = json!(draw.between(0, 1_000_000));
             may["between"] = json!([format!("{from}ms"), format!("{to}ms")]);
@@ -68,7 +68,7 @@ pub(crate) fn faults(
 
 /// Returns an item with a time or a trigger. If a failover starts at `failover_at`, half of the
 /// timed items fall within the second around it.
-fn item(
+fn random_item(
     servers: &GeneratedDeployment,
     times: FaultAndLoadDeadlines,
     failover_at: Option<u64>,
@@ -77,7 +77,7 @@ fn item(
     let mut item = json!({});
     let mut action = match draw.between(0, 4) {
         0 | 1 => {
-            let (node, run) = commands(servers, draw);
+            let (node, run) = random_operator_commands(servers, draw);
             json!({"command": {"node": node, "run": run}})
         }
         2 if servers.kind == Topology::Sentinel => match draw.between(0, 4) {
@@ -86,7 +86,7 @@ fn item(
             2 => json!({"command": {"node": "sentinel/0", "run": ["SENTINEL RESET *"]}}),
             _ => json!({"sentinel": {"failover": "classic"}}),
         },
-        _ => fault(servers, draw),
+        _ => random_fault(servers, draw),
     };
     let mut lasts = draw.between(1, 500);
     if (servers.backend, servers.kind) == (ScenarioBackend::RealServers, Topology::Cluster)
@@ -106,12 +106,12 @@ fn item(
         }
         item["at"] = json!(format!("{}ms", draw.millis(least, latest)));
     } else {
-        item["when"] = trigger(servers, draw);
+        item["when"] = random_trigger(servers, draw);
         if draw.once_in(3) {
-            item["after"] = json!(draw.span(0, times.faults_until / 3));
+            item["after"] = json!(draw.duration_text(0, times.faults_until / 3));
         }
         if draw.once_in(4) {
-            item["not_before"] = json!(draw.span(0, times.faults_until / 2));
+            item["not_before"] = json!(draw.duration_text(0, times.faults_until / 2));
         }
     }
     // A Sentinel that crashes stays down.
@@ -124,8 +124,8 @@ fn item(
 }
 
 /// Returns a trigger.
-fn trigger(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
-    let node = servers.node(draw);
+fn random_trigger(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
+    let node = servers.random_node(draw);
     let kinds = match servers.kind {
         // A cluster has no `FAILOVER` command, whose states and messages are the other triggers.
         Topology::Cluster => 0,
@@ -169,9 +169,9 @@ pub(crate) fn modelled_faults() -> impl Iterator<Item = ActionKind> {
 }
 
 /// Returns a fault without its duration.
-fn fault(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
-    let node = servers.node(draw);
-    let ends = ends(servers, draw);
+fn random_fault(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
+    let node = servers.random_node(draw);
+    let ends = random_path_ends(servers, draw);
     let is_supported = |kind: &ActionKind| match servers.backend {
         ScenarioBackend::Model | ScenarioBackend::Hosted => true,
         ScenarioBackend::RealServers => kind.description().real_time.is_ok(),
@@ -203,7 +203,7 @@ pub(crate) fn fault_of(
             }
             action
         }
-        "spike" => json!({"spike": {"from": from, "to": to, "extra": draw.span(1, 300)}}),
+        "spike" => json!({"spike": {"from": from, "to": to, "extra": draw.duration_text(1, 300)}}),
         "loss" => json!({"loss": {"from": from, "to": to, "loss_ppm": draw.between(0, 500_000)}}),
         "reset" => json!({"reset": {"from": from, "to": to}}),
         "slow" => json!({"slow": {"node": node, "factor": draw.between(2, 3_000)}}),
@@ -212,12 +212,12 @@ pub(crate) fn fault_of(
 }
 
 /// Returns a node and a command that starts a failover there.
-fn failover(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
-    let target = servers.replica(draw).unwrap_or("nowhere").to_owned();
+fn random_failover_command(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
+    let target = servers.random_replica(draw).unwrap_or("nowhere").to_owned();
     match servers.kind {
         Topology::Cluster => {
             let how = draw.one_of(&["", " FORCE", " TAKEOVER"]);
-            let node = servers.replica(draw).unwrap_or(servers.primary());
+            let node = servers.random_replica(draw).unwrap_or(servers.first_primary());
             (node.to_owned(), format!("CLUSTER FAILOVER{how}"))
         }
         Topology::Standalone | Topology::Sentinel => {
@@ -229,24 +229,24 @@ fn failover(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) 
                 3 | 4 => format!("FAILOVER TO {target} 6379 TIMEOUT {timeout}"),
                 5 => format!("FAILOVER TO {target} 6379 FORCE TIMEOUT {timeout}"),
                 _ => {
-                    let node = servers.replica(draw).unwrap_or(servers.primary());
+                    let node = servers.random_replica(draw).unwrap_or(servers.first_primary());
                     return (node.to_owned(), "REPLICAOF NO ONE".to_owned());
                 }
             };
-            (servers.primary().to_owned(), command)
+            (servers.first_primary().to_owned(), command)
         }
     }
 }
 
 /// Returns a node and the commands that an operator runs there.
-fn commands(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, Vec<String>) {
+fn random_operator_commands(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, Vec<String>) {
     if draw.once_in(4) {
-        let (node, command) = failover(servers, draw);
+        let (node, command) = random_failover_command(servers, draw);
         return (node, vec![command]);
     }
-    let node = servers.node(draw).to_owned();
+    let node = servers.random_node(draw).to_owned();
     let mut run: Vec<String> = (0..draw.between(1, 3))
-        .map(|_| command(servers, draw))
+        .map(|_| random_command(servers, draw))
         .collect();
     if draw.once_in(6) {
         run.insert(0, "MULTI".to_owned());
@@ -291,14 +291,14 @@ fn topology_command(servers: &GeneratedDeployment, node: &str, draw: &mut Draw) 
     }
 }
 
-fn command(servers: &GeneratedDeployment, draw: &mut Draw) -> String {
+fn random_command(servers: &GeneratedDeployment, draw: &mut Draw) -> String {
     let ms = draw.between(1, 900);
     let key = draw.between(0, 9);
-    let node = servers.node(draw);
+    let node = servers.random_node(draw);
     let topology_command = topology_command(servers, node, draw);
     match draw.between(0, 15) {
         0..5 => topology_command,
-        15 if servers.backend == ScenarioBackend::Hosted => config::command(servers.kind, draw),
+        15 if servers.backend == ScenarioBackend::Hosted => config::random_config_set(servers.kind, draw),
         15 => config_set(draw),
         5 => format!("CLIENT PAUSE {ms} WRITE"),
         6 => format!("CLIENT PAUSE {ms}"),

@@ -9,12 +9,12 @@ use crate::servers::GeneratedDeployment;
 use crate::topology::Topology;
 
 /// Returns one to three groups of one to four clients.
-pub(crate) fn groups(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
-    let groups = (0..draw.between(1, 3)).map(|index| group(index, servers, draw));
+pub(crate) fn random_groups(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
+    let groups = (0..draw.between(1, 3)).map(|index| random_group(index, servers, draw));
     groups.collect()
 }
 
-fn group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
+fn random_group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let in_cluster = servers.kind == Topology::Cluster;
     let fitting = PRESETS.iter().filter(|preset| {
         let policy = preset.policy();
@@ -27,7 +27,7 @@ fn group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     group["count"] = json!(draw.between(1, 4));
     group["policy"] = json!(draw.one_of(&names));
     if draw.once_in(2) {
-        group["start"] = json!(servers.node(draw));
+        group["start"] = json!(servers.random_node(draw));
     }
     if draw.once_in(5) {
         group["readonly"] = json!(draw.once_in(2));
@@ -37,15 +37,15 @@ fn group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
         let to = from + draw.between(0, 250);
         group["arrive"] = json!({"from": format!("{from}ms"), "to": format!("{to}ms")});
     }
-    group["workload"] = workload(servers, draw);
+    group["workload"] = random_workload(servers, draw);
     group
 }
 
-fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
+fn random_workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let mut workload = json!({});
     let mut mix = Map::new();
     for _ in 0..draw.between(1, 4) {
-        let command = command(draw);
+        let command = random_command(draw);
         mix.insert(command.to_owned(), json!(draw.between(1, 4)));
     }
     // Commands that need a connection of their own are not pipelined.
@@ -59,9 +59,9 @@ fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     };
     workload["pace"] = if draw.once_in(4) {
         let most = pipeline * draw.between(1, 3);
-        json!({"open": {"every": draw.span(every.0, every.1), "max_open": most}})
+        json!({"open": {"every": draw.duration_text(every.0, every.1), "max_open": most}})
     } else {
-        json!({"closed": {"workers": draw.between(1, 3), "think": draw.span(think.0, think.1)}})
+        json!({"closed": {"workers": draw.between(1, 3), "think": draw.duration_text(think.0, think.1)}})
     };
     workload["mix"] = Value::Object(mix);
     let tags = draw.between(1, 12);
@@ -77,7 +77,7 @@ fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
         workload["own_keys"] = json!(true);
     }
     if draw.once_in(2) {
-        workload["blpop_timeout"] = json!(draw.span(20, 900));
+        workload["blpop_timeout"] = json!(draw.duration_text(20, 900));
     }
     workload["pipeline"] = json!(pipeline);
     if draw.once_in(5) {
@@ -89,7 +89,7 @@ fn workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     workload
 }
 
-fn command(draw: &mut Draw) -> &'static str {
+fn random_command(draw: &mut Draw) -> &'static str {
     let known = [
         "get",
         "set",

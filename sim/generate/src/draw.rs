@@ -39,7 +39,7 @@ impl Draw {
 
     /// Returns a duration of `least` to `most` milliseconds in scenario syntax. It is often round,
     /// so that events coincide.
-    pub(crate) fn span(&mut self, least: u64, most: u64) -> String {
+    pub(crate) fn duration_text(&mut self, least: u64, most: u64) -> String {
         format!("{}ms", self.millis(least, most))
     }
 

@@ -76,17 +76,17 @@ fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     let draw = |part| Draw::of(seed, part);
     let servers = GeneratedDeployment::draw(backend, &mut draw("servers"));
     let times = FaultAndLoadDeadlines::draw(&servers, &mut draw("times"));
-    let mut scenario = servers.fields();
+    let mut scenario = servers.scenario_fields();
     scenario["name"] = json!(format!("random-{seed}"));
     scenario["phases"] = times.phases();
-    if let Some(network) = network::network(&servers, &mut draw("network")) {
+    if let Some(network) = network::random_network(&servers, &mut draw("network")) {
         scenario["network"] = network;
     }
-    scenario["clients"] = clients::groups(&servers, &mut draw("clients"));
-    scenario["timeline"] = actions::timeline(&servers, times, &mut draw("timeline"));
+    scenario["clients"] = clients::random_groups(&servers, &mut draw("clients"));
+    scenario["timeline"] = actions::random_timeline(&servers, times, &mut draw("timeline"));
     // A live run is compared with many model runs, so its faults must not depend on the seed.
     if backend != ScenarioBackend::RealServers
-        && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
+        && let Some(faults) = actions::random_faults(&servers, times, &mut draw("faults"))
     {
         scenario["faults"] = faults;
     }
@@ -94,12 +94,12 @@ fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     if draw.once_in(3) {
         scenario["tie_break"] = json!("seeded");
     }
-    scenario["checks"] = checks(draw);
+    scenario["checks"] = random_checks(draw);
     scenario
 }
 
 /// Turns some checks on or off.
-fn checks(draw: &mut Draw) -> Value {
+fn random_checks(draw: &mut Draw) -> Value {
     let mut checks = json!({});
     for check in CheckId::ALL {
         if !check.is_always_on() && draw.once_in(4) {

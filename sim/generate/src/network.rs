@@ -8,14 +8,14 @@ use crate::servers::GeneratedDeployment;
 use crate::topology::Topology;
 
 /// Returns latencies and loss rates, for half of all scenarios.
-pub(crate) fn network(servers: &GeneratedDeployment, draw: &mut Draw) -> Option<Value> {
+pub(crate) fn random_network(servers: &GeneratedDeployment, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
     }
     let mut network = json!({});
     let is_simulated = servers.backend != ScenarioBackend::RealServers;
     if draw.once_in(2) {
-        network["latency"] = latency(servers.backend, draw);
+        network["latency"] = random_latency(servers.backend, draw);
     }
     if is_simulated && draw.once_in(3) {
         network["loss_ppm"] = json!(draw.entry(&[100, 5_000, 60_000]));
@@ -24,11 +24,11 @@ pub(crate) fn network(servers: &GeneratedDeployment, draw: &mut Draw) -> Option<
     network["paths"] = paths.collect();
     if is_simulated && draw.once_in(4) {
         network["tcp"] = json!({
-            "rto_min": draw.span(1, 400),
-            "syn_timeout": draw.span(100, 1_500),
+            "rto_min": draw.duration_text(1, 400),
+            "syn_timeout": draw.duration_text(100, 1_500),
             "syn_retries": draw.between(0, 3),
             "syn_linear_timeouts": draw.between(0, 3),
-            "retries_limit": draw.span(500, 9_000),
+            "retries_limit": draw.duration_text(500, 9_000),
             "mtu": draw.entry(&[1_500, 9_001]),
         });
     }
@@ -45,7 +45,7 @@ pub(crate) fn slow_down_clients(scenario: &mut Value) {
 }
 
 /// Returns a latency. Constant ones make events coincide, and distributions reorder them.
-fn latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
+fn random_latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
     let low = draw.between(1, 3_000);
     let high = low + draw.between(0, 9_000);
     match draw.between(0, 3) {
@@ -63,10 +63,10 @@ fn latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
 }
 
 fn path(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
-    let (from, to) = ends(servers, draw);
-    let mut path = json!({"from": from, "to": to, "latency": latency(servers.backend, draw)});
+    let (from, to) = random_path_ends(servers, draw);
+    let mut path = json!({"from": from, "to": to, "latency": random_latency(servers.backend, draw)});
     if draw.once_in(3) {
-        let latency = latency(servers.backend, draw);
+        let latency = random_latency(servers.backend, draw);
         path["backward"] = match servers.backend {
             ScenarioBackend::Model | ScenarioBackend::Hosted => {
                 json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)})
@@ -78,18 +78,18 @@ fn path(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
 }
 
 /// Returns two host selectors that have paths between them.
-pub(crate) fn ends(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
+pub(crate) fn random_path_ends(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, String) {
     let from = match draw.between(0, 7) {
         0 => "all",
         1 => "nodes",
         2 => "clients",
         3 if servers.kind == Topology::Sentinel => draw.one_of(&["sentinel", "sentinel/0"]),
-        _ => servers.node(draw),
+        _ => servers.random_node(draw),
     };
     let to = match draw.between(0, 4) {
         0 => "nodes",
         1 => "all",
-        _ => servers.node(draw),
+        _ => servers.random_node(draw),
     };
     if from == to && servers.nodes.iter().any(|node| node.name == from) {
         // There is no path from a node to itself.

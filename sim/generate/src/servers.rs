@@ -23,7 +23,7 @@ pub(crate) struct GeneratedDeployment {
     pub(crate) keys_per_tag: u64,
     /// The behaviour, configuration and Sentinels, as an object of scenario fields. Real servers
     /// have no behaviour, because their binary determines it.
-    shared: Value,
+    shared_fields: Value,
 }
 
 impl GeneratedDeployment {
@@ -38,55 +38,55 @@ impl GeneratedDeployment {
             (ScenarioBackend::Model | ScenarioBackend::Hosted, _) => Topology::Sentinel,
         };
         let nodes = match kind {
-            Topology::Standalone | Topology::Sentinel => standalone(backend, draw),
-            Topology::Cluster => cluster(backend, draw),
+            Topology::Standalone | Topology::Sentinel => random_standalone_nodes(backend, draw),
+            Topology::Cluster => random_cluster_nodes(backend, draw),
         };
         let keys_per_tag = draw.between(1, 4);
         let mut shared = json!({});
         let config = match backend {
             ScenarioBackend::Model => {
-                shared["behaviour"] = json!(behaviour(draw).name);
-                config(kind, draw)
+                shared["behaviour"] = json!(random_behaviour(draw).name);
+                random_config(kind, draw)
             }
             ScenarioBackend::RealServers => Some(real_config(kind, draw)),
-            ScenarioBackend::Hosted => Some(crate::config::shared(kind, draw)),
+            ScenarioBackend::Hosted => Some(crate::config::random_shared_config(kind, draw)),
         };
         if let Some(config) = config {
             shared["config"] = config;
         }
         if kind == Topology::Sentinel {
-            shared["sentinel"] = sentinel(draw);
+            shared["sentinel"] = random_sentinel(draw);
         }
         GeneratedDeployment {
             backend,
             kind,
             nodes,
             keys_per_tag,
-            shared,
+            shared_fields: shared,
         }
     }
 
     /// Returns the name of a random node.
-    pub(crate) fn node(&self, draw: &mut Draw) -> &str {
+    pub(crate) fn random_node(&self, draw: &mut Draw) -> &str {
         &draw.entry(&self.nodes).name
     }
 
     /// Returns the first primary's name.
-    pub(crate) fn primary(&self) -> &str {
+    pub(crate) fn first_primary(&self) -> &str {
         let first = self.nodes.iter().find(|node| node.replica_of.is_none());
         first.map_or("", |node| &node.name)
     }
 
     /// Returns the name of a random replica, if there is one.
-    pub(crate) fn replica(&self, draw: &mut Draw) -> Option<&str> {
+    pub(crate) fn random_replica(&self, draw: &mut Draw) -> Option<&str> {
         let replicas = self.nodes.iter().filter(|node| node.replica_of.is_some());
         let names: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
         (!names.is_empty()).then(|| draw.one_of(&names))
     }
 
     /// Returns the scenario's fields about servers.
-    pub(crate) fn fields(&self) -> Value {
-        let mut fields = self.shared.clone();
+    pub(crate) fn scenario_fields(&self) -> Value {
+        let mut fields = self.shared_fields.clone();
         fields["nodes"] = self.nodes.iter().map(|node| self.node_json(node)).collect();
         let primaries = self.nodes.iter().filter(|node| node.replica_of.is_none());
         if self.kind == Topology::Cluster {
@@ -109,7 +109,7 @@ impl GeneratedDeployment {
 
 /// Returns one to four nodes: usually a primary and its replica, sometimes a chain, rarely a second
 /// primary.
-fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
+fn random_standalone_nodes(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     let count = [1, 2, 2, 2, 2, 3, 3, 4][draw.between(0, 7) as usize];
     let above = |place: usize, draw: &mut Draw| match place {
         0 => None,
@@ -119,15 +119,15 @@ fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     };
     let nodes = (0..count).map(|index| {
         let replica_of = above(index, draw);
-        node(backend, Topology::Standalone, index, replica_of, draw)
+        random_node(backend, Topology::Standalone, index, replica_of, draw)
     });
     nodes.collect()
 }
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
-fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
+fn random_cluster_nodes(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     let one =
-        |index, primary, draw: &mut Draw| node(backend, Topology::Cluster, index, primary, draw);
+        |index, primary, draw: &mut Draw| random_node(backend, Topology::Cluster, index, primary, draw);
     let shards = match backend {
         ScenarioBackend::Model => draw.between(1, 4),
         ScenarioBackend::RealServers => draw.between(2, 4),
@@ -145,7 +145,7 @@ fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
     nodes
 }
 
-fn node(
+fn random_node(
     backend: ScenarioBackend,
     kind: Topology,
     index: usize,
@@ -154,7 +154,7 @@ fn node(
 ) -> GeneratedNode {
     let mut overrides = json!({});
     if backend == ScenarioBackend::Model {
-        let own = draw.once_in(6).then(|| behaviour(draw));
+        let own = draw.once_in(6).then(|| random_behaviour(draw));
         // A remedy for clients or Sentinels cannot be set for one node.
         if let Some(own) = own
             && own.client_guard == RedirectLoopGuard::AsLibrary
@@ -163,13 +163,13 @@ fn node(
             overrides["behaviour"] = json!(own.name);
         }
         if draw.once_in(6)
-            && let Some(config) = config(kind, draw)
+            && let Some(config) = random_config(kind, draw)
         {
             overrides["config"] = config;
         }
     } else if backend == ScenarioBackend::Hosted {
         if draw.once_in(6) {
-            overrides["config"] = Value::Object(crate::config::settings(kind, draw));
+            overrides["config"] = Value::Object(crate::config::random_settings(kind, draw));
         }
     } else if kind == Topology::Standalone && draw.once_in(6) {
         overrides["config"] = real_config(kind, draw);
@@ -182,7 +182,7 @@ fn node(
 }
 
 /// Returns a server version with up to three remedies.
-fn behaviour(draw: &mut Draw) -> &'static Behaviour {
+fn random_behaviour(draw: &mut Draw) -> &'static Behaviour {
     let mut behaviour = draw.entry(BEHAVIOURS);
     for _ in 0..draw.between(0, 6).saturating_sub(3) {
         let open = behaviour.compatible_remedies();
@@ -198,33 +198,33 @@ fn behaviour(draw: &mut Draw) -> &'static Behaviour {
 }
 
 /// A few settings that differ from Valkey's.
-fn config(kind: Topology, draw: &mut Draw) -> Option<Value> {
+fn random_config(kind: Topology, draw: &mut Draw) -> Option<Value> {
     let mut config = Map::new();
     for _ in 0..draw.between(0, 5).saturating_sub(2) {
         let (name, value) = match draw.between(0, 18) {
             0 => ("hz", json!(draw.entry(&[1, 10, 100, 500]))),
             1 => ("repl-ping-replica-period", json!(draw.between(1, 3))),
-            2 => ("repl-timeout", json!(draw.span(100, 5_000))),
-            3 => ("repl-diskless-sync-delay", json!(draw.span(0, 2_000))),
+            2 => ("repl-timeout", json!(draw.duration_text(100, 5_000))),
+            3 => ("repl-diskless-sync-delay", json!(draw.duration_text(0, 2_000))),
             4 => ("repl-backlog-size", json!(draw.between(1, 20_000))),
             5 => ("replica-serve-stale-data", json!(draw.once_in(2))),
             6 => ("replica-read-only", json!(draw.once_in(2))),
             7 => ("min-replicas-to-write", json!(draw.between(0, 2))),
-            8 => ("min-replicas-max-lag", json!(draw.span(0, 3_000))),
+            8 => ("min-replicas-max-lag", json!(draw.duration_text(0, 3_000))),
             9 => ("maxclients", json!(draw.between(1, 12))),
-            10 => ("timeout", json!(draw.span(50, 3_000))),
+            10 => ("timeout", json!(draw.duration_text(50, 3_000))),
             11 => ("dual-channel-replication-enabled", json!(draw.once_in(2))),
             12 => ("service-time", json!(format!("{}us", draw.between(0, 900)))),
             13 => ("turn-time", json!(format!("{}us", draw.between(0, 900)))),
-            14 => ("snapshot-save", json!(draw.span(0, 900))),
-            15 => ("snapshot-load", json!(draw.span(0, 900))),
-            16 => ("boot", json!(draw.span(0, 900))),
+            14 => ("snapshot-save", json!(draw.duration_text(0, 900))),
+            15 => ("snapshot-load", json!(draw.duration_text(0, 900))),
+            16 => ("boot", json!(draw.duration_text(0, 900))),
             17 => {
                 let kept = draw.one_of(&["none", "last-sync", "everything"]);
                 ("persistence", json!(kept))
             }
             _ if kind == Topology::Cluster => {
-                ("cluster-node-timeout", json!(draw.span(200, 2_000)))
+                ("cluster-node-timeout", json!(draw.duration_text(200, 2_000)))
             }
             _ => ("requirepass", json!(draw.once_in(2))),
         };
@@ -235,7 +235,7 @@ fn config(kind: Topology, draw: &mut Draw) -> Option<Value> {
     }
     if kind == Topology::Cluster {
         // The usual 15 s are longer than a run.
-        let timeout = json!(draw.span(200, 1_500));
+        let timeout = json!(draw.duration_text(200, 1_500));
         config.entry("cluster-node-timeout").or_insert(timeout);
     }
     (!config.is_empty()).then_some(Value::Object(config))
@@ -274,13 +274,13 @@ fn real_config(kind: Topology, draw: &mut Draw) -> Value {
     Value::Object(config)
 }
 
-fn sentinel(draw: &mut Draw) -> Value {
+fn random_sentinel(draw: &mut Draw) -> Value {
     json!({
         "count": draw.between(1, 5),
         "new": draw.once_in(3),
         "version": draw.one_of(&["8.0", "9.0.0", "9.0", "9.1.0", "9.1"]),
-        "down_after": draw.span(100, 3_000),
-        "failover_timeout": draw.span(1_000, 20_000),
+        "down_after": draw.duration_text(100, 3_000),
+        "failover_timeout": draw.duration_text(1_000, 20_000),
         "parallel_syncs": draw.between(1, 2),
     })
 }

@@ -54,24 +54,24 @@ fn sets_parameter(scenario: &Value, parameter: Parameter) -> bool {
 }
 
 /// Returns the names of the replicas, or of the primaries.
-fn nodes(scenario: &Value, replicas: bool) -> Vec<Value> {
+fn node_names(scenario: &Value, replicas: bool) -> Vec<Value> {
     let all = scenario["nodes"].as_array().into_iter().flatten();
     let chosen = all.filter(|node| node.get("replica_of").is_some() == replicas);
     chosen.map(|node| node["name"].clone()).collect()
 }
 
 /// Returns a duration that the generator has written, in milliseconds.
-fn millis(duration: &Value) -> u64 {
+fn parse_millis(duration: &Value) -> u64 {
     let digits = duration.as_str().and_then(|text| text.strip_suffix("ms"));
     digits.and_then(|digits| digits.parse().ok()).unwrap_or(0)
 }
 
 /// Lengthens the run by `by` milliseconds, and returns the time at which the addition starts.
-fn lengthen(scenario: &mut Value, by: u64) -> u64 {
+fn lengthen_run(scenario: &mut Value, by: u64) -> u64 {
     let phases = &mut scenario["phases"];
-    let start = millis(&phases["faults_until"]);
+    let start = parse_millis(&phases["faults_until"]);
     for phase in ["faults_until", "load_until"] {
-        phases[phase] = json!(format!("{}ms", millis(&phases[phase]) + by));
+        phases[phase] = json!(format!("{}ms", parse_millis(&phases[phase]) + by));
     }
     start
 }
@@ -88,20 +88,20 @@ fn push_step(scenario: &mut Value, at: u64, action: Value) {
 /// restarts are far enough apart that one replica can arrive during another's snapshot.
 fn restart_empty(scenario: &mut Value, nodes: &[Value], draw: &mut Draw) {
     scenario["config"]["persistence"] = json!("none");
-    let start = lengthen(scenario, 6_000);
+    let start = lengthen_run(scenario, 6_000);
     for node in nodes {
-        let crash = json!({"crash": {"node": node, "restart_after": draw.span(1, 1_000)}});
+        let crash = json!({"crash": {"node": node, "restart_after": draw.duration_text(1, 1_000)}});
         push_step(scenario, start + draw.millis(0, 1_500), crash);
     }
 }
 
 fn slow_snapshots(scenario: &mut Value, draw: &mut Draw) -> bool {
-    let replicas = nodes(scenario, true);
+    let replicas = node_names(scenario, true);
     if replicas.is_empty() {
         return false;
     }
-    scenario["config"]["snapshot-save"] = json!(draw.span(500, 4_000));
-    scenario["config"]["snapshot-load"] = json!(draw.span(0, 3_000));
+    scenario["config"]["snapshot-save"] = json!(draw.duration_text(500, 4_000));
+    scenario["config"]["snapshot-load"] = json!(draw.duration_text(0, 3_000));
     let config = &mut scenario["config"];
     if draw.once_in(3) {
         config["repl-diskless-sync"] = json!(false);
@@ -119,14 +119,14 @@ fn slow_snapshots(scenario: &mut Value, draw: &mut Draw) -> bool {
 }
 
 fn simultaneous_resyncs(scenario: &mut Value, draw: &mut Draw) -> bool {
-    let replicas = nodes(scenario, true);
+    let replicas = node_names(scenario, true);
     if replicas.len() < 2 {
         return false;
     }
-    let mut restarted = nodes(scenario, draw.once_in(2));
+    let mut restarted = node_names(scenario, draw.once_in(2));
     restarted.truncate(4);
     if draw.once_in(2) {
-        scenario["config"]["snapshot-save"] = json!(draw.span(500, 2_000));
+        scenario["config"]["snapshot-save"] = json!(draw.duration_text(500, 2_000));
     }
     if draw.once_in(4) {
         scenario["config"]["repl-diskless-sync-max-replicas"] = json!(2);
@@ -145,7 +145,7 @@ fn required_replicas(scenario: &mut Value, draw: &mut Draw) -> bool {
 /// Splits the slots among all primaries but the last, and stops a primary for longer than the node
 /// timeout.
 fn shard_without_slots(scenario: &mut Value, draw: &mut Draw) -> bool {
-    let owners = nodes(scenario, false).len() - 1;
+    let owners = node_names(scenario, false).len() - 1;
     if scenario.get("cluster").is_none() || owners == 0 {
         return false;
     }
@@ -155,9 +155,9 @@ fn shard_without_slots(scenario: &mut Value, draw: &mut Draw) -> bool {
         let range = format!("{}-{}", first_slot(owner), first_slot(owner + 1) - 1);
         scenario["nodes"][owner]["slots"] = json!([range]);
     }
-    let node = nodes(scenario, false).swap_remove(*draw.entry(&[0, owners]));
-    let start = lengthen(scenario, 6_000);
-    let pause = json!({"pause": {"node": node, "lasts": draw.span(2_000, 5_900)}});
+    let node = node_names(scenario, false).swap_remove(*draw.entry(&[0, owners]));
+    let start = lengthen_run(scenario, 6_000);
+    let pause = json!({"pause": {"node": node, "lasts": draw.duration_text(2_000, 5_900)}});
     push_step(scenario, start, pause);
     true
 }
@@ -180,7 +180,7 @@ fn mixed_versions(scenario: &mut Value, draw: &mut Draw) -> bool {
 
 /// Gives one node the same outage several times, so that state left by one affects the next.
 fn repeated_outages(scenario: &mut Value, draw: &mut Draw) -> bool {
-    let all = [nodes(scenario, false), nodes(scenario, true)].concat();
+    let all = [node_names(scenario, false), node_names(scenario, true)].concat();
     let node = draw.entry(&all);
     let (lasts, times) = (draw.millis(300, 3_000), draw.between(2, 4));
     let period = lasts + draw.millis(500, 3_000);
@@ -190,7 +190,7 @@ fn repeated_outages(scenario: &mut Value, draw: &mut Draw) -> bool {
         1 => json!({"crash": {"node": node, "restart_after": lasts}}),
         _ => json!({"cut": {"from": "all", "to": node, "both_ways": true, "lasts": lasts}}),
     };
-    let start = lengthen(scenario, times * period);
+    let start = lengthen_run(scenario, times * period);
     for time in 0..times {
         push_step(scenario, start + time * period, action.clone());
     }
@@ -209,9 +209,9 @@ fn quiet_period(scenario: &mut Value, draw: &mut Draw) -> bool {
         70_000
     };
     let quiet = draw.millis(12_000, longest);
-    let start = lengthen(scenario, quiet + 3_000) + quiet;
-    let node = nodes(scenario, false).swap_remove(0);
-    let pause = json!({"pause": {"node": node, "lasts": draw.span(500, 2_900)}});
+    let start = lengthen_run(scenario, quiet + 3_000) + quiet;
+    let node = node_names(scenario, false).swap_remove(0);
+    let pause = json!({"pause": {"node": node, "lasts": draw.duration_text(500, 2_900)}});
     push_step(scenario, start, pause);
     true
 }

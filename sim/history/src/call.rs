@@ -37,9 +37,9 @@ pub(crate) type KeyEffects = Vec<(u32, KeyEffect)>;
 /// An operation with its interval.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyedOperation {
-    pub(crate) invoked: Time,
+    pub(crate) invoked_at: Time,
     /// `Time::NEVER` if the outcome is unknown.
-    pub(crate) returned: Time,
+    pub(crate) returned_at: Time,
     pub(crate) action: KeyEffects,
 }
 

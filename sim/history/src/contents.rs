@@ -34,7 +34,7 @@ impl StoreContentsInterner {
     }
 
     /// Returns the assignment that is `id` with these changes.
-    pub(crate) fn with(
+    pub(crate) fn with_changes(
         &mut self,
         id: StoreContentsId,
         mut changes: BTreeMap<u32, ValueId>,
@@ -61,12 +61,12 @@ impl StoreContentsInterner {
         }
         for id in live {
             let changes = old.get(id.0).iter().copied().collect();
-            **id = self.with(StoreContentsId::default(), changes);
+            **id = self.with_changes(StoreContentsId::default(), changes);
         }
     }
 
     /// Returns the memory of the differences.
-    pub(crate) fn bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.differences.bytes()
     }
 }
@@ -80,14 +80,14 @@ mod tests {
         let [nil, one, two] = [0, 2, 3].map(ValueId::from_number);
         let mut table = StoreContentsInterner::new(vec![nil; 3]);
         let start = StoreContentsId::default();
-        let mut left = table.with(start, [(0, one), (1, one)].into());
-        let mut right = table.with(left, [(1, nil), (2, two)].into());
-        assert_eq!(table.with(right, [(0, nil), (2, nil)].into()), start);
+        let mut left = table.with_changes(start, [(0, one), (1, one)].into());
+        let mut right = table.with_changes(left, [(1, nil), (2, two)].into());
+        assert_eq!(table.with_changes(right, [(0, nil), (2, nil)].into()), start);
         table.retain(&mut [&mut left, &mut right]);
         assert_eq!(table.base, [one, nil, nil]);
         let values = |id| [0, 1, 2].map(|key| table.get(id, key));
         assert_eq!(values(left), [one, one, nil]);
         assert_eq!(values(right), [one, nil, two]);
-        assert_eq!(table.with(left, [(1, nil), (2, two)].into()), right);
+        assert_eq!(table.with_changes(left, [(1, nil), (2, two)].into()), right);
     }
 }

@@ -14,7 +14,7 @@ use crate::single::{
 use crate::values::{EdnValueInterner, ValueId};
 
 /// Converts the calls, or returns `None` if they need the general search.
-pub(crate) fn operations(
+pub(crate) fn to_operations(
     calls: &[KeyedOperation],
     initial: ValueId,
     values: &EdnValueInterner,
@@ -55,8 +55,8 @@ pub(crate) fn operations(
             KeyEffect::Swap(..) | KeyEffect::Append(_) => return None,
         };
         Some(Operation {
-            invoked: call.invoked,
-            returned: call.returned,
+            invoked: call.invoked_at,
+            returned: call.returned_at,
             action,
         })
     };
@@ -107,7 +107,7 @@ fn explain_violation(all: &[Operation], values: &EdnValueInterner) -> Unlineariz
         history[last].action = Action::Read(*value);
         is_linearizable(&without_indexes(prefix_until(&history, ends))) == Ok(true)
     };
-    let possible = candidates(all, last).into_iter().filter(possible);
+    let possible = candidate_values(all, last).into_iter().filter(possible);
     let named = possible.map(|value| match value {
         Value::Absent | Value::Foreign => vec![Edn::Nil],
         Value::Text(number) => vec![values.get(ValueId::from_number(number)).clone()],
@@ -121,7 +121,7 @@ fn explain_violation(all: &[Operation], values: &EdnValueInterner) -> Unlineariz
 
 /// Returns the values that operation `last` might have seen: all except those that were certainly
 /// overwritten before its invocation.
-fn candidates(all: &[Operation], last: usize) -> BTreeSet<Value> {
+fn candidate_values(all: &[Operation], last: usize) -> BTreeSet<Value> {
     let (begins, ends) = (all[last].invoked, all[last].returned);
     let over = |one: &&Operation| one.returned < begins && !matches!(one.action, Action::Read(_));
     let newest = all.iter().filter(over).map(|one| one.invoked).max();

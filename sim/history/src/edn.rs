@@ -61,7 +61,7 @@ impl<'a> EdnReader<'a> {
     /// If the input ends, or the value is malformed or too large.
     pub(crate) fn read(&mut self) -> Result<Edn<'static>, ParseError> {
         self.peek()?;
-        self.value(0)
+        self.read_value(0)
     }
 
     pub(crate) fn advance(&mut self, bytes: usize) {
@@ -90,14 +90,14 @@ impl<'a> EdnReader<'a> {
             self.advance(rest.find('\n').unwrap_or(rest.len()));
         } else if rest.starts_with("#_") {
             self.advance(2);
-            self.value(depth + 1)?;
+            self.read_value(depth + 1)?;
         } else {
             return Ok(false);
         }
         Ok(true)
     }
 
-    fn value(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
+    fn read_value(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
         self.values += 1;
         if depth > MAX_DEPTH {
             let what = format!("a value is nested more than {MAX_DEPTH} levels deep");
@@ -112,23 +112,23 @@ impl<'a> EdnReader<'a> {
             [found @ (b']' | b')' | b'}'), ..] => {
                 Err(self.error(format!("unmatched `{}`", char::from(*found))))
             }
-            [b'[', ..] => self.items("[", ']', depth).map(Edn::Vector),
-            [b'(', ..] => self.items("(", ')', depth).map(Edn::Vector),
-            [b'{', ..] => self.map(depth),
+            [b'[', ..] => self.read_items("[", ']', depth).map(Edn::Vector),
+            [b'(', ..] => self.read_items("(", ')', depth).map(Edn::Vector),
+            [b'{', ..] => self.read_map(depth),
             [b'#', b'{', ..] => self.set(depth),
-            [b'"', ..] => self.string(),
+            [b'"', ..] => self.read_string(),
             [b'#', b'"', ..] => self.regular_expression(),
-            [b'#', b'#' | b'\'', ..] => self.token(|token| Some(symbol(token))),
+            [b'#', b'#' | b'\'', ..] => self.read_token(|token| Some(parse_symbol(token))),
             [b'#', ..] => {
-                let tag = self.token(tag)?;
+                let tag = self.read_token(parse_tag)?;
                 Ok(Edn::tagged(tag, self.value(depth + 1)?))
             }
-            [b'\\', ..] => self.token(character).map(Edn::Char),
-            _ => self.token(literal),
+            [b'\\', ..] => self.read_token(parse_character).map(Edn::Char),
+            _ => self.read_token(parse_literal),
         }
     }
 
-    fn items(
+    fn read_items(
         &mut self,
         open: &str,
         close: char,
@@ -143,12 +143,12 @@ impl<'a> EdnReader<'a> {
                 items.shrink_to_fit();
                 return Ok(items);
             }
-            items.push(self.value(depth + 1)?);
+            items.push(self.read_value(depth + 1)?);
         }
     }
 
-    fn map(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
-        let mut items = self.items("{", '}', depth)?.into_iter();
+    fn read_map(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
+        let mut items = self.read_items("{", '}', depth)?.into_iter();
         let mut map = BTreeMap::new();
         while let Some(key) = items.next() {
             let Some(value) = items.next() else {
@@ -162,7 +162,7 @@ impl<'a> EdnReader<'a> {
     }
 
     fn set(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
-        let items = self.items("#{", '}', depth)?;
+        let items = self.read_items("#{", '}', depth)?;
         let count = items.len();
         let set = BTreeSet::from_iter(items);
         if set.len() < count {
@@ -172,7 +172,7 @@ impl<'a> EdnReader<'a> {
     }
 
     /// Returns the text between the quote at `start` in the rest and its closing quote.
-    fn quoted(&self, start: usize) -> Result<&'a str, ParseError> {
+    fn quoted_text(&self, start: usize) -> Result<&'a str, ParseError> {
         let inside = &self.rest()[start + 1..];
         let mut is_escaped = false;
         let end = inside.bytes().position(|byte| {
@@ -184,21 +184,21 @@ impl<'a> EdnReader<'a> {
             .ok_or_else(|| self.error("unexpected end of input: the string is not closed"))
     }
 
-    fn string(&mut self) -> Result<Edn<'static>, ParseError> {
-        let raw = self.quoted(0)?;
+    fn read_string(&mut self) -> Result<Edn<'static>, ParseError> {
+        let raw = self.quoted_text(0)?;
         let text = unescape(raw).ok_or_else(|| self.error("the string has an invalid escape"))?;
         self.advance(raw.len() + 2);
         Ok(Edn::string(text))
     }
 
     fn regular_expression(&mut self) -> Result<Edn<'static>, ParseError> {
-        let whole = &self.rest()[..self.quoted(1)?.len() + 3];
+        let whole = &self.rest()[..self.quoted_text(1)?.len() + 3];
         self.advance(whole.len());
-        Ok(symbol(whole))
+        Ok(parse_symbol(whole))
     }
 
     /// Reads up to the next delimiter, and converts that text.
-    fn token<T>(&mut self, convert: impl Fn(&str) -> Option<T>) -> Result<T, ParseError> {
+    fn read_token<T>(&mut self, convert: impl Fn(&str) -> Option<T>) -> Result<T, ParseError> {
         let rest = self.rest();
         // A delimiter can itself be a character, as in `\]`.
         let start = if rest.starts_with('\\') { 2 } else { 1 };
@@ -217,19 +217,19 @@ fn is_blank(char: char) -> bool {
     char.is_whitespace() || matches!(char, ',' | '\u{feff}')
 }
 
-fn symbol(text: &str) -> Edn<'static> {
+fn parse_symbol(text: &str) -> Edn<'static> {
     Edn::symbol(text.to_owned())
 }
 
 /// Converts `#inst`, or the `#:namespace` before a map.
-fn tag(token: &str) -> Option<String> {
+fn parse_tag(token: &str) -> Option<String> {
     let name = &token[1..];
     name.starts_with(|first: char| first.is_alphabetic() || first == ':')
         .then(|| name.to_owned())
 }
 
 /// Converts a keyword, a number, a symbol, a boolean or `nil`.
-fn literal(token: &str) -> Option<Edn<'static>> {
+fn parse_literal(token: &str) -> Option<Edn<'static>> {
     if let Some(name) = token.strip_prefix(':') {
         return (!name.is_empty()).then(|| Edn::key(name.to_owned()));
     }
@@ -266,7 +266,7 @@ fn big_number(token: &str) -> Option<Edn<'static>> {
 }
 
 /// Converts `\a`, `\newline` or `\u00e9`.
-fn character(token: &str) -> Option<char> {
+fn parse_character(token: &str) -> Option<char> {
     match &token[1..] {
         "newline" => Some('\n'),
         "return" => Some('\r'),
@@ -395,7 +395,7 @@ mod tests {
         }
         let mut reader = EdnReader::new("[0 0]", 0, 1);
         reader.values = MAX_VALUES - 2;
-        let error = reader.value(0).unwrap_err();
+        let error = reader.read_value(0).unwrap_err();
         assert_eq!(error.what, "a record has more than 1000000 values");
     }
 }

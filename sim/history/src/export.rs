@@ -6,7 +6,7 @@ use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
 use crate::record::HistoryRecordType;
-use crate::search::{InvokeOrReturnEvent, boundaries};
+use crate::search::{InvokeOrReturnEvent, boundary_events};
 use crate::single::{Action, Operation, Value};
 
 /// An operation of a run, with the labels for its export.
@@ -32,7 +32,7 @@ pub struct LabelledRegisterOperation {
 /// time and stops after an unknown outcome.
 pub fn to_edn(operations: &[LabelledRegisterOperation]) -> String {
     let spans = operations.iter().map(|one| &one.operation);
-    let boundaries = boundaries(spans.map(|one| (one.invoked, one.returned)));
+    let boundaries = boundary_events(spans.map(|one| (one.invoked, one.returned)));
     let mut text = String::new();
     let mut free = BTreeSet::new();
     let mut processes = vec![0; operations.len()];
@@ -43,7 +43,7 @@ pub fn to_edn(operations: &[LabelledRegisterOperation]) -> String {
         returned == Time::NEVER
     });
     let records = boundaries.iter().map(|boundary| match *boundary {
-        InvokeOrReturnEvent { at, ends, index } if ends => (at, HistoryRecordType::Ok, index),
+        InvokeOrReturnEvent { at, is_return: ends, index } if ends => (at, HistoryRecordType::Ok, index),
         InvokeOrReturnEvent { at, index, .. } => (at, HistoryRecordType::Invoke, index),
     });
     let records = records.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));

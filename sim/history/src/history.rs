@@ -8,9 +8,9 @@ use rebound_engine::Time;
 use crate::call::{KeyEffect, KeyEffects, KeyedOperation};
 use crate::edn::EdnReader;
 use crate::error::ParseError;
-use crate::object::{HistoryDataType, is_keyed, pair};
-use crate::parse::records;
-use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate, untagged};
+use crate::object::{HistoryDataType, is_keyed, split_pair};
+use crate::parse::parse_records;
+use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate, strip_tags};
 use crate::values::{EdnValueInterner, ValueId};
 
 /// Options for [`History::read`].
@@ -72,7 +72,7 @@ impl History {
     /// If the text is malformed, or an operation does not suit the object. The error has the
     /// position.
     pub fn read(text: &str, options: &HistoryParseOptions) -> Result<History, ParseError> {
-        let records = records(text)?;
+        let records = parse_records(text)?;
         let object = match options.object {
             Some(object) => object,
             None => HistoryDataType::infer(&records)?,
@@ -169,8 +169,8 @@ impl HistoryBuilder {
         end: Option<(usize, &HistoryRecord)>,
     ) -> Result<(), ParseError> {
         let object = self.history.object;
-        if !object.functions().contains(&begin.function.as_str()) {
-            return Err(self.unsupported(begin));
+        if !object.supported_functions().contains(&begin.function.as_str()) {
+            return Err(self.unsupported_error(begin));
         }
         let kind = end.map_or(HistoryRecordType::Info, |(_, end)| end.kind);
         let counts = &mut self.history.counts;
@@ -183,7 +183,7 @@ impl HistoryBuilder {
             HistoryRecordType::Info | HistoryRecordType::Invoke => counts.unknown += 1,
         }
         let known = end.filter(|_| kind == HistoryRecordType::Ok);
-        let action = self.action(begin, known.map(|(_, end)| end))?;
+        let action = self.operation_effects(begin, known.map(|(_, end)| end))?;
         let read_only = action.iter().all(|(_, effect)| effect.is_read_only());
         if action.is_empty() || (read_only && known.is_none()) {
             return Ok(());
@@ -199,8 +199,8 @@ impl HistoryBuilder {
             .filter(|_| reads)
             .map(|(_, end)| abbreviate(&end.value));
         self.history.calls.push(KeyedOperation {
-            invoked: Time(at as u64),
-            returned: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
+            invoked_at: Time(at as u64),
+            returned_at: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,
         });
         self.history.summaries.push(OperationSourceText {
@@ -213,7 +213,7 @@ impl HistoryBuilder {
         Ok(())
     }
 
-    fn key(&mut self, name: Edn<'static>) -> u32 {
+    fn intern_key(&mut self, name: Edn<'static>) -> u32 {
         let next = self.history.keys.len() as u32;
         let number = *self.key_indexes.entry(name.clone()).or_insert(next);
         if number == next {
@@ -223,7 +223,7 @@ impl HistoryBuilder {
     }
 
     /// Returns an operation's effects. `end` is its completion, if it succeeded.
-    fn action(
+    fn operation_effects(
         &mut self,
         begin: &HistoryRecord,
         end: Option<&HistoryRecord>,
@@ -231,22 +231,22 @@ impl HistoryBuilder {
         let observed = end.map(|end| (end.line, end.value.clone()));
         if begin.function == "txn" {
             let (line, steps) = observed.unwrap_or((begin.line, begin.value.clone()));
-            return self.transaction(line, steps, end.is_some());
+            return self.transaction_effects(line, steps, end.is_some());
         }
         let (mut value, mut observed) = (begin.value.clone(), observed);
         let key = if self.keyed {
             let expected = "a pair of a key and a value";
-            let [key, inner] = pair(begin.line, &value, expected)?;
+            let [key, inner] = split_pair(begin.line, &value, expected)?;
             value = inner;
             if let Some((line, whole)) = &mut observed {
-                let [_, inner] = pair(*line, whole, expected)?;
+                let [_, inner] = split_pair(*line, whole, expected)?;
                 *whole = inner;
             }
             key
         } else {
             begin.key.clone().unwrap_or(Edn::Nil)
         };
-        let key = self.key(key);
+        let key = self.intern_key(key);
         let values = &mut self.history.values;
         let effect = match begin.function.as_str() {
             "read" | "get" => observed.and_then(|(_, observed)| self.read_effect(observed)),
@@ -257,12 +257,12 @@ impl HistoryBuilder {
                 return Err(ParseError::expected(begin.line, expected, &found));
             }
             "cas" => {
-                let [from, to] = pair(begin.line, &value, "a pair of the old and the new value")?;
+                let [from, to] = split_pair(begin.line, &value, "a pair of the old and the new value")?;
                 Some(KeyEffect::Swap(values.id(from), values.id(to)))
             }
             "acquire" => Some(KeyEffect::Swap(ValueId::NIL, values.id(Edn::key("held")))),
             "release" => Some(KeyEffect::Swap(values.id(Edn::key("held")), ValueId::NIL)),
-            _ => return Err(self.unsupported(begin)),
+            _ => return Err(self.unsupported_error(begin)),
         };
         Ok(effect.map(|effect| (key, effect)).into_iter().collect())
     }
@@ -279,7 +279,7 @@ impl HistoryBuilder {
     }
 
     /// Returns the effects of a `:txn`, which apply atomically.
-    fn transaction(
+    fn transaction_effects(
         &mut self,
         line: usize,
         steps: Edn<'static>,
@@ -292,7 +292,7 @@ impl HistoryBuilder {
         };
         let mut action = KeyEffects::new();
         for step in list {
-            let step = untagged(step.clone());
+            let step = strip_tags(step.clone());
             let Edn::Vector(parts) = &step else {
                 return Err(wrong(&step));
             };
@@ -311,17 +311,17 @@ impl HistoryBuilder {
                 _ => return Err(wrong(&step)),
             };
             if let Some(effect) = effect {
-                action.push((self.key(key.clone()), effect));
+                action.push((self.intern_key(key.clone()), effect));
             }
         }
         Ok(action)
     }
 
     /// Returns the error for an operation that the object does not support.
-    fn unsupported(&self, record: &HistoryRecord) -> ParseError {
+    fn unsupported_error(&self, record: &HistoryRecord) -> ParseError {
         let found = truncate(&record.function);
         let object = self.history.object;
-        let expected = object.functions().join(", :");
+        let expected = object.supported_functions().join(", :");
         let name = object.name();
         let what = format!("unsupported operation :{found}: a {name} has only :{expected}");
         ParseError::new(record.line, what)

@@ -10,7 +10,7 @@ use crate::history::{History, OperationSourceText};
 use crate::object::HistoryDataType;
 use crate::partition::{HistoryPartition, partition};
 use crate::record::abbreviate;
-use crate::search::{LinearizationSearch, MAX_OPEN, SearchLimitReached, boundaries};
+use crate::search::{LinearizationSearch, MAX_OPEN, SearchLimitReached, boundary_events};
 use crate::store::KeyValueStoreSpec;
 use crate::values::{EdnValueInterner, ValueId};
 
@@ -65,13 +65,13 @@ impl History {
         for part in partition(self.keys.len(), &self.calls) {
             let local = |at: &usize| self.local_call(&part, *at);
             let calls: Vec<KeyedOperation> = part.calls.iter().map(local).collect();
-            let decided = match distinct_writes::operations(&calls, self.initial, &values) {
+            let decided = match distinct_writes::to_operations(&calls, self.initial, &values) {
                 Some(operations) => distinct_writes::check(&operations, &values),
                 None => self.search(&calls, part.keys.len(), &mut values),
             };
             match decided {
                 Ok(None) => {}
-                Ok(Some(found)) => violations.push(self.violation(&part, &calls, found)),
+                Ok(Some(found)) => violations.push(self.build_violation(&part, &calls, found)),
                 Err(why) => undecided = undecided.or(Some(self.describe_limit(&part, why))),
             }
         }
@@ -108,13 +108,13 @@ impl History {
         let mut run_search = |exact: bool, max_steps| {
             let first = vec![self.initial; keys];
             let store = KeyValueStoreSpec::new(calls, first, values, exact);
-            let spans = calls.iter().map(|call| (call.invoked, call.returned));
+            let spans = calls.iter().map(|call| (call.invoked_at, call.returned_at));
             let mut search = LinearizationSearch::new(store, max_steps);
-            let decided = search.run(&boundaries(spans)).map(|last| {
+            let decided = search.run(&boundary_events(spans)).map(|last| {
                 last.map(|last| {
                     let reported = reported_keys(keys, &calls[last]);
                     let held = search.holds().into_iter();
-                    let possible = held.map(|holds| search.object.held(holds, &reported));
+                    let possible = held.map(|holds| search.object.values_of(holds, &reported));
                     UnlinearizableOperation {
                         last,
                         possible: possible.collect(),
@@ -136,7 +136,7 @@ impl History {
         })))
     }
 
-    fn violation(
+    fn build_violation(
         &self,
         part: &HistoryPartition,
         calls: &[KeyedOperation],
@@ -150,7 +150,7 @@ impl History {
             _ => names.map(abbreviate).collect(),
         };
         let written = |observed: ValueId| {
-            let begun = calls.iter().filter(|call| call.invoked < last.returned);
+            let begun = calls.iter().filter(|call| call.invoked_at < last.returned_at);
             let mut effects = begun.flat_map(|call| &call.action);
             effects.any(|(_, effect)| match effect {
                 KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,
@@ -173,7 +173,7 @@ impl History {
             operation: self.summaries[part.calls[found.last]].clone(),
             before: calls
                 .iter()
-                .filter(|call| call.returned < last.returned)
+                .filter(|call| call.returned_at < last.returned_at)
                 .count(),
             possible,
             more,

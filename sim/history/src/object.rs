@@ -37,7 +37,7 @@ impl HistoryDataType {
     }
 
     /// Returns the values of `:f` that this kind supports.
-    pub(crate) const fn functions(self) -> &'static [&'static str] {
+    pub(crate) const fn supported_functions(self) -> &'static [&'static str] {
         match self {
             HistoryDataType::Register => &["read", "write"],
             HistoryDataType::CasRegister => &["read", "write", "cas"],
@@ -54,7 +54,7 @@ impl HistoryDataType {
     pub(crate) fn infer(records: &[HistoryRecord]) -> Result<HistoryDataType, ParseError> {
         let mut fits = HistoryDataType::ALL.to_vec();
         for record in records {
-            let has = |kind: &HistoryDataType| kind.functions().contains(&record.function.as_str());
+            let has = |kind: &HistoryDataType| kind.supported_functions().contains(&record.function.as_str());
             if !fits.iter().any(has) {
                 let known = HistoryDataType::ALL.iter().any(has);
                 let expected = if known {
@@ -96,7 +96,7 @@ pub(crate) fn is_keyed(kind: HistoryDataType, records: &[HistoryRecord]) -> bool
 ///
 /// # Errors
 /// If the value is not a pair. The message includes `expected`.
-pub(crate) fn pair(
+pub(crate) fn split_pair(
     line: usize,
     value: &Edn<'static>,
     expected: &str,

@@ -19,7 +19,7 @@ struct PendingKeyReads {
     /// The same counts by string. A string matters while it is a prefix of an observed one.
     texts: BTreeMap<String, u32>,
     /// True if the key is incremented, so that every number matters.
-    counted: bool,
+    is_incremented: bool,
     /// True if the key is appended to, which works only on strings.
     appended: bool,
 }
@@ -39,7 +39,7 @@ impl PendingReadsByKey {
         observations.0.resize_with(keys, PendingKeyReads::default);
         for (key, effect) in calls.iter().flat_map(|call| &call.action) {
             let of = &mut observations.0[*key as usize];
-            of.counted |= matches!(effect, KeyEffect::Increment(_));
+            of.is_incremented |= matches!(effect, KeyEffect::Increment(_));
             of.appended |= matches!(effect, KeyEffect::Append(_));
             if let Some(value) = observed_value(*effect) {
                 *of.values.entry(value).or_default() += 1;
@@ -66,9 +66,9 @@ impl PendingReadsByKey {
     }
 
     /// Returns true if the value, or a string that starts with it, will be observed.
-    pub(crate) fn has(&self, key: u32, value: ValueId, values: &EdnValueInterner) -> bool {
+    pub(crate) fn will_observe(&self, key: u32, value: ValueId, values: &EdnValueInterner) -> bool {
         let of = &self.0[key as usize];
-        of.counted
+        of.is_incremented
             || of.values.contains_key(&value)
             || text(values.get(value)).map_or(of.appended, |text| self.has_text(key, text))
     }
@@ -78,7 +78,7 @@ impl PendingReadsByKey {
         let of = &self.0[key as usize];
         let longer = (Bound::Included(text), Bound::Unbounded);
         let next = of.texts.range::<str, _>(longer).next();
-        of.counted || next.is_some_and(|(next, _)| next.starts_with(text))
+        of.is_incremented || next.is_some_and(|(next, _)| next.starts_with(text))
     }
 }
 

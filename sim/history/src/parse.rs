@@ -15,7 +15,7 @@ const MAX_BYTES: usize = 1 << 30;
 ///
 /// # Errors
 /// If the text is in neither format, a record is malformed, or the history is too large.
-pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
+pub(crate) fn parse_records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Without a line feed, carriage returns end the lines.
     let text = if text.contains('\r') && !text.contains('\n') {
@@ -41,7 +41,7 @@ struct BoundedRecordList {
 
 impl BoundedRecordList {
     fn push(&mut self, record: HistoryRecord) -> Result<(), ParseError> {
-        self.bytes += record.bytes();
+        self.bytes += record.memory_bytes();
         if self.bytes > MAX_BYTES {
             let what = format!(
                 "the history takes more than {} GiB of memory: split it by key",
@@ -178,7 +178,7 @@ mod tests {
             let (line, process, function) = (one.line, one.process, one.function);
             format!("{line}: {process} {} {function} {}", one.kind, one.value)
         };
-        let records = records(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+        let records = parse_records(text).unwrap_or_else(|error| panic!("{text}: {error}"));
         records.into_iter().map(show).collect()
     }
 

@@ -38,7 +38,7 @@ impl HistoryRecord {
     /// # Errors
     /// If the value is not a map, or a required field is missing or invalid.
     pub(crate) fn of(line: usize, map: Edn<'static>) -> Result<Option<HistoryRecord>, ParseError> {
-        let map = untagged(map);
+        let map = strip_tags(map);
         let Edn::Map(_) = &map else {
             let expected = "a map with :process, :type and :f";
             return Err(ParseError::expected(line, expected, &abbreviate(&map)));
@@ -62,7 +62,7 @@ impl HistoryRecord {
             let expected = ":invoke, :ok, :fail or :info for :type";
             ParseError::expected(line, expected, &format!(":{}", truncate(&kind)))
         })?;
-        let value = |name| field(name).cloned().map(untagged);
+        let value = |name| field(name).cloned().map(strip_tags);
         Ok(Some(HistoryRecord {
             line,
             process,
@@ -74,14 +74,14 @@ impl HistoryRecord {
     }
 
     /// Estimates the record's memory.
-    pub(crate) fn bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         let values = self.key.iter().chain([&self.value]).map(heap_bytes);
-        size_of::<HistoryRecord>() + allocation(self.function.len()) + values.sum::<usize>()
+        size_of::<HistoryRecord>() + allocated_bytes(self.function.len()) + values.sum::<usize>()
     }
 }
 
 /// Estimates the memory that an allocator needs for `bytes`.
-fn allocation(bytes: usize) -> usize {
+fn allocated_bytes(bytes: usize) -> usize {
     bytes + 24
 }
 
@@ -89,25 +89,25 @@ fn allocation(bytes: usize) -> usize {
 fn heap_bytes(value: &Edn<'_>) -> usize {
     const SLOT: usize = size_of::<Edn<'_>>();
     // A B-tree's nodes have eleven slots, and may be half empty.
-    let tree = |len: usize| allocation((2 * len).max(11) * SLOT);
+    let tree = |len: usize| allocated_bytes((2 * len).max(11) * SLOT);
     if let Edn::Vector(items) = value {
-        allocation(items.len() * SLOT) + items.iter().map(heap_bytes).sum::<usize>()
+        allocated_bytes(items.len() * SLOT) + items.iter().map(heap_bytes).sum::<usize>()
     } else if let Edn::Set(items) = value {
         tree(items.len()) + items.iter().map(heap_bytes).sum::<usize>()
     } else if let Edn::Map(pairs) = value {
         let items = pairs.keys().chain(pairs.values());
         2 * tree(pairs.len()) + items.map(heap_bytes).sum::<usize>()
     } else if let Edn::Tagged(tag, inner) = value {
-        allocation(tag.len()) + allocation(SLOT) + heap_bytes(inner)
+        allocated_bytes(tag.len()) + allocated_bytes(SLOT) + heap_bytes(inner)
     } else if let Edn::Str(text) | Edn::Key(text) | Edn::Symbol(text) = value {
-        allocation(text.len())
+        allocated_bytes(text.len())
     } else {
         0
     }
 }
 
 /// Strips tags, since Clojure prints a record as a tagged map.
-pub(crate) fn untagged(mut value: Edn<'static>) -> Edn<'static> {
+pub(crate) fn strip_tags(mut value: Edn<'static>) -> Edn<'static> {
     while let Edn::Tagged(_, inner) = &mut value {
         value = std::mem::replace(inner, Edn::Nil);
     }

@@ -127,15 +127,15 @@ impl InFlightOperations {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct InvokeOrReturnEvent {
     pub(crate) at: Time,
-    pub(crate) ends: bool,
+    pub(crate) is_return: bool,
     pub(crate) index: usize,
 }
 
 /// Returns the invocations and completions of the given intervals, in time order.
-pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<InvokeOrReturnEvent> {
+pub(crate) fn boundary_events(spans: impl Iterator<Item = (Time, Time)>) -> Vec<InvokeOrReturnEvent> {
     let mut boundaries: Vec<InvokeOrReturnEvent> = Vec::with_capacity(spans.size_hint().0 * 2);
     for (index, (invoked, returned)) in spans.enumerate() {
-        let boundary = |at, ends| InvokeOrReturnEvent { at, ends, index };
+        let boundary = |at, ends| InvokeOrReturnEvent { at, is_return: ends, index };
         boundaries.push(boundary(invoked, false));
         if returned < Time::NEVER {
             boundaries.push(boundary(returned, true));
@@ -181,7 +181,7 @@ impl<O: SequentialSpecification> LinearizationSearch<O> {
         boundaries: &[InvokeOrReturnEvent],
     ) -> Result<Option<usize>, SearchLimitReached> {
         for boundary in boundaries {
-            if !boundary.ends {
+            if !boundary.is_return {
                 self.begin(boundary.index)?;
             } else if !self.end(boundary.index)? {
                 return Ok(Some(boundary.index));

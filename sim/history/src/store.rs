@@ -63,13 +63,13 @@ impl<'a> KeyValueStoreSpec<'a> {
     }
 
     /// Returns the values of `keys`.
-    pub(crate) fn held(&self, id: StoreContentsId, keys: &[u32]) -> Vec<Edn<'static>> {
+    pub(crate) fn values_of(&self, id: StoreContentsId, keys: &[u32]) -> Vec<Edn<'static>> {
         let value = |key: &u32| self.values.get(self.holds.get(id, *key)).clone();
         keys.iter().map(value).collect()
     }
 
     /// Returns the values after an action, or `None` if it is impossible.
-    fn after(&mut self, holds: StoreContentsId, action: &KeyEffects) -> Option<StoreContentsId> {
+    fn contents_after(&mut self, holds: StoreContentsId, action: &KeyEffects) -> Option<StoreContentsId> {
         let mut changes = BTreeMap::new();
         for (key, effect) in action {
             let changed = changes.get(key).copied();
@@ -79,11 +79,11 @@ impl<'a> KeyValueStoreSpec<'a> {
                 changes.insert(*key, next);
             }
         }
-        Some(self.holds.with(holds, changes))
+        Some(self.holds.with_changes(holds, changes))
     }
 
     fn table_bytes(&self) -> usize {
-        self.holds.bytes() + self.spent.bytes()
+        self.holds.memory_bytes() + self.spent.bytes()
     }
 
     /// Returns true if an identical open operation completes earlier. That one can be linearized
@@ -97,7 +97,7 @@ impl<'a> KeyValueStoreSpec<'a> {
     ) -> bool {
         open.pending(done).any(|(_, other)| {
             let earlier = &self.calls[other];
-            (earlier.returned, other) < returned && earlier.action == *action
+            (earlier.returned_at, other) < returned && earlier.action == *action
         })
     }
 
@@ -121,7 +121,7 @@ fn apply_effect(
     effect: KeyEffect,
 ) -> Option<ValueId> {
     let set = |value| match observations {
-        Some(observations) if !observations.has(key, value, values) => ValueId::UNSEEN,
+        Some(observations) if !observations.will_observe(key, value, values) => ValueId::UNSEEN,
         Some(_) | None => value,
     };
     match effect {
@@ -170,7 +170,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
 
     fn on_invoke(&mut self, index: usize) -> bool {
         let call = &self.calls[index];
-        if call.returned < Time::NEVER {
+        if call.returned_at < Time::NEVER {
             return true;
         }
         let mut alike = self.indeterminate.iter_mut();
@@ -215,10 +215,10 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
             // `settle` applies read-only operations as soon as they match.
             return None;
         }
-        if self.has_earlier_equivalent(open, state.done, &call.action, (call.returned, index)) {
+        if self.has_earlier_equivalent(open, state.done, &call.action, (call.returned_at, index)) {
             return None;
         }
-        self.after(state.holds, &call.action)
+        self.contents_after(state.holds, &call.action)
     }
 
     fn apply_indeterminate(
@@ -240,7 +240,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
                 continue;
             }
             // Do not use up an operation that changes nothing.
-            let after = self.after(state.holds, action);
+            let after = self.contents_after(state.holds, action);
             let Some(holds) = after.filter(|after| *after != state.holds) else {
                 continue;
             };

@@ -39,7 +39,7 @@ fn shard_id(primary: NodeId) -> String {
 }
 
 /// Returns each node's config epoch. Every member has had one of its own, the primaries first.
-fn epochs(plan: &Plan, cluster: &ClusterPlan) -> Vec<u64> {
+fn config_epochs(plan: &Plan, cluster: &ClusterPlan) -> Vec<u64> {
     let mut members: Vec<usize> = (0..plan.nodes.len())
         .filter(|index| !cluster.alone[*index])
         .collect();
@@ -62,7 +62,7 @@ pub fn nodes_conf(
     with_shard_ids: bool,
     address: impl Fn(NodeId) -> String,
 ) -> String {
-    let epochs = epochs(plan, cluster);
+    let epochs = config_epochs(plan, cluster);
     let mut text = String::new();
     let nodes = (0..).map(NodeId).zip(&epochs);
     for (node, epoch) in nodes.filter(|(node, _)| cluster.are_acquainted(me, *node)) {

@@ -54,7 +54,7 @@ impl<'a> Executable<'a> {
     }
 
     /// Returns the address of a function that the file exports.
-    pub(crate) fn exported(&self, name: &str) -> Option<u64> {
+    pub(crate) fn exported_address(&self, name: &str) -> Option<u64> {
         let mut symbols = self.0.dynamic_symbols();
         let symbol = symbols.find(|symbol| symbol.is_definition() && symbol.name() == Ok(name))?;
         Some(symbol.address())

@@ -34,7 +34,7 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
 }
 
 /// Returns the hash that identifies a binary.
-pub(crate) fn hash(mut file: impl Read) -> io::Result<String> {
+pub(crate) fn binary_hash(mut file: impl Read) -> io::Result<String> {
     let mut hash = Xxh3::new();
     let mut buffer = vec![0; 1 << 16];
     loop {

@@ -110,7 +110,7 @@ pub fn answer(
             .map(Reply::Encoding)
             .ok_or_else(unknown),
         Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
-        Resp::Array(items) => array(command, items, replication, address).ok_or_else(unknown),
+        Resp::Array(items) => convert_array(command, items, replication, address).ok_or_else(unknown),
     }
 }
 
@@ -245,7 +245,7 @@ fn parse_sentinel(
     }
 }
 
-fn array(
+fn convert_array(
     command: CommandKind,
     items: &[Resp],
     replication: ReplicationStatus,

@@ -58,7 +58,7 @@ impl RespDecoder {
             Ok(None) => Ok(None),
             Ok(Some((frame, length))) => {
                 self.buffer.drain(..length);
-                Ok(Some(resp(frame)))
+                Ok(Some(frame_to_resp(frame)))
             }
             Err(error) => {
                 let start = &self.buffer[..self.buffer.len().min(60)];
@@ -69,7 +69,7 @@ impl RespDecoder {
     }
 }
 
-fn resp(frame: OwnedFrame) -> Resp {
+fn frame_to_resp(frame: OwnedFrame) -> Resp {
     match frame {
         OwnedFrame::SimpleString(bytes) => {
             Resp::Simple(String::from_utf8_lossy(&bytes).into_owned())

@@ -74,8 +74,8 @@ impl<M: Copy> Network<M> {
     }
 
     fn head_slot(&self, conn: ConnId, side: ConnectionSide) -> Option<ListIndex> {
-        let pipes = &self.connections[self.live(conn)?].pipes;
-        Some(pipes[side.other().sends().index()].first)
+        let pipes = &self.connections[self.live_slot(conn)?].pipes;
+        Some(pipes[side.other().sends().index()].oldest_item)
     }
 
     /// Marks a freed slot as belonging to a new parcel.

@@ -90,7 +90,7 @@ impl<M: Copy> Network<M> {
         if up {
             self.each_connection_of_host(host, |network, index, side| {
                 let end = &network.connections[index].ends[side.index()];
-                if end.forgotten && !end.done {
+                if end.forgotten && !end.is_closed {
                     network.finish(index, side, true);
                 }
             });
@@ -178,7 +178,7 @@ impl<M: Copy> Network<M> {
             pipe.cut = false;
             pipe.unblock(&mut network.items, sched.now(), &timers);
             connection.pipes[direction.other().index()].unacknowledged_since = Time::NEVER;
-            network.arm(sched, index, direction.sender().other());
+            network.schedule_arrival(sched, index, direction.sender().other());
             if whole {
                 network.resume_syn(sched, index);
             }
@@ -236,7 +236,7 @@ impl<M: Copy> Network<M> {
                 };
                 sched.schedule(sched.now(), event.into());
             }
-            network.arm(sched, index, direction.sender().other());
+            network.schedule_arrival(sched, index, direction.sender().other());
         });
     }
 
@@ -280,7 +280,7 @@ impl<M: Copy> Network<M> {
             for direction in Direction::BOTH {
                 let connection = &mut network.connections[index];
                 if connection.cancel_losses(&mut network.items, direction, sched.now(), &timers) {
-                    network.arm(sched, index, direction.sender().other());
+                    network.schedule_arrival(sched, index, direction.sender().other());
                 }
             }
             network.cancel_syn_losses(sched, index);
@@ -312,7 +312,7 @@ impl<M: Copy> Network<M> {
             TcpState::Free => unreachable!("a path's connections have begun"),
             TcpState::Connecting | TcpState::Refusing => {
                 if side == ConnectionSide::Initiator {
-                    self.free(index);
+                    self.free_slot(index);
                 }
                 return;
             }
@@ -321,7 +321,7 @@ impl<M: Copy> Network<M> {
         // Its own retransmissions are lost, and the peer's segments stay unacknowledged.
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
-        let sent_fin = end.done && !end.forgotten;
+        let sent_fin = end.is_closed && !end.forgotten;
         end.forgotten = true;
         end.timed_out = false;
         let pipe = &mut connection.pipes[side.sends().index()];
@@ -332,7 +332,7 @@ impl<M: Copy> Network<M> {
             // Without the FIN, that data must arrive and provoke a reset.
             connection.pipes[side.other().sends().index()].ended = false;
         }
-        self.arm(sched, index, side.other());
+        self.schedule_arrival(sched, index, side.other());
         self.block(sched, index, side.other(), true);
         self.free_if_gone(index);
     }
@@ -351,7 +351,7 @@ impl<M: Copy> Network<M> {
         if pipe.may_time_out(&self.items, self.timers.retries_limit) {
             self.arm_retries(sched, index, sender, oldest);
         }
-        self.arm(sched, index, sender.other());
+        self.schedule_arrival(sched, index, sender.other());
     }
 
     /// Lets the next SYN through, once neither direction is cut.
@@ -403,9 +403,9 @@ impl<M: Copy> Network<M> {
     /// Calls `act` with each connection of a path, oldest first. It may free that connection,
     /// but no other.
     fn each_connection(&mut self, path: u32, mut act: impl FnMut(&mut Self, usize)) {
-        let mut index = self.paths.path(path).first;
+        let mut index = self.paths.path(path).oldest_conn;
         while index != NONE {
-            let next = self.connections[index as usize].next;
+            let next = self.connections[index as usize].next_on_path;
             act(self, index as usize);
             index = next;
         }
@@ -437,7 +437,7 @@ impl<M: Copy> Network<M> {
                 TcpState::Connecting | TcpState::Refusing => side == ConnectionSide::Initiator,
                 TcpState::Accepted | TcpState::Established => true,
             };
-            if exists && !connection.ends[side.index()].done {
+            if exists && !connection.ends[side.index()].is_closed {
                 act(network, index, side);
             }
         });

@@ -28,7 +28,7 @@ impl<M: Copy> Network<M> {
     ) -> ConnId {
         let at = at.max(sched.now());
         let path = self.paths.index(from, to);
-        let index = self.occupy(path);
+        let index = self.allocate_slot(path);
         let id = self.id(index as usize);
         let [syn, answer] = Direction::BOTH.map(|direction| {
             let route = self.paths.route(path, direction, &mut sched.chooser);
@@ -112,7 +112,7 @@ impl<M: Copy> Network<M> {
 
     /// Returns the slot of `conn` if its SYN arrives `now`, and `None` for a superseded event.
     fn due_syn(&self, conn: ConnId, now: Time) -> Option<usize> {
-        self.live(conn).filter(|index| {
+        self.live_slot(conn).filter(|index| {
             let connection = &self.connections[*index];
             connection.phase == TcpState::Connecting
                 && connection.handshake.wait == HandshakeWait::Arrival
@@ -129,7 +129,7 @@ impl<M: Copy> Network<M> {
     /// Enables Nagle's algorithm at the initiator, as if it had not set `TCP_NODELAY`. Call this
     /// before its first send.
     pub fn clear_nodelay(&mut self, conn: ConnId) {
-        if let Some(index) = self.live(conn) {
+        if let Some(index) = self.live_slot(conn) {
             self.connections[index].nagle = Some(NagleState::new(ConnectionSide::Initiator));
         }
     }
@@ -185,7 +185,7 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<NetworkNotification> {
-        let index = self.live(conn)?;
+        let index = self.live_slot(conn)?;
         let connection = &mut self.connections[index];
         match connection.phase {
             TcpState::Free | TcpState::Connecting | TcpState::Established => return None,
@@ -196,7 +196,7 @@ impl<M: Copy> Network<M> {
             return None;
         }
         if connection.phase == TcpState::Refusing {
-            self.free(index);
+            self.free_slot(index);
             return Some(NetworkNotification::ConnectFailed(
                 conn,
                 ConnectFailure::Refused,
@@ -205,7 +205,7 @@ impl<M: Copy> Network<M> {
         connection.phase = TcpState::Established;
         connection.handshake.wait = HandshakeWait::Nothing;
         let there = !connection.ends[ConnectionSide::Initiator.index()].is_gone();
-        self.arm(sched, index, ConnectionSide::Initiator);
+        self.schedule_arrival(sched, index, ConnectionSide::Initiator);
         self.restart_keepalive(sched, index, ConnectionSide::Initiator);
         there.then_some(NetworkNotification::Connected(conn))
     }
@@ -216,14 +216,14 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<NetworkNotification> {
-        let index = self.live(conn)?;
+        let index = self.live_slot(conn)?;
         let connection = &mut self.connections[index];
         if connection.handshake.wait == HandshakeWait::Arrival {
             return None;
         }
         match connection.phase {
             TcpState::Free | TcpState::Established => return None,
-            TcpState::Connecting | TcpState::Refusing => self.free(index),
+            TcpState::Connecting | TcpState::Refusing => self.free_slot(index),
             TcpState::Accepted => {
                 if connection.ends[ConnectionSide::Initiator.index()].is_gone() {
                     return None;

@@ -13,12 +13,12 @@ use rebound_engine::{Duration, Scheduler, Time};
 
 impl Connection {
     /// Returns whether `side` has the connection, and keepalive on it.
-    fn probes(&self, side: ConnectionSide) -> Option<TcpKeepalive> {
+    fn keepalive_of(&self, side: ConnectionSide) -> Option<TcpKeepalive> {
         let end = &self.ends[side.index()];
         let connected = self.phase == TcpState::Established
             || (self.phase == TcpState::Accepted && side == ConnectionSide::Acceptor);
         let options = self.keepalive[side.index()].options;
-        options.filter(|_| connected && !end.done && !end.forgotten)
+        options.filter(|_| connected && !end.is_closed && !end.forgotten)
     }
 
     fn is_cut(&self) -> bool {
@@ -54,7 +54,7 @@ impl Connection {
         }
         let timer = &mut self.keepalive[side.index()];
         if heard_at > timer.heard_at {
-            (timer.heard_at, timer.unanswered) = (heard_at, 0);
+            (timer.heard_at, timer.unanswered_probes) = (heard_at, 0);
         }
     }
 }
@@ -72,7 +72,7 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
         options: Option<TcpKeepalive>,
     ) {
-        if let Some(index) = self.live(conn) {
+        if let Some(index) = self.live_slot(conn) {
             self.connections[index].keepalive[side.index()].options = options;
             self.restart_keepalive(sched, index, side);
         }
@@ -102,7 +102,7 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
     ) {
         let connection = &mut self.connections[index];
-        let Some(options) = connection.probes(side) else {
+        let Some(options) = connection.keepalive_of(side) else {
             return;
         };
         if connection.answers_probes_of(side) {
@@ -140,7 +140,7 @@ impl<M: Copy> Network<M> {
         let (now, out) = (sched.now(), side.sends().index());
         let connection = &mut self.connections[index];
         connection.keepalive[side.index()].fires_at = Time::NEVER;
-        let options = connection.probes(side)?;
+        let options = connection.keepalive_of(side)?;
         connection.record_traffic(&self.items, side, now);
         let (is_cut, answered) = (connection.is_cut(), connection.answers_probes_of(side));
         let retransmits = connection.pipes[out].oldest_unacknowledged(&self.items) != Time::NEVER;
@@ -150,17 +150,17 @@ impl<M: Copy> Network<M> {
             now + options.idle()
         } else if now < timer.heard_at + options.idle() {
             timer.heard_at + options.idle()
-        } else if timer.unanswered >= options.count() {
+        } else if timer.unanswered_probes >= options.count() {
             // Linux sends one reset, and does not repeat it.
             if !connection.pipes[out].cut {
                 self.transmit(sched, now, index, side, TcpItemPayload::Rst);
             }
             return self.time_out(sched, index, side);
         } else if is_cut {
-            timer.unanswered += 1;
+            timer.unanswered_probes += 1;
             now + options.interval()
         } else if answered {
-            (timer.heard_at, timer.unanswered) = (now, 0);
+            (timer.heard_at, timer.unanswered_probes) = (now, 0);
             return None;
         } else {
             // The answer overtakes a reset that still waits for its retransmission.

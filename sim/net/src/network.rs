@@ -30,7 +30,7 @@ pub struct Network<M> {
     pub(super) connections: Vec<Connection>,
     pub(super) items: PipeItems<M>,
     /// The number of slots in `connections` that this run has used.
-    pub(super) used: u32,
+    pub(super) used_slots: u32,
     /// The slots that this run has used and freed.
     free: Vec<u32>,
     pub(super) paths: PathTable,
@@ -39,7 +39,7 @@ pub struct Network<M> {
     pub(super) listening: Vec<bool>,
     /// Indexed by host: `true` if the host is down.
     pub(super) silent: Vec<bool>,
-    open: u64,
+    open_count: u64,
     pub(super) in_flight: u64,
     /// The number of [`Parcel`](crate::Parcel)s handed out, over all runs.
     pub(super) parcels: u64,
@@ -63,13 +63,13 @@ impl<M: Copy> Network<M> {
         Network {
             connections: Vec::new(),
             items: PipeItems::default(),
-            used: 0,
+            used_slots: 0,
             free: Vec::new(),
             paths: PathTable::new(names, servers, profiles, chooser),
             timers: tcp,
             listening: vec![true; servers as usize],
             silent: vec![false; names.len()],
-            open: 0,
+            open_count: 0,
             in_flight: 0,
             parcels: 0,
         }
@@ -108,20 +108,20 @@ impl<M: Copy> Network<M> {
         let Network {
             connections,
             items,
-            used,
+            used_slots: used,
             free,
             paths,
             timers: _,
             listening,
             silent,
-            open,
+            open_count: open,
             in_flight,
             parcels: _,
         } = self;
         for connection in &mut connections[..*used as usize] {
             if connection.phase != TcpState::Free {
                 let path = paths.path_mut(connection.path);
-                (path.first, path.last) = (NONE, NONE);
+                (path.oldest_conn, path.newest_conn) = (NONE, NONE);
                 connection.pipes = Default::default();
                 connection.phase = TcpState::Free;
             }
@@ -140,7 +140,7 @@ impl<M: Copy> Network<M> {
     /// Returns the bytes that this run's connections, their random streams and their segments take.
     pub fn memory(&self) -> u64 {
         const DRAWS: u64 = 2 * 512;
-        let connections = self.used as usize;
+        let connections = self.used_slots as usize;
         // The connections of a mesh have reserved places, and share their streams.
         let in_mesh = connections.min(self.paths.mesh.0.len().pow(2));
         let others = connections - in_mesh;
@@ -162,7 +162,7 @@ impl<M: Copy> Network<M> {
     pub fn assert_invariants(&self) {
         let mut open = 0;
         let mut in_flight = 0;
-        for connection in &self.connections[..self.used as usize] {
+        for connection in &self.connections[..self.used_slots as usize] {
             let pipes = connection.pipes.iter();
             let items: usize = pipes.map(|pipe| pipe.iter(&self.items).count()).sum();
             if connection.phase == TcpState::Free {
@@ -172,13 +172,13 @@ impl<M: Copy> Network<M> {
                 in_flight += items as u64;
             }
         }
-        assert_eq!(open, self.open, "open connections are counted");
+        assert_eq!(open, self.open_count, "open connections are counted");
         assert_eq!(in_flight, self.in_flight, "what is in flight is counted");
     }
 
     /// Returns the number of connections between their first SYN and the close of both ends.
     pub fn open_connections(&self) -> u64 {
-        self.open
+        self.open_count
     }
 
     /// Returns the number of messages, FINs and resets in flight.
@@ -188,13 +188,13 @@ impl<M: Copy> Network<M> {
 
     /// Returns whether either end of `conn` can still send or receive.
     pub fn is_open(&self, conn: ConnId) -> bool {
-        self.live(conn).is_some()
+        self.live_slot(conn).is_some()
     }
 
     /// Stores a caller-defined cookie for one end of a connection, unless the connection is gone.
     /// The acceptor's cookie starts at zero.
     pub fn set_cookie(&mut self, conn: ConnId, side: ConnectionSide, cookie: u32) {
-        if let Some(index) = self.live(conn) {
+        if let Some(index) = self.live_slot(conn) {
             self.connections[index].ends[side.index()].cookie = cookie;
         }
     }
@@ -224,16 +224,16 @@ impl<M: Copy> Network<M> {
     /// has neither closed nor forgotten it.
     #[inline]
     pub fn can_send(&self, conn: ConnId, side: ConnectionSide) -> bool {
-        self.live(conn).is_some_and(|index| {
+        self.live_slot(conn).is_some_and(|index| {
             let end = &self.connections[index].ends[side.index()];
-            !end.done && !end.forgotten
+            !end.is_closed && !end.forgotten
         })
     }
 
     /// Returns the number of messages that `side` has sent and that have not arrived. It counts
     /// them one by one.
     pub fn undelivered(&self, conn: ConnId, side: ConnectionSide) -> u64 {
-        self.live(conn).map_or(0, |index| {
+        self.live_slot(conn).map_or(0, |index| {
             let pipe = &self.connections[index].pipes[side.sends().index()];
             pipe.iter(&self.items).count() as u64
         })
@@ -248,13 +248,13 @@ impl<M: Copy> Network<M> {
         conn: ConnId,
         side: ConnectionSide,
     ) {
-        let Some(index) = self.live(conn) else {
+        let Some(index) = self.live_slot(conn) else {
             return;
         };
         let connection = &self.connections[index];
         let end = &connection.ends[side.index()];
         let early = side == ConnectionSide::Initiator && connection.phase != TcpState::Established;
-        if end.done || end.forgotten || early {
+        if end.is_closed || end.forgotten || early {
             self.abort(sched, at, conn, side);
             return;
         }
@@ -271,12 +271,12 @@ impl<M: Copy> Network<M> {
         conn: ConnId,
         side: ConnectionSide,
     ) {
-        let Some(index) = self.live(conn) else {
+        let Some(index) = self.live_slot(conn) else {
             return;
         };
         let connection = &mut self.connections[index];
         let end = connection.ends[side.index()];
-        if end.done {
+        if end.is_closed {
             return;
         }
         match connection.phase {
@@ -287,7 +287,7 @@ impl<M: Copy> Network<M> {
                     ConnectionSide::Initiator,
                     "the acceptor does not have it yet"
                 );
-                self.free(index);
+                self.free_slot(index);
                 return;
             }
             TcpState::Accepted | TcpState::Established => {}
@@ -309,7 +309,7 @@ impl<M: Copy> Network<M> {
         at: Time,
         conn: ConnId,
     ) {
-        let Some(index) = self.live(conn) else {
+        let Some(index) = self.live_slot(conn) else {
             return;
         };
         match self.connections[index].phase {
@@ -333,7 +333,7 @@ impl<M: Copy> Network<M> {
     ) -> Option<NetworkNotification> {
         match event {
             NetEvent::Arrives(conn, side) => {
-                let index = self.live(conn)?;
+                let index = self.live_slot(conn)?;
                 let connection = &mut self.connections[index];
                 let pipe = &mut connection.pipes[side.other().sends().index()];
                 if pipe.armed_at != sched.now() {
@@ -341,7 +341,7 @@ impl<M: Copy> Network<M> {
                 }
                 pipe.armed_at = Time::NEVER;
                 if pipe.due(&self.items) > sched.now() {
-                    self.arm(sched, index, side);
+                    self.schedule_arrival(sched, index, side);
                     return None;
                 }
                 if connection.phase != TcpState::Established && side == ConnectionSide::Initiator {
@@ -373,11 +373,11 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
     ) -> Option<(Time, M)> {
         let now = sched.now();
-        let index = self.live(conn)?;
+        let index = self.live_slot(conn)?;
         let connection = &mut self.connections[index];
         let end = &connection.ends[side.index()];
         let acknowledges =
-            !end.done && !end.forgotten && !connection.pipes[side.sends().index()].cut;
+            !end.is_closed && !end.forgotten && !connection.pipes[side.sends().index()].cut;
         if connection.phase != TcpState::Established || !acknowledges {
             return None;
         }
@@ -406,7 +406,7 @@ impl<M: Copy> Network<M> {
         conn: ConnId,
         side: ConnectionSide,
     ) -> Option<(Received<M>, MoreArrivalsHint)> {
-        let index = self.live(conn)?;
+        let index = self.live_slot(conn)?;
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
         if end.timed_out {
@@ -414,12 +414,12 @@ impl<M: Copy> Network<M> {
             self.finish(index, side, true);
             return Some((Err(CloseReason::TimedOut), MoreArrivalsHint::No));
         }
-        if end.done || end.forgotten {
+        if end.is_closed || end.forgotten {
             return None;
         }
         let pipe = &mut connection.pipes[side.other().sends().index()];
         if pipe.due(&self.items) > sched.now() {
-            self.arm(sched, index, side);
+            self.schedule_arrival(sched, index, side);
             return None;
         }
         let head = pipe.pop(&mut self.items);
@@ -429,7 +429,7 @@ impl<M: Copy> Network<M> {
         } else if pipe.due(&self.items) <= sched.now() {
             MoreArrivalsHint::Perhaps
         } else {
-            self.arm(sched, index, side);
+            self.schedule_arrival(sched, index, side);
             MoreArrivalsHint::No
         };
         self.in_flight -= 1;
@@ -447,7 +447,7 @@ impl<M: Copy> Network<M> {
 
     /// Returns the slot of `conn`, unless the connection is gone.
     #[inline]
-    pub(super) fn live(&self, conn: ConnId) -> Option<usize> {
+    pub(super) fn live_slot(&self, conn: ConnId) -> Option<usize> {
         let index = conn.index as usize;
         let connection = self.connections.get(index)?;
         let live = connection.generation == conn.generation && connection.phase != TcpState::Free;
@@ -465,7 +465,7 @@ impl<M: Copy> Network<M> {
     /// Schedules an arrival event for the head of the pipe to `side`, unless one is pending for
     /// that time.
     #[inline(never)]
-    pub(super) fn arm<E: Copy + From<NetEvent>>(
+    pub(super) fn schedule_arrival<E: Copy + From<NetEvent>>(
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
@@ -490,8 +490,8 @@ impl<M: Copy> Network<M> {
     pub(super) fn finish(&mut self, index: usize, side: ConnectionSide, forgotten: bool) {
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
-        assert!(!end.done, "an end is finished once");
-        end.done = true;
+        assert!(!end.is_closed, "an end is finished once");
+        end.is_closed = true;
         end.forgotten |= forgotten;
         if !end.forgotten {
             let pipe = &mut connection.pipes[side.other().sends().index()];
@@ -505,33 +505,33 @@ impl<M: Copy> Network<M> {
     pub(super) fn free_if_gone(&mut self, index: usize) {
         let [initiator, acceptor] = &self.connections[index].ends;
         if initiator.is_gone() && acceptor.is_gone() {
-            self.free(index);
+            self.free_slot(index);
         }
     }
 
     /// Allocates a slot for a new connection, and appends it to the list of `path`.
-    pub(super) fn occupy(&mut self, path: u32) -> u32 {
-        let index = self.free.pop().unwrap_or(self.used);
-        if index == self.used {
+    pub(super) fn allocate_slot(&mut self, path: u32) -> u32 {
+        let index = self.free.pop().unwrap_or(self.used_slots);
+        if index == self.used_slots {
             assert!(index < NONE, "fewer than 2^32 connections");
-            self.used += 1;
-            if self.connections.len() < self.used as usize {
+            self.used_slots += 1;
+            if self.connections.len() < self.used_slots as usize {
                 self.grow();
             }
         }
-        self.open += 1;
+        self.open_count += 1;
         let entry = self.paths.path_mut(path);
-        let previous = std::mem::replace(&mut entry.last, index);
+        let previous = std::mem::replace(&mut entry.newest_conn, index);
         if previous == NONE {
-            entry.first = index;
+            entry.oldest_conn = index;
         } else {
-            self.connections[previous as usize].next = index;
+            self.connections[previous as usize].next_on_path = index;
         }
         let connection = &mut self.connections[index as usize];
         assert_eq!(connection.phase, TcpState::Free, "a place is taken once");
         connection.path = path;
         connection.previous = previous;
-        connection.next = NONE;
+        connection.next_on_path = NONE;
         index
     }
 
@@ -548,7 +548,7 @@ impl<M: Copy> Network<M> {
     }
 
     /// Frees a slot and unlinks it from its path.
-    pub(super) fn free(&mut self, index: usize) {
+    pub(super) fn free_slot(&mut self, index: usize) {
         let connection = &mut self.connections[index];
         assert_ne!(connection.phase, TcpState::Free, "a place is freed once");
         connection.phase = TcpState::Free;
@@ -557,18 +557,18 @@ impl<M: Copy> Network<M> {
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         }
         connection.pipes = Default::default();
-        let (path, previous, next) = (connection.path, connection.previous, connection.next);
+        let (path, previous, next) = (connection.path, connection.previous, connection.next_on_path);
         if next == NONE {
-            self.paths.path_mut(path).last = previous;
+            self.paths.path_mut(path).newest_conn = previous;
         } else {
             self.connections[next as usize].previous = previous;
         }
         if previous == NONE {
-            self.paths.path_mut(path).first = next;
+            self.paths.path_mut(path).oldest_conn = next;
         } else {
-            self.connections[previous as usize].next = next;
+            self.connections[previous as usize].next_on_path = next;
         }
-        self.open -= 1;
+        self.open_count -= 1;
         self.free.push(index as u32);
     }
 }

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::timers::{MAX_LOSSES, losses};
+use crate::timers::{MAX_LOSSES, consecutive_losses};
 use crate::types::{ConnId, Direction, HostId, LatencyLossProfile};
 use rebound_engine::{
     Duration, Probability, RandomChoicePurpose, RandomChooser, RandomStreamName, StreamId,
@@ -41,9 +41,9 @@ pub(super) struct HostPairPath {
     /// Its entry in the table of faults.
     pub faults: u32,
     /// The oldest of its connections, which form a doubly linked list.
-    pub first: u32,
+    pub oldest_conn: u32,
     /// The newest of its connections.
-    pub last: u32,
+    pub newest_conn: u32,
 }
 
 /// The active faults of a path.
@@ -135,8 +135,8 @@ impl PathTable {
             streams: NONE,
             profiles: [0; 2],
             faults: 0,
-            first: NONE,
-            last: NONE,
+            oldest_conn: NONE,
+            newest_conn: NONE,
         };
         let mut paths = PathTable {
             paths: vec![path; names.len() * servers as usize],
@@ -358,6 +358,6 @@ fn draw_losses(
     let topic = RandomChoicePurpose::from(LOSSES[direction.index()])
         .counted_with(DELAYS[direction.index()])
         .part_of(conn.number());
-    let draw = |raw| u64::from(losses(raw, probability));
+    let draw = |raw| u64::from(consecutive_losses(raw, probability));
     chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
 }

@@ -66,7 +66,7 @@ impl<M: Copy> Network<M> {
         conn: ConnId,
         side: ConnectionSide,
     ) -> Option<NetworkNotification> {
-        let index = self.live(conn)?;
+        let index = self.live_slot(conn)?;
         if self.connections[index].keepalive[side.index()].fires_at == sched.now() {
             return self.keepalive_fires(sched, index, side);
         }
@@ -99,7 +99,7 @@ impl<M: Copy> Network<M> {
     ) -> Option<NetworkNotification> {
         let conn = self.id(index);
         let end = &mut self.connections[index].ends[side.index()];
-        let notify = !end.done && !end.forgotten;
+        let notify = !end.is_closed && !end.forgotten;
         end.timed_out = notify;
         end.forgotten = true;
         self.arm_keepalive(sched, index, side.other());

@@ -17,12 +17,12 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
         message: &M,
     ) {
-        let Some(index) = self.live(conn) else {
+        let Some(index) = self.live_slot(conn) else {
             return;
         };
         let connection = &mut self.connections[index];
         let end = &connection.ends[side.index()];
-        if end.done || end.forgotten {
+        if end.is_closed || end.forgotten {
             return;
         }
         assert!(
@@ -34,7 +34,7 @@ impl<M: Copy> Network<M> {
         let pipe = &mut connection.pipes[side.sends().index()];
         let at = at.max(sched.now()).max(pipe.last_sent_at);
         let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.is_recovering(at));
-        if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
+        if !alone || pipe.cut || pipe.ended || peer.is_closed || connection.nagle.is_some() {
             return self.transmit(sched, at, index, side, TcpItemPayload::Message(*message));
         }
         // The fast path: no segment to join, no ACK to wait for, and no loss to recover.
@@ -66,7 +66,7 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
         nodelay: bool,
     ) {
-        let Some(index) = self.live(conn) else {
+        let Some(index) = self.live_slot(conn) else {
             return;
         };
         let connection = &mut self.connections[index];
@@ -80,7 +80,7 @@ impl<M: Copy> Network<M> {
         if let Some(mut nagle) = connection.nagle.take_if(ends) {
             let pipe = &mut connection.pipes[nagle.sender.sends().index()];
             if nagle.release(pipe, &mut self.items, at.max(sched.now()), &self.timers) {
-                self.arm(sched, index, nagle.sender.other());
+                self.schedule_arrival(sched, index, nagle.sender.other());
             }
         }
         if !nodelay {
@@ -103,7 +103,7 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         let peer = connection.ends[side.other().index()];
         let pipe = &mut connection.pipes[direction.index()];
-        if pipe.ended || (peer.done && !peer.forgotten) {
+        if pipe.ended || (peer.is_closed && !peer.forgotten) {
             return;
         }
         let at = at.max(sched.now()).max(pipe.last_sent_at);
@@ -137,7 +137,7 @@ impl<M: Copy> Network<M> {
             }
         };
         let recovered = !joined
-            && pipe.is_recovering(timing.first_at)
+            && pipe.is_recovering(timing.first_transmitted_at)
             && connection.recover_losses(&mut self.items, direction, &mut timing, &self.timers);
         let pipe = &mut connection.pipes[direction.index()];
         match content {
@@ -151,13 +151,13 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         let new = connection.nagle.is_some() && !joined;
         if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
-            self.arm(sched, index, side);
+            self.schedule_arrival(sched, index, side);
         }
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);
         }
         if recovered {
-            self.arm(sched, index, side.other());
+            self.schedule_arrival(sched, index, side.other());
         }
     }
 }

@@ -15,7 +15,7 @@ pub(super) const MAX_LOSSES: u32 = 20;
 /// Maps the draw `raw` to a number of consecutive losses: at least `n` with probability pⁿ. Raising
 /// p never lowers the result for a given draw.
 #[inline]
-pub(super) fn losses(raw: u64, probability: Probability) -> u32 {
+pub(super) fn consecutive_losses(raw: u64, probability: Probability) -> u32 {
     if raw >= probability.raw() {
         return 0;
     }
@@ -37,7 +37,7 @@ impl TcpTimers {
     /// Returns the retransmission times after the first transmission: R, 2R, 4R, 8R …, where R is
     /// `rto_min` plus one round trip. The gaps are R, R, 2R, 4R, because the first retransmission
     /// is the tail-loss probe, which does not back off (measured on Linux 6.18).
-    fn retransmissions(&self, latency: Duration) -> impl Iterator<Item = Duration> {
+    fn retransmission_times(&self, latency: Duration) -> impl Iterator<Item = Duration> {
         let first = (self.rto_min + latency.times(2)).max(Duration::nanos(1));
         let mut at = first;
         let mut gap = first;
@@ -50,11 +50,11 @@ impl TcpTimers {
 
     /// Returns the time from the first transmission to the `n`th retransmission.
     #[cold]
-    pub(super) fn retransmission(&self, latency: Duration, n: u32) -> Duration {
+    pub(super) fn nth_retransmission_time(&self, latency: Duration, n: u32) -> Duration {
         match n.checked_sub(1) {
             None => Duration::ZERO,
             Some(earlier) => self
-                .retransmissions(latency)
+                .retransmission_times(latency)
                 .nth(earlier as usize)
                 .expect("retransmissions are endless"),
         }
@@ -63,7 +63,7 @@ impl TcpTimers {
     /// Returns the first retransmission at or after `elapsed`. Both count from the first
     /// transmission.
     pub fn retransmission_after(&self, latency: Duration, elapsed: Duration) -> Duration {
-        self.retransmissions(latency)
+        self.retransmission_times(latency)
             .find(|at| *at >= elapsed)
             .expect("retransmissions are endless")
     }
@@ -114,7 +114,7 @@ mod tests {
     fn data_is_sent_again_at_r_times_powers_of_two() {
         let timers = TcpTimers::default();
         let latency = Duration::millis(5); // R = 210 ms
-        let at = |n| timers.retransmission(latency, n).as_nanos() / 1_000_000;
+        let at = |n| timers.nth_retransmission_time(latency, n).as_nanos() / 1_000_000;
         let measured: Vec<u64> = (0..8).map(at).collect();
         assert_eq!(measured, [0, 210, 420, 840, 1_680, 3_360, 6_720, 13_440]);
     }
@@ -140,7 +140,7 @@ mod tests {
     fn gaps_between_retransmissions_end_at_two_minutes() {
         let timers = TcpTimers::default();
         let latency = Duration::micros(500);
-        let gap = timers.retransmission(latency, 20) - timers.retransmission(latency, 19);
+        let gap = timers.nth_retransmission_time(latency, 20) - timers.nth_retransmission_time(latency, 19);
         assert_eq!(gap, Duration::secs(120));
     }
 
@@ -169,7 +169,7 @@ mod tests {
             probability.sort_unstable();
             let [low, high] = probability.map(|parts| Probability::per_million(parts % 1_000_001));
             let (low, high) = (low.min(high), low.max(high));
-            prop_assert!(losses(raw, low) <= losses(raw, high));
+            prop_assert!(consecutive_losses(raw, low) <= consecutive_losses(raw, high));
         }
     }
 
@@ -179,10 +179,10 @@ mod tests {
         let draws = 1_u64 << 16;
         let mut counts = [0_u64; 4];
         for i in 0..draws {
-            counts[losses(i << 48, probability).min(3) as usize] += 1;
+            counts[consecutive_losses(i << 48, probability).min(3) as usize] += 1;
         }
         assert_eq!(counts, [58_982, 5_898, 590, 66]);
-        assert_eq!(losses(0, Probability::NEVER), 0);
-        assert_eq!(losses(5, Probability::per_million(1_000_000)), MAX_LOSSES);
+        assert_eq!(consecutive_losses(0, Probability::NEVER), 0);
+        assert_eq!(consecutive_losses(5, Probability::per_million(1_000_000)), MAX_LOSSES);
     }
 }

@@ -116,7 +116,7 @@ impl RequestReplyExchange {
 
     /// Returns a summary of the request, without any password.
     pub(crate) fn request_summary(&self) -> String {
-        let auth = self.args.iter().position(|arg| arg.is("auth"));
+        let auth = self.args.iter().position(|arg| arg.is_keyword("auth"));
         let shown = auth.map_or(4, |place| place + 1).min(4);
         let args = self.args.iter().take(shown).map(Arg::to_string);
         let more = (self.args.len() > shown).then(|| "…".to_owned());

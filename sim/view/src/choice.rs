@@ -17,13 +17,13 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
         "forward-losses" => {
             format!(
                 "the {nth} segment from {from} to {to}{part} is lost {}",
-                times(answer)
+                format_times(answer)
             )
         }
         "backward-losses" => {
             format!(
                 "the {nth} segment from {to} to {from}{part} is lost {}",
-                times(answer)
+                format_times(answer)
             )
         }
         "think" => format!("{subject} pauses {answer} after its {nth} command"),
@@ -53,7 +53,7 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
     }
 }
 
-fn times(answer: ChoiceValue) -> String {
+fn format_times(answer: ChoiceValue) -> String {
     match answer {
         ChoiceValue::Number(1) => "once".to_owned(),
         ChoiceValue::Number(_) | ChoiceValue::Time(_) => format!("{answer} times"),

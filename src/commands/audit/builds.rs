@@ -37,7 +37,7 @@ impl BuildArguments {
     pub fn options(&self) -> Result<AuditOptions, Failure> {
         interrupts::install_handler()?;
         let watched = self.watched_lines()?;
-        let mut server = selection(&self.server);
+        let mut server = binary_selection(&self.server);
         server.watched_lines.clone_from(&watched);
         let mut options = AuditOptions::new(server.behaviour().map_err(Failure::usage)?);
         for file in watched.iter().flat_map(|watched| watched.files()) {
@@ -45,7 +45,7 @@ impl BuildArguments {
             options.watched.push(file);
         }
         if let Some(program) = &self.baseline {
-            let baseline = selection(program).behaviour();
+            let baseline = binary_selection(program).behaviour();
             let baseline = baseline.map_err(|why| Failure::usage(format!("--baseline: {why}")))?;
             if baseline.name == options.server.name {
                 print_message(&format!(
@@ -80,7 +80,7 @@ fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
     ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
 }
 
-fn selection(program: &Path) -> ServerBinarySelection {
+fn binary_selection(program: &Path) -> ServerBinarySelection {
     let mut selection = ServerBinarySelection::new(program);
     selection.warn = |warning| print_message(&format!("warning: {warning}"));
     selection

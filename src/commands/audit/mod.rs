@@ -81,7 +81,7 @@ fn audit_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let options = options(arguments)?;
+    let options = audit_options(arguments)?;
     let result = progress::audit(&options, out)?;
     let mut report = result.report;
     let coverage = &report.coverage;
@@ -111,7 +111,7 @@ fn audit_and_print(
     }
 }
 
-fn options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
+fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     let resume = arguments.resume.as_deref();
     let seeds = arguments.seeds.as_ref();
     let seeds = seeds.map(|seeds| seeds.resolve(arguments.shard, resume));

@@ -126,8 +126,8 @@ impl From<&'static Behaviour> for BehaviourEntry {
             redirect_in_multi: rules::redirect_in_multi(behaviour),
             blocked_clients: rules::blocked_clients(behaviour),
             failover_target: rules::failover_target(behaviour),
-            demotion: rules::demotion(behaviour),
-            promotion: rules::promotion(behaviour),
+            demotion: rules::describe_demotion(behaviour),
+            promotion: rules::describe_promotion(behaviour),
             redirect_epoch: rules::redirect_epoch(behaviour),
             client_guard: rules::client_guard(behaviour),
             replconf_version: behaviour.replconf_version,
@@ -162,9 +162,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         remedies: remedies.iter().copied().map(RemedyEntry::from).collect(),
     };
     out.report(&report, |out| match chosen[..] {
-        [one] if remedies.is_empty() => detail(out, one),
-        [one] => detail(out, one) + &remedies::text(out, "Its remedies:", &remedies),
-        _ => table(out, &chosen) + &remedies::text(out, HEADING, &remedies),
+        [one] if remedies.is_empty() => render_detail(out, one),
+        [one] => render_detail(out, one) + &remedies::text(out, "Its remedies:", &remedies),
+        _ => render_table(out, &chosen) + &remedies::text(out, HEADING, &remedies),
     })?;
     Ok(Exit::Clean)
 }
@@ -179,7 +179,7 @@ fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
         .collect()
 }
 
-fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
+fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
     let mut standalone = new_table(behaviours);
     for gate in gate_rows(behaviours) {
         let positions = behaviours.iter().map(|behaviour| {
@@ -256,7 +256,7 @@ fn description(out: &Output, behaviour: &Behaviour) -> String {
     format!("{name}\n{}{source}", wrap(behaviour.summary, "  "))
 }
 
-fn detail(out: &Output, behaviour: &Behaviour) -> String {
+fn render_detail(out: &Output, behaviour: &Behaviour) -> String {
     let mut text = description(out, behaviour);
     text.push_str("\nA command passes these gates, in this order:\n");
     for (index, gate) in behaviour.gates.iter().enumerate() {

@@ -39,7 +39,7 @@ impl From<Remedy> for RemedyEntry {
             costs: remedy.costs(),
             leaves: remedy.leaves(),
             source: remedy.source(),
-            bases: bases(remedy),
+            bases: base_names(remedy),
             excludes: Remedy::ALL
                 .into_iter()
                 .filter(excludes)
@@ -49,7 +49,7 @@ impl From<Remedy> for RemedyEntry {
     }
 }
 
-fn bases(remedy: Remedy) -> Vec<&'static str> {
+fn base_names(remedy: Remedy) -> Vec<&'static str> {
     BaseVersion::ALL
         .into_iter()
         .filter(|base| base.behaviour().compatible_remedies().contains(&remedy))

@@ -114,8 +114,8 @@ pub(super) const STANDALONE: &[BehaviourRuleRow] = &[
 /// The rules that only remedies change.
 pub(super) const REMEDIED: &[BehaviourRuleRow] = &[
     rule("failover_target", "failover target", failover_target),
-    rule("demotion", "demotion", demotion),
-    rule("promotion", "repeated PSYNC FAILOVER", promotion),
+    rule("demotion", "demotion", describe_demotion),
+    rule("promotion", "repeated PSYNC FAILOVER", describe_promotion),
     rule("redirect_epoch", "epoch in redirects", |b| {
         yes_or_no(redirect_epoch(b))
     }),
@@ -418,14 +418,14 @@ pub(super) fn failover_target(behaviour: &Behaviour) -> &'static str {
     }
 }
 
-pub(super) fn demotion(behaviour: &Behaviour) -> &'static str {
+pub(super) fn describe_demotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.demotion {
         DemotionTiming::BeforeDialling => "before dialling",
         DemotionTiming::WhenConnected => "when connected",
     }
 }
 
-pub(super) fn promotion(behaviour: &Behaviour) -> &'static str {
+pub(super) fn describe_promotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.promotion {
         PromotionRetryRule::Once => "refuse",
         PromotionRetryRule::Idempotent => "answer again",

@@ -21,7 +21,7 @@ pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
     });
     ci_report.cases.extend(mistakes);
     let items = error.items.iter().map(|(item, judged)| match judged {
-        Ok(judged) => case(item, judged),
+        Ok(judged) => to_ci_case(item, judged),
         Err(error) => CiCase {
             status: CiCaseStatus::Broken,
             found: error.to_string(),
@@ -33,7 +33,7 @@ pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
 
 /// Adds a case for each item.
 pub fn add(ci_report: &mut CiReport, items: &[(RegressionTask, RegressionTaskResult)]) {
-    let cases = items.iter().map(|(item, judged)| case(item, judged));
+    let cases = items.iter().map(|(item, judged)| to_ci_case(item, judged));
     ci_report.cases.extend(cases);
 }
 
@@ -49,7 +49,7 @@ pub fn add_skipped(ci_report: &mut CiReport, files: &[SkippedFile]) {
     ci_report.cases.extend(cases);
 }
 
-fn case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
+fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     CiCase {

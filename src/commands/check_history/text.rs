@@ -13,9 +13,9 @@ const MAX_EXPLAINED: usize = 2;
 pub fn text(out: &Output, report: &HistoriesReport) -> String {
     let mut text = String::new();
     for history in &report.histories {
-        text.push_str(&heading(out, history));
+        text.push_str(&render_heading(out, history));
         if !out.quiet() {
-            text.push_str(&details(history));
+            text.push_str(&render_details(history));
         }
     }
     if report.histories.len() > 1 {
@@ -30,7 +30,7 @@ pub fn text(out: &Output, report: &HistoriesReport) -> String {
     text
 }
 
-fn heading(out: &Output, history: &HistoryReport) -> String {
+fn render_heading(out: &Output, history: &HistoryReport) -> String {
     let (style, verdict) = match history.verdict {
         HistoryVerdict::Linearizable => (Style::Good, "linearizable"),
         HistoryVerdict::NotLinearizable => (Style::Bad, "not linearizable"),
@@ -41,7 +41,7 @@ fn heading(out: &Output, history: &HistoryReport) -> String {
     format!("{file}: {}\n", out.paint(style, verdict))
 }
 
-fn details(history: &HistoryReport) -> String {
+fn render_details(history: &HistoryReport) -> String {
     let guessed = if history.guessed { " (guessed)" } else { "" };
     let initial = history.initial.as_ref();
     let initial = initial.map_or(String::new(), |value| {

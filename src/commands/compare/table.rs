@@ -17,7 +17,7 @@ use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::width;
 
 /// Returns the footnote to the table of differences.
-fn method(report: &CompareReport) -> String {
+fn method_footnote(report: &CompareReport) -> String {
     let intervals = &report.intervals;
     format!(
         "Mean difference of a run from the run with the same seed; in brackets the {} % interval \
@@ -29,7 +29,7 @@ fn method(report: &CompareReport) -> String {
 /// The top left cell of the table of checks.
 const FLAGGED_BY: &str = "runs flagged by";
 
-fn names(scenario: &ScenarioComparison) -> Vec<&str> {
+fn behaviour_names(scenario: &ScenarioComparison) -> Vec<&str> {
     let columns = scenario.behaviours.iter();
     columns.map(|column| column.behaviour.as_str()).collect()
 }
@@ -45,7 +45,7 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
             let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
             let mut parts = vec![overview::text(out, &title, scenario, warnings)];
             if out.verbose() {
-                parts.extend(details(out, report, scenario));
+                parts.extend(verbose_paragraphs(out, report, scenario));
             }
             parts.join("\n")
         });
@@ -53,8 +53,8 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
 }
 
 /// Returns the paragraphs that only `--verbose` prints.
-fn details(out: &Output, report: &CompareReport, scenario: &ScenarioComparison) -> Vec<String> {
-    let names = names(scenario);
+fn verbose_paragraphs(out: &Output, report: &CompareReport, scenario: &ScenarioComparison) -> Vec<String> {
+    let names = behaviour_names(scenario);
     let mut parts = vec![text_table(out, "", &names, &figures(scenario))];
     let flagged_by = flagged_by(scenario);
     if !flagged_by.is_empty() {
@@ -74,7 +74,7 @@ fn details(out: &Output, report: &CompareReport, scenario: &ScenarioComparison) 
             let rows: Vec<ComparisonRow> = differences.iter().map(row).collect();
             parts.push(text_table(out, other, &[], &rows));
         }
-        parts.push(out.paint(Style::Faint, wrap(&method(report), "").trim_end()) + "\n");
+        parts.push(out.paint(Style::Faint, wrap(&method_footnote(report), "").trim_end()) + "\n");
     }
     parts
 }
@@ -133,7 +133,7 @@ pub(super) fn text_table(
 pub fn markdown(report: &CompareReport) -> String {
     let mut parts = Vec::new();
     for scenario in &report.scenarios {
-        let (title, names) = (escape(&scenario.scenario), names(scenario));
+        let (title, names) = (escape(&scenario.scenario), behaviour_names(scenario));
         parts.push(format!("## {title}, seeds {}\n", report.seeds));
         let item =
             |(name, text): (&str, String)| format!("- **{}**: {}\n", escape(name), escape(&text));
@@ -149,7 +149,7 @@ pub fn markdown(report: &CompareReport) -> String {
         {
             let corner = format!("against {first}");
             parts.push(markdown_table(&corner, others, &differences));
-            parts.push(method(report) + "\n");
+            parts.push(method_footnote(report) + "\n");
         }
     }
     parts.join("\n")

@@ -25,7 +25,7 @@ pub fn run(
     check_options(arguments, behaviours)?;
     let seeds = arguments.seeds.as_ref().map(SeedArguments::resolve);
     let seeds = seeds.transpose()?.map(|(seeds, _)| seeds);
-    let variants = variants(arguments, behaviours.first().copied())?;
+    let variants = scenario_variants(arguments, behaviours.first().copied())?;
     let threads = arguments.jobs.threads();
     let report = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
@@ -72,7 +72,7 @@ fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(),
 }
 
 /// Returns the rows of the comparison. Each runs under `chosen`, or else its own behaviour.
-fn variants(
+fn scenario_variants(
     arguments: &Arguments,
     chosen: Option<&'static Behaviour>,
 ) -> Result<Vec<ScenarioVariant>, Failure> {

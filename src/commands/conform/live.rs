@@ -98,7 +98,7 @@ pub fn run(
     let repeats = RepeatedRunCollector::new(arguments.repeat, arguments.seed);
     let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
         let name = || format!("while running {}", item.plan.path);
-        catch(name, || item.work(arguments, timeout, &envelopes, &repeats))?
+        catch(name, || item.run(arguments, timeout, &envelopes, &repeats))?
     });
     let pairs = items.iter().filter(|item| item.n == 1);
     Ok(ConformResults {
@@ -158,7 +158,7 @@ fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
 }
 
 impl LiveRunJob<'_> {
-    fn work(
+    fn run(
         &self,
         arguments: &Arguments,
         timeout: Duration,

@@ -72,7 +72,7 @@ struct RepeatedLiveRunMismatches {
     persistent: BTreeSet<String>,
     /// The observations that differed in any run.
     observed: BTreeSet<String>,
-    last: ComparedLiveRun,
+    last_run: ComparedLiveRun,
     thrown_away: u32,
 }
 
@@ -103,7 +103,7 @@ impl LiveRandomScenarioJob<'_> {
     /// If the servers cannot be started, or a file cannot be written.
     pub fn run(&self, folder: Option<&Path>) -> Result<ConformRun, Failure> {
         let scenario = rebound_generate::drivable(self.seed);
-        let first = self.repeat(&plan(&scenario, self.seed)?, None)?;
+        let first = self.repeat_to_confirm(&plan(&scenario, self.seed)?, None)?;
         let mut thrown_away = first.thrown_away;
         if first.persistent.is_empty() {
             return Ok(ConformRun {
@@ -113,7 +113,7 @@ impl LiveRandomScenarioJob<'_> {
                     once: first.observed.into_iter().collect(),
                     smallest: None,
                 }),
-                ..ConformRun::new(&self.binary.path, first.last.agreement)
+                ..ConformRun::new(&self.binary.path, first.last_run.agreement)
             });
         }
         let wanted = first.persistent.clone();
@@ -123,7 +123,7 @@ impl LiveRandomScenarioJob<'_> {
             if !rebound_sim::scenario::live_obstacles(&smaller).is_empty() {
                 return Ok(false);
             }
-            let attempts = self.repeat(&smaller, Some(&wanted))?;
+            let attempts = self.repeat_to_confirm(&smaller, Some(&wanted))?;
             thrown_away += attempts.thrown_away;
             let differs = !attempts.persistent.is_empty();
             if differs {
@@ -135,14 +135,14 @@ impl LiveRandomScenarioJob<'_> {
             stories: LiveAndModelEvents::collect(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
-                best.last.run.as_ref(),
+                best.last_run.run.as_ref(),
             ),
             scenario,
             file: None,
         };
         if let Some(folder) = folder {
             let stem = format!("random-{}-{}", self.seed, self.binary.label);
-            smallest.save(folder, &stem, &best.last.agreement.table())?;
+            smallest.save(folder, &stem, &best.last_run.agreement.table())?;
         }
         Ok(ConformRun {
             thrown_away,
@@ -151,13 +151,13 @@ impl LiveRandomScenarioJob<'_> {
                 once: Vec::new(),
                 smallest: Some(smallest),
             }),
-            ..ConformRun::new(&self.binary.path, best.last.agreement)
+            ..ConformRun::new(&self.binary.path, best.last_run.agreement)
         })
     }
 
     /// Runs `plan` up to [`CONFIRMATIONS`] times, while some difference persists. If `wanted` is
     /// given, only those differences count.
-    fn repeat(
+    fn repeat_to_confirm(
         &self,
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
@@ -169,7 +169,7 @@ impl LiveRandomScenarioJob<'_> {
             timeout: self.timeout,
         };
         let mut envelope = trial.envelope();
-        let mut last = attempt(&trial, 1, &mut envelope)?;
+        let mut last = run_attempt(&trial, 1, &mut envelope)?;
         let mut thrown_away = last.thrown_away;
         let mut observed = differing_observations(&last.agreement);
         let mut persistent = wanted.map_or_else(|| observed.clone(), |wanted| wanted & &observed);
@@ -177,7 +177,7 @@ impl LiveRandomScenarioJob<'_> {
             if persistent.is_empty() {
                 break;
             }
-            last = attempt(&trial, n, &mut envelope)?;
+            last = run_attempt(&trial, n, &mut envelope)?;
             thrown_away += last.thrown_away;
             let differing = differing_observations(&last.agreement);
             persistent = &persistent & &differing;
@@ -186,14 +186,14 @@ impl LiveRandomScenarioJob<'_> {
         Ok(RepeatedLiveRunMismatches {
             persistent,
             observed,
-            last,
+            last_run: last,
             thrown_away,
         })
     }
 }
 
 /// Runs the trial once. A run that starts but does not finish counts as a difference, not an error.
-fn attempt(
+fn run_attempt(
     trial: &LiveScenarioRunner<'_>,
     n: u32,
     envelope: &mut ReferenceModelRuns,

@@ -20,7 +20,7 @@ use crate::exit::Failure;
 struct LiveRecordingPath {
     path: PathBuf,
     /// True if the command line names the file, and false if it was found in a folder.
-    named: bool,
+    is_named_explicitly: bool,
 }
 
 /// Compares every recording in `paths`. An invalid file inside a folder is reported as not
@@ -56,7 +56,7 @@ pub fn run(
                 }
                 runs.push(run);
             }
-            Err(why) if file.named => return Err(Failure::usage(why)),
+            Err(why) if file.is_named_explicitly => return Err(Failure::usage(why)),
             Err(why) => {
                 series.compare(runs.last_mut());
                 runs.push(unreadable_entry(&file.path, why));
@@ -70,7 +70,7 @@ pub fn run(
 /// Consecutive cluster recordings of the same script and version.
 #[derive(Default)]
 struct ClusterRecordingGroup {
-    of: Option<(String, String, &'static Behaviour)>,
+    key: Option<(String, String, &'static Behaviour)>,
     recordings: Vec<Vec<RecordingFileLine>>,
 }
 
@@ -79,7 +79,7 @@ impl ClusterRecordingGroup {
         let same = |(label, variant, _): &(String, String, _)| {
             *label == agreement.label && *variant == agreement.variant
         };
-        self.of.as_ref().is_none_or(same)
+        self.key.as_ref().is_none_or(same)
     }
 
     fn add(
@@ -88,7 +88,7 @@ impl ClusterRecordingGroup {
         lines: Vec<RecordingFileLine>,
         behaviour: &'static Behaviour,
     ) {
-        self.of = Some((of.label.clone(), of.variant.clone(), behaviour));
+        self.key = Some((of.label.clone(), of.variant.clone(), behaviour));
         self.recordings.push(lines);
     }
 
@@ -96,7 +96,7 @@ impl ClusterRecordingGroup {
     /// series.
     fn compare(&mut self, last: Option<&mut ConformRun>) {
         let recordings = std::mem::take(&mut self.recordings);
-        if let (Some((_, _, behaviour)), Some(last)) = (self.of.take(), last)
+        if let (Some((_, _, behaviour)), Some(last)) = (self.key.take(), last)
             && recordings.len() > 1
             && let Ok(observed) = cluster::compare_recordings(&recordings, behaviour)
         {
@@ -138,7 +138,7 @@ fn collect_files(
     if !std::fs::metadata(path).map_err(failed)?.is_dir() {
         files.push(LiveRecordingPath {
             path: path.to_owned(),
-            named,
+            is_named_explicitly: named,
         });
         return Ok(());
     }

@@ -162,7 +162,7 @@ impl ConformReport {
                 text.push_str(&together.text(full, out));
             }
         }
-        text.push_str(&self.lists(out));
+        text.push_str(&self.render_lists(out));
         let (agree, differ) = (grouped(self.agree), grouped(self.differ));
         text += &format!("{agree} agree, {differ} differ\n");
         let randoms = self.runs.iter().filter_map(|run| run.random.as_ref());
@@ -191,7 +191,7 @@ impl ConformReport {
     }
 
     /// Returns the lines about skipped scenarios, kinds of difference and injected defects.
-    fn lists(&self, out: &Output) -> String {
+    fn render_lists(&self, out: &Output) -> String {
         let mut text = String::new();
         for LiveUnsupportedFeature { place, why } in &self.skipped {
             let (word, why) = (out.paint(Style::Warning, "skipped"), escape(why));

@@ -34,7 +34,7 @@ pub struct LiveAndModelEvents {
 /// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
 
-fn filter(plan: &Plan) -> StoryFilter {
+fn story_filter(plan: &Plan) -> StoryFilter {
     StoryFilter::story((0..plan.clients().min(CLIENTS)).map(ClientId).collect())
 }
 
@@ -45,7 +45,7 @@ fn story(
     behaviour: &'static Behaviour,
     seed: u64,
 ) -> Vec<StoryLine> {
-    let mut filter = filter(plan);
+    let mut filter = story_filter(plan);
     filter.from = begins;
     let mut sink = NarratingSink::new(plan, behaviour, filter, Vec::new());
     ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut sink);
@@ -63,7 +63,7 @@ impl LiveAndModelEvents {
         behaviour: &'static Behaviour,
         live: Option<&LiveRunResult>,
     ) -> LiveAndModelEvents {
-        let mut real = NarratingSink::new(plan, behaviour, filter(plan), Vec::new());
+        let mut real = NarratingSink::new(plan, behaviour, story_filter(plan), Vec::new());
         for record in live.iter().flat_map(|live| &live.records) {
             real.record(record);
         }

@@ -38,11 +38,11 @@ pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ClusterNodesEntry>, I
     let expected = "expected a line of CLUSTER NODES: ID, IP:PORT@BUS-PORT, flags, primary, two \
                     times, epoch, link state and slots from 0 to 16383";
     let entries =
-        lines.map(|(line, text)| entry(text).ok_or_else(|| InputLineError::new(*line, expected)));
+        lines.map(|(line, text)| parse_entry(text).ok_or_else(|| InputLineError::new(*line, expected)));
     is_node_id(id).then(|| entries.collect())
 }
 
-fn entry(text: &str) -> Option<ClusterNodesEntry> {
+fn parse_entry(text: &str) -> Option<ClusterNodesEntry> {
     let line = ClusterNodesLine::parse(text).filter(|line| is_node_id(line.id))?;
     let (ip, port) = line.address()?;
     Some(ClusterNodesEntry {

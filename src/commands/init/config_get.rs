@@ -12,11 +12,11 @@ pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, Inp
         Some(non_blank_lines(lines).map(numbered_pair).collect())
     } else if strip_index(first, ')').is_some() {
         let items: Result<Vec<_>, _> = non_blank_lines(lines).map(numbered_item).collect();
-        Some(items.and_then(|items| pairs(&items)))
+        Some(items.and_then(|items| pair_directives(&items)))
     } else if first.starts_with(['{', '[']) {
-        json(lines)
+        parse_json(lines)
     } else if is_name(first) && lines.iter().step_by(2).any(|it| is_known(it.1)) {
-        Some(pairs(lines))
+        Some(pair_directives(lines))
     } else {
         raw_map(lines).map(Ok)
     }
@@ -57,7 +57,7 @@ fn numbered_item((line, text): InputLine<'_>) -> Result<(usize, String), InputLi
 }
 
 /// Pairs alternating names and values. The last value is missing if it is empty.
-fn pairs(items: &[(usize, impl AsRef<str>)]) -> Result<Vec<ConfigDirective>, InputLineError> {
+fn pair_directives(items: &[(usize, impl AsRef<str>)]) -> Result<Vec<ConfigDirective>, InputLineError> {
     let directives = items.chunks(2).map(|pair| {
         let (line, name) = (pair[0].0, pair[0].1.as_ref());
         let value = pair.get(1).map_or("", |(_, value)| value.as_ref());
@@ -71,7 +71,7 @@ fn pairs(items: &[(usize, impl AsRef<str>)]) -> Result<Vec<ConfigDirective>, Inp
 }
 
 /// Parses the output of `--json`, which is an object for RESP3 and a list for RESP2.
-fn json(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, InputLineError>> {
+fn parse_json(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, InputLineError>> {
     let text: String = lines.iter().map(|(_, text)| *text).collect();
     let items: Vec<String> = serde_json::from_str(&text).ok().or_else(|| {
         let map: Map<String, Value> = serde_json::from_str(&text).ok()?;
@@ -80,7 +80,7 @@ fn json(lines: &[InputLine<'_>]) -> Option<Result<Vec<ConfigDirective>, InputLin
         Some(pairs?.concat())
     })?;
     let items: Vec<_> = items.into_iter().map(|item| (lines[0].0, item)).collect();
-    Some(pairs(&items))
+    Some(pair_directives(&items))
 }
 
 /// Parses RESP3 in a pipe: a name, a space and an unquoted value on each line. Its empty values

@@ -43,9 +43,9 @@ pub fn timeline(
     plan: &Plan,
     upgrade_to: Option<&str>,
 ) -> Result<DrillTimeline, String> {
-    let (primary, replica) = target(plan);
+    let (primary, replica) = failover_pair(plan);
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
-    let lasts = detection(plan, node) + OVERRUN;
+    let lasts = detection_seconds(plan, node) + OVERRUN;
     let span = format!("{lasts}s");
     let (what, action) = match drill {
         FailoverDrill::PlannedFailover => {
@@ -80,13 +80,13 @@ pub fn timeline(
         description: format!("The primary {name} {what} {lasts} s."),
         steps: vec![json!({"at": format!("{START}s"), "do": action})],
         ends_at: START + lasts,
-        recovery: startup(node) + recovery(plan, node),
+        recovery: startup_seconds(node) + recovery_seconds(plan, node),
         moves_service: false,
     })
 }
 
 /// Returns the first primary with a replica, and the replica that is preferred for promotion.
-fn target(plan: &Plan) -> (NodeId, Option<NodeId>) {
+fn failover_pair(plan: &Plan) -> (NodeId, Option<NodeId>) {
     let pairs = (0..).map(NodeId).zip(&plan.nodes).filter_map(|(id, node)| {
         let priority = node.config.replica_priority;
         Some(((node.replica_of?.0, priority == 0, priority), id))
@@ -98,7 +98,7 @@ fn target(plan: &Plan) -> (NodeId, Option<NodeId>) {
 }
 
 /// Returns the seconds within which a failed primary is replaced, or zero if it never is.
-fn detection(plan: &Plan, node: &NodePlan) -> u64 {
+fn detection_seconds(plan: &Plan, node: &NodePlan) -> u64 {
     match (&plan.sentinel, &plan.cluster) {
         (Some(sentinels), _) => seconds(sentinels.config.down_after) + 5,
         // Failure reports spread within another half of the timeout.
@@ -108,19 +108,19 @@ fn detection(plan: &Plan, node: &NodePlan) -> u64 {
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.
-fn startup(node: &NodePlan) -> u64 {
+fn startup_seconds(node: &NodePlan) -> u64 {
     seconds(node.config.boot + node.config.dataset_load)
 }
 
 /// Returns the seconds for a full resync, including two runs of `replicationCron`.
-fn resync(node: &NodePlan) -> u64 {
+fn resync_seconds(node: &NodePlan) -> u64 {
     let config = &node.config;
     seconds(config.repl_diskless_sync_delay + config.snapshot_save + config.snapshot_load) + 2
 }
 
 /// Returns the seconds in which a former primary becomes a replica, with some to spare for clients.
-fn recovery(plan: &Plan, node: &NodePlan) -> u64 {
-    plan.sentinel.as_ref().map_or(0, |_| DEMOTION) + resync(node) + 5
+fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
+    plan.sentinel.as_ref().map_or(0, |_| DEMOTION) + resync_seconds(node) + 5
 }
 
 fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimeline {
@@ -158,7 +158,7 @@ fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimel
         description,
         steps,
         ends_at: START + 7,
-        recovery: recovery(plan, &plan.nodes[usize::from(primary.0)]),
+        recovery: recovery_seconds(plan, &plan.nodes[usize::from(primary.0)]),
         moves_service: is_standalone,
     }
 }
@@ -187,7 +187,7 @@ fn rolling_restart(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
         if plan.cluster.is_some() && node.replica_of.is_none() {
             steps.push(json!({"then": true, "wait_for": {"is": "cluster-healthy"}}));
         }
-        ends_at += startup(node) + resync(node) + 2;
+        ends_at += startup_seconds(node) + resync_seconds(node) + 2;
     }
     let primary = &plan.nodes[0];
     let what = upgrade_to.map_or("restarted".to_owned(), |it| format!("upgraded to {it}"));
@@ -199,7 +199,7 @@ fn rolling_restart(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
         steps,
         // A primary may wait for its replicas before it exits, or hand over first.
         ends_at: ends_at + seconds(primary.config.shutdown_timeout) + OVERRUN,
-        recovery: recovery(plan, primary),
+        recovery: recovery_seconds(plan, primary),
         moves_service: false,
     }
 }

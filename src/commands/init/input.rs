@@ -58,7 +58,7 @@ pub fn read(path: &Path) -> Result<InitInput, String> {
     if lines.is_empty() {
         return Err(format!("{file} is empty: {EXPECTED}"));
     }
-    let found = recognise(lines).map_err(|error| error.in_file(&file))?;
+    let found = detect_format(lines).map_err(|error| error.in_file(&file))?;
     let (format, content) = found.ok_or_else(|| format!("{file} is not recognised: {EXPECTED}"))?;
     Ok(InitInput {
         file,
@@ -85,7 +85,7 @@ fn without_prompts<'l, 't>(lines: &'l [InputLine<'t>]) -> &'l [InputLine<'t>] {
     &lines[first..end]
 }
 
-fn recognise(
+fn detect_format(
     lines: &[InputLine<'_>],
 ) -> Result<Option<(InitInputFormat, InitInputContent)>, InputLineError> {
     use {InitInputContent as Content, InitInputFormat as Format};

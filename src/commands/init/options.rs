@@ -83,7 +83,7 @@ impl Arguments {
     }
 
     /// Returns whether `--set` changes `key`.
-    pub(super) fn sets(&self, key: &str) -> bool {
+    pub(super) fn overrides_key(&self, key: &str) -> bool {
         let overrides = self.overrides.parse().unwrap_or_default();
         let mut names = overrides.iter().map(ScenarioOverride::name);
         names.any(|name| name.rsplit([':', '.']).next() == Some(key))

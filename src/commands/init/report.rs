@@ -166,7 +166,7 @@ impl InitInputFileEntry {
     fn text(&self, out: &Output) -> String {
         let rows = SettingTreatment::VARIANTS
             .iter()
-            .map(|it| self.rows(*it, out));
+            .map(|it| self.render_rows(*it, out));
         let rows: String = rows.collect();
         if rows.is_empty() && out.quiet() {
             return rows;
@@ -174,7 +174,7 @@ impl InitInputFileEntry {
         format!("{} ({})\n{rows}\n", escape(&self.file), self.format)
     }
 
-    fn rows(&self, treatment: SettingTreatment, out: &Output) -> String {
+    fn render_rows(&self, treatment: SettingTreatment, out: &Output) -> String {
         use SettingTreatment::{Default, Irrelevant, Unknown, Unsupported};
         if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
             return String::new();

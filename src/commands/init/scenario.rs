@@ -30,7 +30,7 @@ pub fn build(
 ) -> Result<Value, String> {
     let drill = arguments.drill();
     let mode = deployment.mode(arguments, assumptions)?;
-    let (version, upgrade_to) = versions(deployment, arguments, assumptions)?;
+    let (version, upgrade_to) = running_and_upgrade_versions(deployment, arguments, assumptions)?;
     let stem = arguments.out.as_ref().and_then(|path| path.file_stem());
     let name = stem.map_or(drill.to_string(), |it| escape(&it.to_string_lossy()));
     let mut document = json!({
@@ -40,7 +40,7 @@ pub fn build(
     });
     add_servers(&mut document, deployment, mode, arguments, assumptions)?;
     if mode == DeploymentMode::Sentinel {
-        document["sentinel"] = sentinels(deployment, &version, arguments, assumptions);
+        document["sentinel"] = sentinels_json(deployment, &version, arguments, assumptions);
     }
     add_machine_times(&mut document, deployment, drill, arguments, assumptions);
     let mut group = clients::group(deployment, mode, arguments, assumptions)?;
@@ -74,7 +74,7 @@ fn version(text: &str) -> Result<String, String> {
 }
 
 /// Returns the version that the servers run, and the one that an upgrade installs.
-fn versions(
+fn running_and_upgrade_versions(
     deployment: &ImportedDeployment,
     arguments: &Arguments,
     assumptions: &mut Vec<String>,
@@ -202,7 +202,7 @@ fn add_settings(
     }
 }
 
-fn sentinels(
+fn sentinels_json(
     deployment: &ImportedDeployment,
     server_version: &str,
     arguments: &Arguments,
@@ -221,7 +221,7 @@ fn sentinels(
     let quorum = service.quorum.unwrap_or(1);
     let shown = service.sentinel_count.filter(|count| *count >= quorum);
     let count = shown.unwrap_or((quorum.saturating_mul(2) - 1).max(3));
-    if shown.is_none() && !arguments.sets("count") {
+    if shown.is_none() && !arguments.overrides_key("count") {
         assumptions.push(format!(
             "There are {count} Sentinels (--set sentinel:count=N)."
         ));
@@ -251,7 +251,7 @@ fn add_machine_times(
     if matches!(
         drill,
         FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
-    ) && !arguments.sets("boot")
+    ) && !arguments.overrides_key("boot")
     {
         document["config"]["boot"] = POD_START.into();
         assumptions.push(format!(
@@ -274,7 +274,7 @@ fn add_machine_times(
                 DISK_RATE / 1_000
             ));
         }
-        None if arguments.sets("dataset-load") => {}
+        None if arguments.overrides_key("dataset-load") => {}
         None => assumptions.push(
             "The dataset is small and loads at once. Pass the output of INFO for its size, or \
              --set dataset-load=DURATION."

@@ -61,32 +61,32 @@ impl ImportedSettings {
         changed
     }
 
-    fn topology(&self, name: &str) -> Option<&str> {
+    fn topology_setting(&self, name: &str) -> Option<&str> {
         let value = self.topology.get(name)?.as_str();
         value.filter(|value| !["", "0"].contains(value))
     }
 
     pub fn is_cluster(&self) -> bool {
-        self.topology("cluster-enabled") == Some("yes")
+        self.topology_setting("cluster-enabled") == Some("yes")
     }
 
     pub fn is_replica(&self) -> bool {
-        self.topology("replicaof").is_some()
+        self.topology_setting("replicaof").is_some()
     }
 
     /// Returns the name of the node that this one replicates.
     pub fn primary_name(&self) -> Option<String> {
-        let (host, port) = self.topology("replicaof")?.split_once(' ')?;
+        let (host, port) = self.topology_setting("replicaof")?.split_once(' ')?;
         node_name(host, port)
     }
 
     /// Returns the name that this node announces.
     pub fn own_name(&self) -> Option<String> {
         let port = self
-            .topology("replica-announce-port")
-            .or(self.topology("port"));
+            .topology_setting("replica-announce-port")
+            .or(self.topology_setting("port"));
         node_name(
-            self.topology("replica-announce-ip")?,
+            self.topology_setting("replica-announce-ip")?,
             port.unwrap_or("6379"),
         )
     }

@@ -24,7 +24,7 @@ pub struct ImportedNode {
 
 /// Returns the complete settings of a node with the file `own`. A node without a file is taken to
 /// be configured like the other nodes.
-fn settings(deployment: &ImportedDeployment, own: Option<&ImportedSettings>) -> ImportedSettings {
+fn node_settings(deployment: &ImportedDeployment, own: Option<&ImportedSettings>) -> ImportedSettings {
     let shared = deployment.primary.as_ref();
     let own = own.or(shared).or(deployment.replicas.first());
     let included = shared.filter(|_| own.is_some_and(|own| own.has_include));
@@ -51,7 +51,7 @@ pub fn replicated(
         name: primary.clone(),
         replica_of: None,
         slots: None,
-        settings: settings(deployment, None),
+        settings: node_settings(deployment, None),
     }];
     for name in &names {
         let own = files.iter().find(|it| it.own_name().as_ref() == Some(name));
@@ -60,7 +60,7 @@ pub fn replicated(
             name: name.clone(),
             replica_of: Some(primary.clone()),
             slots: None,
-            settings: settings(deployment, own),
+            settings: node_settings(deployment, own),
         });
     }
     nodes
@@ -114,14 +114,14 @@ fn replica_names(
             "A scenario has at most {MAX_NODES} nodes, so it keeps {kept} of {total} replicas."
         ));
     }
-    (0..=kept).for_each(|ordinal| add(&mut names, sibling(primary, ordinal)));
+    (0..=kept).for_each(|ordinal| add(&mut names, invent_replica_name(primary, ordinal)));
     names.truncate(kept);
     names
 }
 
 /// Invents a replica's name. A primary such as `db-0.headless` is a pod of a StatefulSet, whose
 /// other pods differ only in the ordinal.
-fn sibling(primary: &str, ordinal: usize) -> String {
+fn invent_replica_name(primary: &str, ordinal: usize) -> String {
     /// A larger number is more likely a year or a version.
     const MAX_ORDINAL: usize = 15;
     let (label, domain) = primary.split_at(primary.find(['.', ':']).unwrap_or(primary.len()));
@@ -139,7 +139,7 @@ pub fn cluster(
     replicas: Option<usize>,
     assumptions: &mut Vec<String>,
 ) -> Result<Vec<ImportedNode>, String> {
-    let settings = settings(deployment, None);
+    let settings = node_settings(deployment, None);
     let entries = &deployment.cluster_nodes;
     let shards = match (entries.is_empty(), replicas) {
         (true, _) => assumed_shards(replicas.unwrap_or(1), &settings, assumptions),

@@ -62,13 +62,13 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
     let detected = |tried: &MutantResult| {
         let by = tried.by.as_deref().unwrap_or_default();
         let seed = tried.seed.as_deref().unwrap_or_default();
-        entry(&tried.defect, &format!("{by}, seed {seed}"))
+        render_entry(&tried.defect, &format!("{by}, seed {seed}"))
     };
     let detected: String = scenario
         .with(MutantOutcome::Noticed)
         .map(detected)
         .collect();
-    text.push_str(&section(out, "Detected by", &detected));
+    text.push_str(&render_section(out, "Detected by", &detected));
     let names = |outcome| -> Vec<&str> {
         let with = scenario.with(outcome);
         with.map(|tried| tried.defect.as_str()).collect()
@@ -79,7 +79,7 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
         &names(MutantOutcome::NotReached),
     ));
     let not_applicable = list(&names(MutantOutcome::NotBroken));
-    text + &section(
+    text + &render_section(
         out,
         "Not applicable: this version already behaves that way",
         &not_applicable,
@@ -89,17 +89,17 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
 /// Lists the undetected defects, with a description of those that changed a run.
 fn list_undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     let what = |name: &&str| {
-        entry(
+        render_entry(
             name,
             InjectedDefect::named(name).map_or("", InjectedDefect::description),
         )
     };
     let survived: String = survived.iter().map(what).collect();
-    section(
+    render_section(
         out,
         "Survived: the runs differ, but every expectation holds",
         &survived,
-    ) + &section(
+    ) + &render_section(
         out,
         "Not reached: no run exercises the rule",
         &list(not_reached),
@@ -119,7 +119,7 @@ fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &
         let by = with(MutantOutcome::Noticed).count() as u64;
         if let Some(first) = with(MutantOutcome::Noticed).next() {
             number += 1;
-            detected += &entry(defect, &format!("{by}, {}", first.scenario));
+            detected += &render_entry(defect, &format!("{by}, {}", first.scenario));
         } else if with(MutantOutcome::Unseen).next().is_some() {
             survived.push(defect);
         } else if with(MutantOutcome::NotReached).next().is_some() {
@@ -140,14 +140,14 @@ fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &
         .collect();
     if !out.quiet() {
         let heading = "Detected: the number of scenarios, and the first one";
-        text.push_str(&section(out, heading, &detected));
+        text.push_str(&render_section(out, heading, &detected));
         text.push_str(&list_undetected(out, &survived, &not_reached));
     }
-    text + &section(out, "These scenarios detect nothing", &list(&insensitive))
+    text + &render_section(out, "These scenarios detect nothing", &list(&insensitive))
 }
 
 /// Returns `lines` under a heading, or an empty string if there are none.
-fn section(out: &Output, heading: &str, lines: &str) -> String {
+fn render_section(out: &Output, heading: &str, lines: &str) -> String {
     if lines.is_empty() {
         String::new()
     } else {
@@ -156,7 +156,7 @@ fn section(out: &Output, heading: &str, lines: &str) -> String {
 }
 
 /// Returns a defect's name with a description beside it.
-fn entry(defect: &str, words: &str) -> String {
+fn render_entry(defect: &str, words: &str) -> String {
     labelled(&format!("  {defect}"), 31, words)
 }
 

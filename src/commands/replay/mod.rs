@@ -94,7 +94,7 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
 /// parallel.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
-    let mut filter = filter(arguments, &case)?;
+    let mut filter = story_filter(arguments, &case)?;
     let drawn = match out.format() {
         OutputFormat::Text | OutputFormat::Json => arguments.diagram,
         OutputFormat::Mermaid | OutputFormat::Svg => true,
@@ -209,7 +209,7 @@ fn print_story(
     }
     verify(&report)?;
     if !out.json_wanted() && !out.quiet() {
-        let mut text = footer(out, &report, printed, omitted);
+        let mut text = render_footer(out, &report, printed, omitted);
         if let Some(others) = summarized {
             text += &wrap(
                 &format!("{others} are summarized: --node NAME shows one."),
@@ -231,7 +231,7 @@ fn name_width(case: &RunSpec, filter: &StoryFilter) -> usize {
     }
 }
 
-fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure> {
+fn story_filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure> {
     let names = case.names();
     let clients = arguments.client.iter().map(|name| names.client_named(name));
     let clients: Vec<_> = clients.collect::<Result<_, _>>().map_err(Failure::usage)?;
@@ -253,7 +253,7 @@ fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure>
     Ok(filter)
 }
 
-fn footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -> String {
+fn render_footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -> String {
     let mut text = format!(
         "{} of {}; {}",
         count(printed, "line"),

@@ -41,7 +41,7 @@ pub fn redraw(
             }
             Some(plan)
         }
-        None => candidates(&report.scenario, source)
+        None => candidate_paths(&report.scenario, source)
             .iter()
             .filter_map(|path| rebound_sim::scenario::load(path).ok())
             .filter(|plan| plan.needs_real_servers().is_none())
@@ -84,7 +84,7 @@ pub fn redraw(
 }
 
 /// Returns the paths at which to look for the scenario `name`.
-fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
+fn candidate_paths(name: &str, source: &Path) -> Vec<PathBuf> {
     // The name comes from an untrusted file, so it must not act as a path.
     if name.contains(['/', '\\']) {
         return Vec::new();

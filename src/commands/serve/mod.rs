@@ -72,7 +72,7 @@ pub struct Arguments {
     formats: CiArguments,
 }
 
-fn pace(text: &str) -> Result<f64, &'static str> {
+fn parse_pace(text: &str) -> Result<f64, &'static str> {
     let pace = text
         .parse()
         .ok()

@@ -30,7 +30,7 @@ pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
 /// Describes each client's traffic, and anything that limits the verdict.
 pub fn wire(report: &ServeReport) -> String {
     let mut text = "\n".to_owned();
-    text.extend(report.wire.clients.iter().map(|it| wrap(&client(it), "  ")));
+    text.extend(report.wire.clients.iter().map(|it| wrap(&describe_client(it), "  ")));
     if !report.wire.unknown_commands.is_empty() {
         text += &wrapped_row("unknown", &counts(&report.wire.unknown_commands));
     }
@@ -51,7 +51,7 @@ pub fn wire(report: &ServeReport) -> String {
     text
 }
 
-fn client(client: &RealClientStats) -> String {
+fn describe_client(client: &RealClientStats) -> String {
     let library = client.library.as_ref();
     let library = library.map_or(String::new(), |library| format!(" ({library})"));
     let redirects = match (client.redirects, client.hops) {

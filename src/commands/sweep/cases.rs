@@ -23,7 +23,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         finished.seeds,
         finished.verdict().name()
     );
-    ci_report.figures = figures(finished);
+    ci_report.figures = summary_metrics(finished);
     let report = ReportDocument::Sweep(Box::new(finished.report.clone()));
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
@@ -37,7 +37,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
 }
 
 /// Returns the summary's figures. None depends on the wall clock.
-fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
+fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
     let report = finished.report;
     // Changes since the last report come first.
     let followed = finished.followed.iter();

@@ -164,14 +164,14 @@ fn text(
     );
     if !out.quiet() {
         text.push_str(&summary(out, finished));
-        text.push_str(&coverage(&report.coverage));
+        text.push_str(&render_coverage(&report.coverage));
         text.push_str(&crate::render::text::baseline::text(&finished.followed));
     }
-    text.push_str(&finds(&report.finds, arguments, finished));
+    text.push_str(&render_findings(&report.finds, arguments, finished));
     text
 }
 
-fn coverage(report: &CoverageReport) -> String {
+fn render_coverage(report: &CoverageReport) -> String {
     let visited = format!(
         "{} of {} visited, nothing new in the last {}",
         grouped(report.visited),
@@ -187,7 +187,7 @@ fn coverage(report: &CoverageReport) -> String {
 }
 
 /// Lists the findings, and the commands that reproduce them.
-fn finds(
+fn render_findings(
     finds: &[FaultSearchFinding],
     arguments: &Arguments,
     finished: &FinishedSweep<'_>,

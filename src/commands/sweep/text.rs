@@ -37,7 +37,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
         verdict(out, finished.verdict())
     );
     if !out.quiet() {
-        text.push_str(&body(out, finished));
+        text.push_str(&render_body(out, finished));
     } else if finished.verdict() == Verdict::Inconclusive {
         let caveats = SummaryOpening::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
@@ -53,7 +53,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
 }
 
 /// Returns the opening, the main finding, the next command and the figures.
-fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
+fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let report = finished.report;
     let mut text = String::new();
     if report.seeds.done < finished.seeds.count() {
@@ -87,10 +87,10 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text.push('\n');
     }
     text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
-    text += &findings(out, report);
+    text += &render_findings(out, report);
     text += &baseline::text(&finished.followed);
     text.push('\n');
-    text += &figures(out, finished);
+    text += &render_metrics(out, finished);
     if out.verbose() {
         text += &latency::table(&report.groups);
         text += &longest_chains(report);
@@ -99,7 +99,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &latency::outages(&report.groups);
         text += &wrapped_row("more", "--verbose prints all figures");
     }
-    text + &hashes(out, report)
+    text + &render_hashes(out, report)
 }
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
@@ -149,10 +149,10 @@ impl FeaturedRun {
 
 /// Returns the figures and hashes of the runs.
 pub fn summary(out: &Output, finished: &FinishedSweep<'_>) -> String {
-    figures(out, finished) + &hashes(out, finished.report)
+    render_metrics(out, finished) + &render_hashes(out, finished.report)
 }
 
-fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
+fn render_metrics(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let (report, seeds) = (finished.report, finished.seeds);
     let mut done = seeds_done(report, seeds);
     if report.seeds.done < seeds.count() {
@@ -179,7 +179,7 @@ fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
     .concat()
 }
 
-fn hashes(out: &Output, report: &SweepReport) -> String {
+fn render_hashes(out: &Output, report: &SweepReport) -> String {
     let scenario = out
         .verbose()
         .then(|| row("scenario", &report.scenario_hash));
@@ -235,7 +235,7 @@ pub fn worst(report: &SweepReport) -> Option<String> {
     Some(format!("{worst}: seed (longest chain)"))
 }
 
-fn findings(out: &Output, report: &SweepReport) -> String {
+fn render_findings(out: &Output, report: &SweepReport) -> String {
     let mut table =
         AlignedTable::new(2, [Left, Right, Right, Right, Left]).min_widths(&[18, 6, 6, 10]);
     table.push(["check", "seeds", "", "findings", "first seed"]);

@@ -33,7 +33,7 @@ fn of_level(ci_report: &CiReport, level: Severity) -> String {
         _ => MAX_PER_LEVEL - 1,
     };
     let mut lines: String = (cases.iter().take(shown))
-        .map(|(rule, case)| annotation(kind, *rule, case))
+        .map(|(rule, case)| format_annotation(kind, *rule, case))
         .collect();
     let more = cases.len() - shown;
     if more > 0 {
@@ -46,7 +46,7 @@ fn of_level(ci_report: &CiReport, level: Severity) -> String {
     lines
 }
 
-fn annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
+fn format_annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
     let mut properties = format!("file={}", escape_property(&case.place.file));
     if let Some((line, column)) = case.place.position {
         properties.push_str(&format!(",line={line},col={column}"));

@@ -60,7 +60,7 @@ impl CiReport {
     pub fn problems(&self) -> impl Iterator<Item = (CiRule, &CiCase)> {
         self.cases
             .iter()
-            .filter_map(|case| Some((case.rule()?, case)))
+            .filter_map(|case| Some((case.violated_rule()?, case)))
     }
 
     /// Returns the cases of each scenario, in the order in which the scenarios first appear.
@@ -74,7 +74,7 @@ impl CiReport {
     pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
         cases.filter(|case| {
-            case.course == Some(FindingBaselineStatus::Resolved) && case.rule().is_none()
+            case.course == Some(FindingBaselineStatus::Resolved) && case.violated_rule().is_none()
         })
     }
 
@@ -241,7 +241,7 @@ impl CiCase {
 
     /// Returns the violated rule, if any. A flagged verdict has none, because the cases of its
     /// checks already report it.
-    fn rule(&self) -> Option<CiRule> {
+    fn violated_rule(&self) -> Option<CiRule> {
         match (self.status, self.subject) {
             (CiCaseStatus::Passed | CiCaseStatus::NotJudged | CiCaseStatus::Skipped, _)
             | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiAssertionKind::Verdict) => None,

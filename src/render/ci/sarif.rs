@@ -89,7 +89,7 @@ struct SarifResult {
 
 /// Converts the report's problems to SARIF.
 pub fn log(ci_report: &CiReport) -> SarifLog {
-    let results = (ci_report.problems()).map(|(rule, case)| result(rule, case));
+    let results = (ci_report.problems()).map(|(rule, case)| sarif_result(rule, case));
     let broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
     let mut invocation = json!({ "executionSuccessful": !ci_report.cases.iter().any(broken) });
     let skipped = ci_report.skipped().map(|case| {
@@ -119,7 +119,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
                     name: "Rebound",
                     version: env!("CARGO_PKG_VERSION"),
                     information_uri: data_uri(env!("CARGO_PKG_DESCRIPTION")),
-                    rules: CiRule::all().map(descriptor).collect(),
+                    rules: CiRule::all().map(sarif_rule).collect(),
                 },
             },
             automation_details: json!({ "id": format!("{}/", escape(&ci_report.series)) }),
@@ -138,7 +138,7 @@ fn data_uri(text: &str) -> String {
     format!("data:text/plain;charset=utf-8,{encoded}")
 }
 
-fn descriptor(rule: CiRule) -> SarifRule {
+fn sarif_rule(rule: CiRule) -> SarifRule {
     let summary = || json!({ "text": rule.summary() });
     SarifRule {
         id: rule.id(),
@@ -153,7 +153,7 @@ fn descriptor(rule: CiRule) -> SarifRule {
     }
 }
 
-fn result(rule: CiRule, case: &CiCase) -> SarifResult {
+fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
     // GitHub shows only the first sentence where space is short.
     let mut message = match &case.explanation {
         Some(_) => format!("{}\n{}", case.message(), case.context()),
@@ -183,7 +183,7 @@ fn result(rule: CiRule, case: &CiCase) -> SarifResult {
         rule_index: CiRule::all().position(|it| it == rule).unwrap_or_default(),
         level: rule.level().into(),
         message: json!({ "text": message }),
-        locations: [location(&case.place)],
+        locations: [sarif_location(&case.place)],
         code_flows: case.explanation.as_ref().and_then(code_flow),
         // GitHub reads only the first key. Without it GitHub hashes the line's text, and merges all
         // expectations on one line.
@@ -208,7 +208,7 @@ fn fingerprint(rule: CiRule, case: &CiCase) -> String {
 /// Converts an explanation's steps to a code flow, which GitHub shows as a path.
 fn code_flow(explanation: &FindingExplanation) -> Option<[Value; 1]> {
     let steps = explanation.steps.iter().map(|step| {
-        let mut location = location(&step.place);
+        let mut location = sarif_location(&step.place);
         let words = format!("{} {} {}", instant(step.at_ns), step.host, step.words);
         location["message"] = json!({ "text": words });
         json!({ "location": location })
@@ -218,19 +218,19 @@ fn code_flow(explanation: &FindingExplanation) -> Option<[Value; 1]> {
 }
 
 /// Converts a location. GitHub requires a line, so a whole file is reported at line 1.
-fn location(place: &SourceLocation) -> Value {
+fn sarif_location(place: &SourceLocation) -> Value {
     let region = match place.position {
         Some((line, column)) => json!({ "startLine": line, "startColumn": column }),
         None => json!({ "startLine": 1 }),
     };
     json!({ "physicalLocation": {
-        "artifactLocation": artifact(&place.file),
+        "artifactLocation": artifact_location(&place.file),
         "region": region,
     }})
 }
 
 /// Returns a URI relative to `%SRCROOT%`, or a `file:` URI outside the repository.
-fn artifact(file: &str) -> Value {
+fn artifact_location(file: &str) -> Value {
     let path = utf8_percent_encode(file, URI_ESCAPED).to_string();
     if std::path::Path::new(file).is_absolute() {
         json!({ "uri": format!("file:///{}", path.trim_start_matches('/')) })
@@ -268,9 +268,9 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn paths_become_uris() {
-        let inside = artifact("s/a b%:\n.json");
+        let inside = artifact_location("s/a b%:\n.json");
         assert_eq!(inside["uri"], "s/a%20b%25%3A%0A.json");
-        let outside = artifact("/tmp/ä.json");
+        let outside = artifact_location("/tmp/ä.json");
         assert_eq!(outside["uri"], "file:///tmp/%C3%A4.json");
         assert!(outside.get("uriBaseId").is_none());
     }

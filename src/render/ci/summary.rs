@@ -11,26 +11,26 @@ const MAX_BYTES: usize = 1_000_000;
 
 pub fn render(ci_report: &CiReport) -> String {
     let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
-    text.push_str(&problems(ci_report));
+    text.push_str(&render_problems(ci_report));
     if !ci_report.figures.is_empty() {
         let rows: Vec<_> = (ci_report.figures.iter())
             .map(|(name, value)| vec![(*name).to_owned(), escape(value)])
             .collect();
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
-    text.push_str(&totals(ci_report));
+    text.push_str(&render_totals(ci_report));
     text.push_str(&skipped_files_table(ci_report));
     text.push('\n');
     text
 }
 
 /// Lists the problems, each with its replay command.
-fn problems(ci_report: &CiReport) -> String {
+fn render_problems(ci_report: &CiReport) -> String {
     let mut cases = ci_report.problems().map(|(_, case)| case);
     let mut text: String = cases
         .by_ref()
         .take(CiReport::MAX_EXPLAINED)
-        .map(problem)
+        .map(render_problem)
         .collect();
     let more = cases.count() as u64;
     if more > 0 {
@@ -40,7 +40,7 @@ fn problems(ci_report: &CiReport) -> String {
 }
 
 /// Renders one item of the numbered list.
-fn problem(case: &CiCase) -> String {
+fn render_problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
     let what = if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
         case.name()
@@ -91,7 +91,7 @@ fn skipped_files_table(ci_report: &CiReport) -> String {
 }
 
 /// Returns a collapsed table that counts each scenario's cases by status.
-fn totals(ci_report: &CiReport) -> String {
+fn render_totals(ci_report: &CiReport) -> String {
     let scenarios = ci_report.by_scenario();
     if scenarios.is_empty() {
         return String::new();

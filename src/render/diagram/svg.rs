@@ -36,7 +36,7 @@ const SLANT: f64 = 7.0;
 pub fn render(diagram: &SequenceDiagram) -> String {
     let layout = SvgDiagramLayout::new(diagram);
     let mut svg = SvgWriter::default();
-    layout.lifelines(diagram, &mut svg);
+    layout.draw_lifelines(diagram, &mut svg);
     // Drawn first, so that the rows that they cross stay legible.
     for place in 0..diagram.rows.len() {
         layout.long_arrow(diagram, place, &mut svg);
@@ -50,27 +50,27 @@ pub fn render(diagram: &SequenceDiagram) -> String {
         }
         last = Some(row.at);
         match &row.what {
-            DiagramRowContent::Arrow(arrow) => layout.arrow(&diagram.arrows[*arrow], top, &mut svg),
+            DiagramRowContent::Arrow(arrow) => layout.draw_arrow(&diagram.arrows[*arrow], top, &mut svg),
             DiagramRowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let label = format!("{} …", arrow.label);
-                svg.group(&format!("{} {}", arrow.sent, arrow.detail), |svg| {
+                svg.group_with_tooltip(&format!("{} {}", arrow.sent, arrow.detail), |svg| {
                     layout.end_label(arrow, arrow.from, &label, top, svg);
                 });
             }
             DiagramRowContent::Arrives(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let label = format!("… {}{}", arrow.label, delay(arrow, ""));
-                svg.group(&arrow.detail, |svg| {
+                svg.group_with_tooltip(&arrow.detail, |svg| {
                     layout.end_label(arrow, arrow.to, &label, top, svg);
                 });
             }
-            DiagramRowContent::Note(note) => layout.note(note, top, &mut svg),
-            DiagramRowContent::Fold(fold) => layout.fold(fold, top, &mut svg),
+            DiagramRowContent::Note(note) => layout.draw_note(note, top, &mut svg),
+            DiagramRowContent::Fold(fold) => layout.draw_fold(fold, top, &mut svg),
         }
     }
     layout.column_headers(diagram, &mut svg);
-    layout.document(diagram, svg.0).into_text()
+    layout.render_document(diagram, svg.0).into_text()
 }
 
 /// SVG elements, one per line.
@@ -102,7 +102,7 @@ impl SvgWriter {
         ));
     }
 
-    fn line(&mut self, class: &str, (x1, y1): (f64, f64), (x2, y2): (f64, f64)) {
+    fn draw_line(&mut self, class: &str, (x1, y1): (f64, f64), (x2, y2): (f64, f64)) {
         self.add(markup!(
             r#"<line class="{}" x1="{:.1}" y1="{:.1}" x2="{:.1}" y2="{:.1}"/>"#,
             class,
@@ -114,7 +114,7 @@ impl SvgWriter {
     }
 
     /// Wraps the elements that `render` adds in a group with a tooltip.
-    fn group(&mut self, text: &str, render: impl FnOnce(&mut SvgWriter)) {
+    fn group_with_tooltip(&mut self, text: &str, render: impl FnOnce(&mut SvgWriter)) {
         self.add(markup!("<g><title>{}</title>", text));
         render(self);
         self.add(markup!("</g>"));
@@ -178,7 +178,7 @@ impl SvgDiagramLayout {
         }
     }
 
-    fn document(&self, diagram: &SequenceDiagram, svg: Markup) -> Markup {
+    fn render_document(&self, diagram: &SequenceDiagram, svg: Markup) -> Markup {
         let mut more = SvgWriter::default();
         for (place, line) in self.title.iter().enumerate() {
             more.text("title", 8.0, 24.0 + LINE_HEIGHT * place as f64, line);
@@ -221,7 +221,7 @@ impl SvgDiagramLayout {
     }
 
     /// Draws the lifelines, thick or dashed according to each node's status.
-    fn lifelines(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
+    fn draw_lifelines(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             for (place, (row, life)) in column.lives.iter().enumerate() {
                 let from = if place == 0 {
@@ -237,7 +237,7 @@ impl SvgDiagramLayout {
                     HostStatus::Stopped => "life stopped",
                     HostStatus::Down => "life down",
                 };
-                svg.line(class, (*at, from), (*at, to));
+                svg.draw_line(class, (*at, from), (*at, to));
             }
         }
     }
@@ -282,10 +282,10 @@ impl SvgDiagramLayout {
             self.tops[row] + LINE_HEIGHT + 2.0 + SLANT
         });
         let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
-        self.shaft(arrow, (from, y1), (to, y2), ends.is_some(), svg);
+        self.draw_shaft(arrow, (from, y1), (to, y2), ends.is_some(), svg);
     }
 
-    fn shaft(
+    fn draw_shaft(
         &self,
         arrow: &Arrow,
         from: (f64, f64),
@@ -293,17 +293,17 @@ impl SvgDiagramLayout {
         has_head: bool,
         svg: &mut SvgWriter,
     ) {
-        let class = class(arrow.look);
+        let class = css_class(arrow.look);
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
         let (dx, dy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
         if !has_head {
-            svg.line(&format!("arrow c-{class}"), from, to);
+            svg.draw_line(&format!("arrow c-{class}"), from, to);
             return;
         }
         // The tip touches the lifeline's edge, and the shaft ends inside the head.
         let tip = (to.0 - dx * 3.0, to.1 - dy * 3.0);
         let base = (tip.0 - dx * 11.0, tip.1 - dy * 11.0);
-        svg.line(&format!("arrow c-{class}"), from, base);
+        svg.draw_line(&format!("arrow c-{class}"), from, base);
         let side = 5.0;
         svg.add(markup!(
             r#"<path class="head c-{}" d="M{:.1} {:.1}L{:.1} {:.1}L{:.1} {:.1}Z"/>"#,
@@ -317,19 +317,19 @@ impl SvgDiagramLayout {
         ));
     }
 
-    fn arrow(&self, arrow: &Arrow, top: f64, svg: &mut SvgWriter) {
+    fn draw_arrow(&self, arrow: &Arrow, top: f64, svg: &mut SvgWriter) {
         let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
         let y = top + LINE_HEIGHT + 2.0;
         let text = format!("{} {}", arrow.sent, arrow.detail);
-        svg.group(&text, |svg| {
+        svg.group_with_tooltip(&text, |svg| {
             if let ArrowOutcome::Arrived(_) = arrow.fate {
-                self.shaft(arrow, (from, y), (to, y + SLANT), true, svg);
+                self.draw_shaft(arrow, (from, y), (to, y + SLANT), true, svg);
             } else {
                 let (end, y2) = (from + (to - from) * 0.7, y + SLANT * 0.7);
-                self.shaft(arrow, (from, y), (end, y2), false, svg);
+                self.draw_shaft(arrow, (from, y), (end, y2), false, svg);
                 if arrow.fate == ArrowOutcome::Lost {
-                    svg.line("lost", (end - 5.0, y2 - 5.0), (end + 5.0, y2 + 5.0));
-                    svg.line("lost", (end - 5.0, y2 + 5.0), (end + 5.0, y2 - 5.0));
+                    svg.draw_line("lost", (end - 5.0, y2 - 5.0), (end + 5.0, y2 + 5.0));
+                    svg.draw_line("lost", (end - 5.0, y2 + 5.0), (end + 5.0, y2 - 5.0));
                 }
             }
             self.label(arrow, &arrow_label(arrow), y - 3.0, svg);
@@ -347,7 +347,7 @@ impl SvgDiagramLayout {
         };
         let y = top + LINE_HEIGHT - 4.0;
         svg.clear(x, y, label);
-        svg.text(&format!("t-{}", class(arrow.look)), x, y, label);
+        svg.text(&format!("t-{}", css_class(arrow.look)), x, y, label);
     }
 
     /// Draws a label centred on an arrow, clamped to the image.
@@ -355,7 +355,7 @@ impl SvgDiagramLayout {
         let middle = f64::midpoint(self.at[arrow.from], self.at[arrow.to]);
         let x = self.clamp_centre(middle, text_width(label));
         svg.clear(x - text_width(label) / 2.0, y, label);
-        svg.text(&format!("mid t-{}", class(arrow.look)), x, y, label);
+        svg.text(&format!("mid t-{}", css_class(arrow.look)), x, y, label);
     }
 
     /// Clamps the centre of a text so that the text stays inside the image.
@@ -377,11 +377,11 @@ impl SvgDiagramLayout {
         )
     }
 
-    fn note(&self, note: &Note, top: f64, svg: &mut SvgWriter) {
+    fn draw_note(&self, note: &Note, top: f64, svg: &mut SvgWriter) {
         let (lines, to_the_right) = self.note_lines(note);
         let at = note.column.map_or(GUTTER - 12.0, |column| self.at[column]);
         let class: &str = note.look.into();
-        svg.group(&note.detail, |svg| {
+        svg.group_with_tooltip(&note.detail, |svg| {
             for (place, line) in lines.iter().enumerate() {
                 let y = top + LINE_HEIGHT * (place + 1) as f64 - 4.0;
                 let x = if to_the_right {
@@ -409,7 +409,7 @@ impl SvgDiagramLayout {
         wrap_label(&text, ((self.width - GUTTER - 24.0) / CHAR_WIDTH) as usize)
     }
 
-    fn fold(&self, fold: &FoldedDiagramRows, top: f64, svg: &mut SvgWriter) {
+    fn draw_fold(&self, fold: &FoldedDiagramRows, top: f64, svg: &mut SvgWriter) {
         let lines = self.fold_lines(fold);
         let bounces = if fold.bounces { " bounces" } else { "" };
         let first = fold
@@ -448,7 +448,7 @@ fn text_width(text: &str) -> f64 {
     text.chars().count() as f64 * CHAR_WIDTH
 }
 
-fn class(look: ArrowStyle) -> &'static str {
+fn css_class(look: ArrowStyle) -> &'static str {
     look.into()
 }
 

@@ -87,11 +87,11 @@ pub fn render(
         text.push('\n');
     }
     text.push('\n');
-    text.push_str(&layout.heading(diagram, 0, out));
+    text.push_str(&layout.render_heading(diagram, 0, out));
     for (place, row) in diagram.rows.iter().enumerate() {
         let before = place.checked_sub(1).map(|place| diagram.rows[place].at);
         let time = (before != Some(row.at)).then_some(row.at);
-        let mut lines = layout.row(diagram, place, row);
+        let mut lines = layout.render_row(diagram, place, row);
         if let (Some(time), Some(first)) = (time, lines.first_mut()) {
             first.write(
                 0,
@@ -104,7 +104,7 @@ pub fn render(
         }
     }
     if diagram.rows.len() >= REPEAT_HEADER_ROWS {
-        text.push_str(&layout.heading(diagram, diagram.rows.len() - 1, out));
+        text.push_str(&layout.render_heading(diagram, diagram.rows.len() - 1, out));
     }
     if let Some(words) = omitted_rows_note(diagram) {
         for line in wrap_label(&format!("({words})"), width) {
@@ -112,7 +112,7 @@ pub fn render(
             text.push('\n');
         }
     }
-    text.push_str(&legend(diagram, &layout, out));
+    text.push_str(&render_legend(diagram, &layout, out));
     Ok(text)
 }
 
@@ -233,9 +233,9 @@ impl TextDiagramLayout {
     }
 
     /// Renders the column names and each node's status at `row`.
-    fn heading(&self, diagram: &SequenceDiagram, row: usize, out: &Output) -> String {
-        let mut names = self.empty();
-        let mut roles = self.empty();
+    fn render_heading(&self, diagram: &SequenceDiagram, row: usize, out: &Output) -> String {
+        let mut names = self.empty_line();
+        let mut roles = self.empty_line();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let put = |line: &mut StyledCellLine, text: &str, style| {
                 let text = to_charset(text, self.ascii);
@@ -255,15 +255,15 @@ impl TextDiagramLayout {
         }
     }
 
-    fn empty(&self) -> StyledCellLine {
+    fn empty_line(&self) -> StyledCellLine {
         StyledCellLine {
             cells: vec![(' ', None); self.width],
         }
     }
 
     /// Returns a line with only the lifelines.
-    fn blank(&self, diagram: &SequenceDiagram, row: usize) -> StyledCellLine {
-        let mut line = self.empty();
+    fn lifelines_only(&self, diagram: &SequenceDiagram, row: usize) -> StyledCellLine {
+        let mut line = self.empty_line();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let (glyph, style) = match status_at(column, row) {
                 HostStatus::Primary => (self.glyphs.primary, None),
@@ -278,16 +278,16 @@ impl TextDiagramLayout {
         line
     }
 
-    fn row(
+    fn render_row(
         &self,
         diagram: &SequenceDiagram,
         place: usize,
         row: &DiagramRow,
     ) -> Vec<StyledCellLine> {
-        let blank = || self.blank(diagram, place);
+        let blank = || self.lifelines_only(diagram, place);
         match &row.what {
-            DiagramRowContent::Note(note) => self.note(note, &blank),
-            DiagramRowContent::Fold(fold) => self.fold(fold, &blank),
+            DiagramRowContent::Note(note) => self.render_note(note, &blank),
+            DiagramRowContent::Fold(fold) => self.render_fold(fold, &blank),
             DiagramRowContent::Arrow(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let part = match arrow.fate {
@@ -295,11 +295,11 @@ impl TextDiagramLayout {
                     ArrowOutcome::Lost => ArrowPart::Broken,
                     ArrowOutcome::UnderWay => ArrowPart::Beginning,
                 };
-                self.arrow(arrow, &arrow_label(arrow), part, &blank)
+                self.render_arrow(arrow, &arrow_label(arrow), part, &blank)
             }
             DiagramRowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
-                self.arrow(
+                self.render_arrow(
                     arrow,
                     &format!("{} …", arrow.label),
                     ArrowPart::Beginning,
@@ -314,12 +314,12 @@ impl TextDiagramLayout {
                     }
                     ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.label.clone(),
                 };
-                self.arrow(arrow, &took, ArrowPart::End, &blank)
+                self.render_arrow(arrow, &took, ArrowPart::End, &blank)
             }
         }
     }
 
-    fn note(&self, note: &Note, blank: &dyn Fn() -> StyledCellLine) -> Vec<StyledCellLine> {
+    fn render_note(&self, note: &Note, blank: &dyn Fn() -> StyledCellLine) -> Vec<StyledCellLine> {
         let style = Some(note_style(note.look));
         let label = to_charset(&note.label, self.ascii);
         let Some(column) = note.column else {
@@ -353,7 +353,7 @@ impl TextDiagramLayout {
         lines
     }
 
-    fn fold(
+    fn render_fold(
         &self,
         fold: &FoldedDiagramRows,
         blank: &dyn Fn() -> StyledCellLine,
@@ -381,7 +381,7 @@ impl TextDiagramLayout {
         lines
     }
 
-    fn arrow(
+    fn render_arrow(
         &self,
         arrow: &Arrow,
         label: &str,
@@ -489,7 +489,7 @@ fn note_style(look: NoteStyle) -> Style {
 }
 
 /// Renders a legend of the glyphs that the diagram uses.
-fn legend(diagram: &SequenceDiagram, layout: &TextDiagramLayout, out: &Output) -> String {
+fn render_legend(diagram: &SequenceDiagram, layout: &TextDiagramLayout, out: &Output) -> String {
     let glyphs = &layout.glyphs;
     let mut entries = Vec::new();
     for (status, glyph) in [

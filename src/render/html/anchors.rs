@@ -17,13 +17,13 @@ const RESERVED_IDS: [&str; 2] = ["main", "data"];
 pub fn link_headings(body: &Markup) -> Markup {
     let body = body.as_str();
     let mut taken: BTreeSet<String> = RESERVED_IDS.map(str::to_owned).into();
-    taken.extend(ids(body).map(str::to_owned));
+    taken.extend(element_ids(body).map(str::to_owned));
     let mut linked = Markup::default();
     let mut section = String::new();
     let mut rest = body;
     while let Some(heading) = HtmlHeading::next(rest) {
         let name = slugify(heading.content);
-        let id = match ids(heading.attributes).next() {
+        let id = match element_ids(heading.attributes).next() {
             Some(id) => id.to_owned(),
             None => {
                 let name = match heading.level {
@@ -34,7 +34,7 @@ pub fn link_headings(body: &Markup) -> Markup {
             }
         };
         linked.push(Markup::from_slice(&rest[..heading.from]));
-        linked.push(heading.linked(&id));
+        linked.push(heading.render_with_link(&id));
         if heading.level == 2 {
             section = id;
         }
@@ -112,8 +112,8 @@ impl<'a> HtmlHeading<'a> {
         })
     }
 
-    fn linked(&self, id: &str) -> Markup {
-        let attributes = match ids(self.attributes).next() {
+    fn render_with_link(&self, id: &str) -> Markup {
+        let attributes = match element_ids(self.attributes).next() {
             Some(_) => Markup::from_slice(self.attributes),
             None => markup!(" id=\"{}\"{}", id, Markup::from_slice(self.attributes)),
         };
@@ -128,7 +128,7 @@ impl<'a> HtmlHeading<'a> {
 }
 
 /// Returns the IDs in `html`. Text cannot fake one, because its quotes are escaped.
-fn ids(html: &str) -> impl Iterator<Item = &str> {
+fn element_ids(html: &str) -> impl Iterator<Item = &str> {
     let found = html.split(" id=\"").skip(1);
     found.filter_map(|rest| rest.split('"').next())
 }

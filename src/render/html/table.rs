@@ -120,7 +120,7 @@ impl Table {
 
     /// Renders the table inside a scrollable region.
     pub fn render(&self) -> Markup {
-        let own = self.class.map(class);
+        let own = self.class.map(class_attribute);
         // A region that scrolls must be reachable by keyboard, and then needs a name.
         let mut html = markup!(
             "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\n<table{1}>\
@@ -133,13 +133,13 @@ impl Table {
             let parts: Vec<Markup> = head.split('+').map(|part| markup!("{}", part)).collect();
             html.push(markup!(
                 "<th scope=\"col\"{}>{}</th>",
-                kind.class(),
+                kind.class_attribute(),
                 Markup::joined(&parts, "+<wbr>")
             ));
         }
         html.push(markup!("</tr></thead>\n<tbody>\n"));
         for row in &self.rows {
-            let row_class = row.note.as_ref().map(|_| class("told"));
+            let row_class = row.note.as_ref().map(|_| class_attribute("told"));
             html.push(markup!("<tr{}>", row_class));
             for (index, cell) in row.cells.iter().enumerate() {
                 let kind = self
@@ -163,15 +163,15 @@ impl Table {
 }
 
 /// Renders a `class` attribute.
-fn class(name: &'static str) -> Markup {
+fn class_attribute(name: &'static str) -> Markup {
     markup!(" class=\"{}\"", name)
 }
 
 impl ColumnKind {
-    fn class(self) -> Markup {
+    fn class_attribute(self) -> Markup {
         match self {
             ColumnKind::Text => Markup::default(),
-            ColumnKind::Number => class("number"),
+            ColumnKind::Number => class_attribute("number"),
         }
     }
 }
@@ -186,7 +186,7 @@ impl Cell {
                 tenths % 10
             )
         });
-        let (class, html) = (kind.class(), &self.html);
+        let (class, html) = (kind.class_attribute(), &self.html);
         if head {
             markup!("<th scope=\"row\"{}{}>{}{}</th>", class, key, html, bar)
         } else {

@@ -22,7 +22,7 @@ pub fn page(report: &AuditReport) -> String {
     for (heading, findings) in wording::sections(report) {
         body.push(html::section(
             heading,
-            &findings.iter().map(finding).collect(),
+            &findings.iter().map(render_finding).collect(),
         ));
     }
     let rows = wording::coverage_rows(report, true).into_iter();
@@ -34,7 +34,7 @@ pub fn page(report: &AuditReport) -> String {
     assets::page(&format!("Audit of {}", report.server), body, None)
 }
 
-fn finding(finding: &AuditFinding) -> Markup {
+fn render_finding(finding: &AuditFinding) -> Markup {
     let evidence = &finding.evidence;
     let mut facts = vec![
         ("seen", markup!("{}", wording::frequency(finding))),

@@ -66,9 +66,9 @@ pub fn page(report: &CheckReport) -> String {
     let body = [
         html::heading("Check", &subtitle),
         shares,
-        matrix(report),
-        filter(report),
-        items(report),
+        render_matrix(report),
+        render_filter_bar(report),
+        render_items(report),
         skipped_files_section(&report.skipped),
     ];
     assets::page("Check", body, None)
@@ -94,7 +94,7 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
 type NumberedCheckItem<'a> = (usize, &'a ScenarioTestResult);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
-fn matrix(report: &CheckReport) -> Markup {
+fn render_matrix(report: &CheckReport) -> Markup {
     let behaviours = report.items.iter().map(|item| &*item.behaviour).unique();
     let scenarios = report.items.iter().map(|item| &*item.scenario).unique();
     let (behaviours, scenarios): (Vec<_>, Vec<_>) = (behaviours.collect(), scenarios.collect());
@@ -108,7 +108,7 @@ fn matrix(report: &CheckReport) -> Markup {
             let matching = items
                 .iter()
                 .filter(|(_, item)| item.behaviour == *behaviour);
-            let worst = matching.min_by_key(|(_, item)| rank(item.outcome));
+            let worst = matching.min_by_key(|(_, item)| outcome_sort_key(item.outcome));
             worst.map_or_else(
                 || Cell::text(""),
                 |(number, item)| {
@@ -144,7 +144,7 @@ const fn outcome_name(outcome: CheckOutcome) -> &'static str {
 }
 
 /// Returns the sort key, which is lowest for the worst outcome.
-const fn rank(outcome: CheckOutcome) -> u8 {
+const fn outcome_sort_key(outcome: CheckOutcome) -> u8 {
     match outcome {
         CheckOutcome::Failed => 0,
         CheckOutcome::Drifted => 1,
@@ -154,7 +154,7 @@ const fn rank(outcome: CheckOutcome) -> u8 {
 }
 
 /// Renders the filter bar. It stays hidden until `filter.js` activates it.
-fn filter(report: &CheckReport) -> Markup {
+fn render_filter_bar(report: &CheckReport) -> Markup {
     let totals = &report.totals;
     let button = |value, label, count: u64, pressed| {
         markup!(
@@ -182,9 +182,9 @@ fn filter(report: &CheckReport) -> Markup {
     )
 }
 
-fn items(report: &CheckReport) -> Markup {
+fn render_items(report: &CheckReport) -> Markup {
     // The sort is stable, so items with the same outcome keep their order.
-    let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| rank(item.outcome));
+    let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| outcome_sort_key(item.outcome));
     let items: Markup = items.map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }

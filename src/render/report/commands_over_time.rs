@@ -37,7 +37,7 @@ impl CommandRateChartInput<'_> {
         })
     }
 
-    fn figure(&self, scale: CommandRateScale) -> Markup {
+    fn render_chart(&self, scale: CommandRateScale) -> Markup {
         let [served, failed, lost] = self.rates();
         let lost = if lost.iter().any(|it| *it > 0.0) {
             &lost[..]
@@ -129,6 +129,6 @@ pub fn section(all: &[CommandRateChartInput<'_>]) -> Markup {
     if scale.served + scale.failed == 0.0 {
         return Markup::default();
     }
-    let figures = all.iter().map(|one| one.figure(scale));
+    let figures = all.iter().map(|one| one.render_chart(scale));
     html::section("Commands over time", &figures.collect())
 }

@@ -33,7 +33,7 @@ pub fn page(pages: &[ReportIndexEntry]) -> String {
         .text("Behaviours")
         .sortable();
     for page in pages {
-        table.row(row(page));
+        table.row(row_cells(page));
     }
     let heading = html::heading("Reports", &markup!("{} in this folder.", number));
     let page = assets::page("Reports", [heading, table.render()], None);
@@ -47,7 +47,7 @@ pub fn page(pages: &[ReportIndexEntry]) -> String {
     metadata.insert_into(&page)
 }
 
-fn row(page: &ReportIndexEntry) -> Vec<Cell> {
+fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
     let address = utf8_percent_encode(&page.file, NON_ALPHANUMERIC);
     let link = markup!("<a href=\"{}\">{}</a>", address.to_string(), page.title);
     let Some(metadata) = &page.metadata else {

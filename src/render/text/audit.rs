@@ -97,7 +97,7 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         let shown = if all { items.len() } else { LISTED };
         abridged(&items[..shown.min(items.len())], items.len() as u64)
     };
-    let mut rows = vec![("runs", runs(report))];
+    let mut rows = vec![("runs", describe_runs(report))];
     if !report.expected.is_empty() {
         let checks = counts(&report.expected);
         let text = format!("runs with findings that the injected faults can cause: {checks}");
@@ -111,7 +111,7 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         let names = list(&coverage.skipped_scenarios);
         rows.push(("skipped", format!("a build cannot run {names}")));
     }
-    rows.push(("commands", commands(coverage, list)));
+    rows.push(("commands", describe_command_coverage(coverage, list)));
     let changed = coverage.changed_lines.iter();
     rows.extend(changed.map(|file| ("patch", changed_lines(file, list))));
     let files = coverage.files.iter().map(|file| {
@@ -122,7 +122,7 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
     rows
 }
 
-fn runs(report: &AuditReport) -> String {
+fn describe_runs(report: &AuditReport) -> String {
     let coverage = &report.coverage;
     let builds = report.baseline.as_ref().map_or("", |_| " on each build");
     let mut text = format!("{}{builds}", grouped(coverage.runs));
@@ -132,7 +132,7 @@ fn runs(report: &AuditReport) -> String {
     format!("{text}, {} finished", count(report.seeds.done, "seed"))
 }
 
-fn commands(coverage: &AuditCoverage, list: impl Fn(&[String]) -> String) -> String {
+fn describe_command_coverage(coverage: &AuditCoverage, list: impl Fn(&[String]) -> String) -> String {
     let (total, unsent) = (coverage.write_commands, &coverage.unsent_commands);
     if total == 0 {
         return "only those of the scenarios' clients".to_owned();

@@ -16,7 +16,7 @@ pub fn table(groups: &[ClientGroupReport]) -> String {
     for group in groups {
         for (kind, service) in [("reads", &group.reads), ("writes", &group.writes)] {
             if service.latency.count > 0 || service.clients_with_outage > 0 {
-                table.push(row(group, kind, service));
+                table.push(latency_row(group, kind, service));
                 is_empty = false;
             }
         }
@@ -32,7 +32,7 @@ pub fn table(groups: &[ClientGroupReport]) -> String {
     };
     format!(
         "\n  latencies and longest outages\n{body}{}",
-        errors(groups)
+        describe_errors_by_group(groups)
     )
 }
 
@@ -63,7 +63,7 @@ fn rows_by_group(
         .collect()
 }
 
-fn row(group: &ClientGroupReport, kind: &str, service: &LatencyAndOutageReport) -> [String; 8] {
+fn latency_row(group: &ClientGroupReport, kind: &str, service: &LatencyAndOutageReport) -> [String; 8] {
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),
@@ -89,7 +89,7 @@ fn row(group: &ClientGroupReport, kind: &str, service: &LatencyAndOutageReport) 
 }
 
 /// Breaks the errors down by group, if there are several groups.
-fn errors(groups: &[ClientGroupReport]) -> String {
+fn describe_errors_by_group(groups: &[ClientGroupReport]) -> String {
     rows_by_group("errors of", groups, |group| {
         (groups.len() > 1 && !group.errors.is_empty()).then(|| counts(&group.errors))
     })

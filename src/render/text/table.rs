@@ -73,16 +73,16 @@ impl AlignedTable {
 
     /// Renders all columns, and returns each row without its line break.
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        (self.rows.iter()).map(|row| self.line(row, 1..self.widths.len()))
+        (self.rows.iter()).map(|row| self.render_line(row, 1..self.widths.len()))
     }
 
     /// Renders the first column, followed by `columns`.
     pub fn render_columns(&self, columns: impl Iterator<Item = usize> + Clone) -> String {
-        let lines = self.rows.iter().map(|row| self.line(row, columns.clone()));
+        let lines = self.rows.iter().map(|row| self.render_line(row, columns.clone()));
         lines.map(|line| line + "\n").collect()
     }
 
-    fn line(&self, row: &[String], columns: impl Iterator<Item = usize>) -> String {
+    fn render_line(&self, row: &[String], columns: impl Iterator<Item = usize>) -> String {
         let mut line = " ".repeat(self.indent);
         for column in std::iter::once(0).chain(columns) {
             line += &self.aligns[column].pad(&row[column], self.widths[column]);

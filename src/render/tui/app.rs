@@ -32,7 +32,7 @@ pub struct TuiApp<'a> {
     /// The index of the first node in the node pane.
     pub first_node: usize,
     /// The finding that was last jumped to.
-    found: Option<usize>,
+    selected_finding: Option<usize>,
     /// The zoom level of the overview: the number of times that its span is halved.
     zoom_level: u32,
     /// The open overlay, if any.
@@ -85,7 +85,7 @@ impl<'a> TuiApp<'a> {
             notice: None,
             needle: String::new(),
             first_node: 0,
-            found: None,
+            selected_finding: None,
             zoom_level: 0,
             overlay: None,
         };
@@ -129,7 +129,7 @@ impl<'a> TuiApp<'a> {
     pub fn found(&self) -> Option<usize> {
         let findings = self.recording.findings();
         let here = |number: &usize| findings[*number].position == Some(self.position());
-        let found = self.found.filter(here);
+        let found = self.selected_finding.filter(here);
         found.or_else(|| (0..findings.len()).find(here))
     }
 
@@ -165,10 +165,10 @@ impl<'a> TuiApp<'a> {
             KeyAction::Bounce(direction) => {
                 match TraceBreakpoint::Bounce.next(self.recording, self.position(), direction) {
                     Some(position) => self.cursor.go(position),
-                    None => self.show_error(format!("no bounce {}", beyond(direction))),
+                    None => self.show_error(format!("no bounce {}", nothing_further_message(direction))),
                 }
             }
-            KeyAction::Zoom(zoom) => self.zoom(zoom),
+            KeyAction::Zoom(zoom) => self.set_zoom(zoom),
             KeyAction::Continue(direction) => self.continue_to_breakpoint(direction),
             KeyAction::Match(direction) => self.find(direction),
             KeyAction::Ask(question) => self.ask(question),
@@ -246,7 +246,7 @@ impl<'a> TuiApp<'a> {
             PromptEditOutcome::Dropped => self.prompt = None,
             PromptEditOutcome::Done => {
                 let (question, answer) = (prompt.question, prompt.answer.trim().to_owned());
-                match self.answer(question, &answer) {
+                match self.apply_answer(question, &answer) {
                     Ok(()) => self.prompt = None,
                     // The prompt stays open, so that the input can be corrected.
                     Err(problem) => self.show_error(problem),
@@ -277,7 +277,7 @@ impl<'a> TuiApp<'a> {
         }
     }
 
-    fn answer(&mut self, question: PromptKind, answer: &str) -> Result<(), String> {
+    fn apply_answer(&mut self, question: PromptKind, answer: &str) -> Result<(), String> {
         let names = self.recording.names;
         match question {
             PromptKind::Breakpoint => {
@@ -301,7 +301,7 @@ impl<'a> TuiApp<'a> {
                 self.cursor
                     .go(self.recording.at_time(Time(span.as_nanos())));
             }
-            PromptKind::Client => self.follow(names.client_named(answer)?),
+            PromptKind::Client => self.follow_client(names.client_named(answer)?),
             PromptKind::Search => {
                 // An empty input repeats the last search.
                 if !answer.is_empty() {
@@ -333,7 +333,7 @@ impl<'a> TuiApp<'a> {
             }
         }
         if self.position() == start {
-            self.show_error(format!("no story line {}", beyond(direction)));
+            self.show_error(format!("no story line {}", nothing_further_message(direction)));
         }
     }
 
@@ -357,7 +357,7 @@ impl<'a> TuiApp<'a> {
         };
         match next {
             Some(number) => self.jump_to_finding(number),
-            None => self.show_error(format!("no finding {}", beyond(direction))),
+            None => self.show_error(format!("no finding {}", nothing_further_message(direction))),
         }
     }
 
@@ -370,9 +370,9 @@ impl<'a> TuiApp<'a> {
                 return;
             }
         }
-        self.found = Some(number);
+        self.selected_finding = Some(number);
         if let Some(client) = self.recording.client_of(number) {
-            self.follow(client);
+            self.follow_client(client);
         }
     }
 
@@ -391,7 +391,7 @@ impl<'a> TuiApp<'a> {
         near.unwrap_or(findings.len().saturating_sub(1))
     }
 
-    fn zoom(&mut self, zoom: ZoomAction) {
+    fn set_zoom(&mut self, zoom: ZoomAction) {
         let zoom_level = match zoom {
             ZoomAction::In => self.zoom_level + 1,
             ZoomAction::Out => self.zoom_level.saturating_sub(1),
@@ -413,13 +413,13 @@ impl<'a> TuiApp<'a> {
             .breakpoints
             .next(self.recording, self.position(), direction)
         {
-            None => self.show_error(format!("no breakpoint is hit {}", beyond(direction))),
+            None => self.show_error(format!("no breakpoint is hit {}", nothing_further_message(direction))),
             Some((position, breakpoint)) => {
                 self.cursor.go(position);
                 let words = breakpoint.words(self.recording.names);
                 self.show_info(format!("breakpoint {words}"));
                 if let TraceBreakpoint::Client(client) = breakpoint {
-                    self.follow(client);
+                    self.follow_client(client);
                 }
             }
         }
@@ -435,11 +435,11 @@ impl<'a> TuiApp<'a> {
             .search(self.position(), direction, &self.needle)
         {
             Some(position) => self.cursor.go(position),
-            None => self.show_error(format!("no \"{}\" {}", self.needle, beyond(direction))),
+            None => self.show_error(format!("no \"{}\" {}", self.needle, nothing_further_message(direction))),
         }
     }
 
-    fn follow(&mut self, client: ClientId) {
+    fn follow_client(&mut self, client: ClientId) {
         if Some(client) != self.followed {
             self.followed = Some(client);
             self.story = self.recording.story(self.followed);
@@ -452,13 +452,13 @@ impl<'a> TuiApp<'a> {
         flagged.sort_unstable();
         let next = flagged.iter().find(|client| Some(**client) > self.followed);
         match next.or(flagged.first()) {
-            Some(client) => self.follow(*client),
+            Some(client) => self.follow_client(*client),
             None => self.show_error("no client has a finding"),
         }
     }
 }
 
-fn beyond(direction: SeekDirection) -> &'static str {
+fn nothing_further_message(direction: SeekDirection) -> &'static str {
     match direction {
         SeekDirection::Forward => "after this point",
         SeekDirection::Back => "before this point",

@@ -116,7 +116,7 @@ impl TraceBreakpoint {
     }
 
     /// Returns `true` if `record`, the last one before `index`, hits this breakpoint.
-    fn hit(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
+    fn is_hit_by(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
         let of = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (TraceBreakpoint::Client(client), _) => recording.concerns(record, client),
@@ -226,7 +226,7 @@ impl BreakpointList {
     ) -> Option<(CursorPosition, TraceBreakpoint)> {
         let hit = |index: CursorPosition| {
             let record = recording.record_at(index)?;
-            let hit = |breakpoint: &&TraceBreakpoint| breakpoint.hit(recording, index, record);
+            let hit = |breakpoint: &&TraceBreakpoint| breakpoint.is_hit_by(recording, index, record);
             self.0.iter().find(hit).map(|found| (index, *found))
         };
         let end = recording.records().len();

@@ -28,7 +28,7 @@ fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
         StyledText::new(tone, notice.words.clone())
     });
     if let Some(prompt) = app.prompt.as_ref() {
-        let below = notice.unwrap_or_else(|| hint(app, prompt.question));
+        let below = notice.unwrap_or_else(|| render_hint(app, prompt.question));
         lines.extend(below.wrap(width, 2).into_iter().take(MAX_LINES));
         // Scroll a long input so that its end stays visible.
         let words = prompt.question.words();
@@ -47,16 +47,16 @@ fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
         let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
         lines.push(StyledText::new(SemanticTextStyle::Faint, keys).truncate(width));
     } else {
-        lines.push(breakpoints(app).truncate(width));
+        lines.push(render_breakpoints(app).truncate(width));
     }
     lines
 }
 
-fn hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
+fn render_hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
     let words = match question {
         PromptKind::Breakpoint => FORMS.to_owned(),
         PromptKind::Delete => {
-            return breakpoints(app).with(SemanticTextStyle::Faint, "; type a number, or all");
+            return render_breakpoints(app).with(SemanticTextStyle::Faint, "; type a number, or all");
         }
         PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
         PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),
@@ -65,7 +65,7 @@ fn hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
     StyledText::new(SemanticTextStyle::Faint, words)
 }
 
-fn breakpoints(app: &TuiApp<'_>) -> StyledText {
+fn render_breakpoints(app: &TuiApp<'_>) -> StyledText {
     let names = app.recording.names;
     let each = app.breakpoints().iter().enumerate();
     let each: Vec<_> = each

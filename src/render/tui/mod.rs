@@ -72,7 +72,7 @@ fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, F
                     return Ok(TerminalInput::Signal(SIGINT));
                 }
                 TerminalInput::Key(key) => {
-                    if press(app, key) == LoopControl::Quit {
+                    if handle_key(app, key) == LoopControl::Quit {
                         return Ok(input);
                     }
                 }
@@ -85,7 +85,7 @@ fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, F
 }
 
 /// Dispatches a key to the prompt or to its binding.
-fn press(app: &mut TuiApp<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
+fn handle_key(app: &mut TuiApp<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
     if app.prompt.is_some() {
         if let Some(edit) = keys::edit(key) {
             app.edit(edit);

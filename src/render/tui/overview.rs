@@ -72,7 +72,7 @@ impl OverviewBarData {
             }
         }
         if let Event::Fault { kind, .. } = record.event {
-            self.faults.push((record.at, begins(kind)));
+            self.faults.push((record.at, begins_fault(kind)));
         }
         for changed in now.changed() {
             if let ChangedHost::Node(node) = changed {
@@ -109,7 +109,7 @@ impl OverviewBarData {
     }
 }
 
-fn begins(kind: FaultKind) -> bool {
+fn begins_fault(kind: FaultKind) -> bool {
     !matches!(
         kind,
         FaultKind::Restart | FaultKind::HostUp | FaultKind::Healed
@@ -206,12 +206,12 @@ pub fn line(
     let mut cells = OverviewCells {
         span,
         cells: (0..room)
-            .map(|column| background(overview, span, column, room))
+            .map(|column| background_cell(overview, span, column, room))
             .collect(),
         with_marks: vec![false; room],
     };
     for at in findings {
-        cells.mark(
+        cells.place_mark(
             at,
             FINDING,
             SemanticTextStyle::Bad,
@@ -221,14 +221,14 @@ pub fn line(
     let mut before = OverviewFailoverPhase::Idle;
     for (at, phase) in &overview.phases {
         if before == OverviewFailoverPhase::Idle {
-            cells.mark(
+            cells.place_mark(
                 *at,
                 "[",
                 SemanticTextStyle::Warning,
                 OverviewMarkShift::Left,
             );
         } else if *phase == OverviewFailoverPhase::Idle {
-            cells.mark(
+            cells.place_mark(
                 *at,
                 "]",
                 SemanticTextStyle::Warning,
@@ -239,9 +239,9 @@ pub fn line(
     }
     for (at, begins) in &overview.faults {
         if *begins {
-            cells.mark(*at, "x", SemanticTextStyle::Strong, OverviewMarkShift::Left)
+            cells.place_mark(*at, "x", SemanticTextStyle::Strong, OverviewMarkShift::Left)
         } else {
-            cells.mark(
+            cells.place_mark(
                 *at,
                 "o",
                 SemanticTextStyle::Strong,
@@ -250,7 +250,7 @@ pub fn line(
         }
     }
     for at in &overview.promotions {
-        cells.mark(*at, "P", SemanticTextStyle::Good, OverviewMarkShift::Right);
+        cells.place_mark(*at, "P", SemanticTextStyle::Good, OverviewMarkShift::Right);
     }
     if let Some(column) = span.column(here, room) {
         cells.cells[column] = ("▼", SemanticTextStyle::Selected);
@@ -269,7 +269,7 @@ pub fn legend() -> StyledText {
 }
 
 /// Returns the character of a column that has no mark.
-fn background(
+fn background_cell(
     overview: &OverviewBarData,
     span: OverviewTimeRange,
     column: usize,
@@ -316,7 +316,7 @@ struct OverviewCells {
 
 impl OverviewCells {
     /// Places a mark at or near the column of `at`, if there is room.
-    fn mark(
+    fn place_mark(
         &mut self,
         at: Time,
         mark: &'static str,

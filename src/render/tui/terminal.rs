@@ -78,7 +78,7 @@ impl RawTerminalScreen {
         for wanted in [SIGTERM, SIGHUP, SIGINT] {
             let number = usize::try_from(wanted).unwrap_or_default();
             signal_hook::flag::register_usize(wanted, Arc::clone(&signal), number)
-                .map_err(|error| cannot("listen for signals", &error))?;
+                .map_err(|error| terminal_failure("listen for signals", &error))?;
         }
         spawn_signal_watchdog(Arc::clone(&signal));
         // Restore first, or the panic message would vanish with the alternate screen.
@@ -97,7 +97,7 @@ impl RawTerminalScreen {
             Ok(terminal) => Ok(RawTerminalScreen { terminal, signal }),
             Err(error) => {
                 restore();
-                Err(cannot("use the terminal", &error))
+                Err(terminal_failure("use the terminal", &error))
             }
         }
     }
@@ -108,7 +108,7 @@ impl RawTerminalScreen {
     /// Fails if the terminal cannot be written.
     pub fn draw(&mut self, draw: impl FnOnce(&mut ratatui::Frame<'_>)) -> Result<(), Failure> {
         let drawn = self.terminal.draw(draw);
-        drawn.map(drop).map_err(|error| cannot("draw", &error))
+        drawn.map(drop).map_err(|error| terminal_failure("draw", &error))
     }
 
     /// Waits up to [`POLL_INTERVAL`] for an input.
@@ -134,7 +134,7 @@ impl RawTerminalScreen {
             Ok(signal) if signal != 0 => return Ok(TerminalInput::Signal(signal)),
             Ok(_) | Err(_) => {}
         }
-        let event = event.map_err(|error| cannot("read from the terminal", &error))?;
+        let event = event.map_err(|error| terminal_failure("read from the terminal", &error))?;
         Ok(match event {
             Some(Event::Key(key)) if key.kind != KeyEventKind::Release => TerminalInput::Key(key),
             Some(Event::Resize(..)) => TerminalInput::Resized,
@@ -187,10 +187,10 @@ fn restore() {
 /// Fails if the signal cannot be raised.
 pub fn raise_signal(signal: i32) -> Result<(), Failure> {
     signal_hook::low_level::emulate_default_handler(signal)
-        .map_err(|error| cannot("end by a signal", &error))
+        .map_err(|error| terminal_failure("end by a signal", &error))
 }
 
-fn cannot(what: &str, error: &std::io::Error) -> Failure {
+fn terminal_failure(what: &str, error: &std::io::Error) -> Failure {
     Failure::usage(format!("cannot {what}: {error}"))
 }
 

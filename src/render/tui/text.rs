@@ -41,7 +41,7 @@ impl Palette {
 }
 
 impl SemanticTextStyle {
-    fn style(self) -> Style {
+    fn terminal_style(self) -> Style {
         match self {
             SemanticTextStyle::Plain => Style::new(),
             SemanticTextStyle::Strong => Style::new().bold(),
@@ -87,9 +87,9 @@ impl StyledText {
         for (tone, piece) in &self.0 {
             let (start, rest) = split(piece, left);
             left -= display_width(start);
-            spans.push(Span::styled(start.to_owned(), tone.style()));
+            spans.push(Span::styled(start.to_owned(), tone.terminal_style()));
             if !rest.is_empty() {
-                spans.push(Span::styled("…", tone.style()));
+                spans.push(Span::styled("…", tone.terminal_style()));
                 break;
             }
         }
@@ -125,7 +125,7 @@ impl StyledText {
                         now
                     };
                     used += display_width(now);
-                    push(&mut lines, now, tone.style());
+                    push(&mut lines, now, tone.terminal_style());
                     if rest.is_empty() || now.is_empty() {
                         break;
                     }

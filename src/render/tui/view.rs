@@ -41,11 +41,11 @@ fn draw_in_colour(app: &TuiApp<'_>, frame: &mut Frame<'_>) {
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
         let text = StyledText::new(SemanticTextStyle::Plain, words);
-        show(frame, area, text.wrap(usize::from(area.width).max(1), 0));
+        draw_lines(frame, area, text.wrap(usize::from(area.width).max(1), 0));
         return;
     }
     match app.overlay {
-        Some(TuiOverlay::Help(down)) => help(frame, area, down),
+        Some(TuiOverlay::Help(down)) => draw_help(frame, area, down),
         Some(TuiOverlay::Findings(chosen)) => findings_overlay(app, chosen, frame, area),
         None => {
             let area = draw_overview(app, frame, area);
@@ -79,7 +79,7 @@ fn draw_overview(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) -> Rect {
         lines.push(overview::legend().truncate(width));
     }
     let height = lines.len() as u16;
-    show(frame, Rect { height, ..area }, lines);
+    draw_lines(frame, Rect { height, ..area }, lines);
     Rect {
         y: area.y + height,
         height: area.height - height,
@@ -92,12 +92,12 @@ fn findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>, area
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(2);
     let rows = findings::rows(app, Some(chosen), width);
-    let mut lines = vec![rule(&findings::title(app), width)];
+    let mut lines = vec![horizontal_rule(&findings::title(app), width)];
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
     lines.push(StyledText::new(SemanticTextStyle::Selected, keys).truncate(width));
-    show(frame, area, lines);
+    draw_lines(frame, area, lines);
 }
 
 fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
@@ -142,16 +142,16 @@ fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
         }
     }
     let nodes = nodes_shown(nodes, app.first_node, places.nodes);
-    show(frame, places.nodes, nodes);
-    show(frame, places.clients, clients);
-    show(frame, places.story, story);
+    draw_lines(frame, places.nodes, nodes);
+    draw_lines(frame, places.clients, clients);
+    draw_lines(frame, places.story, story);
     let room = usize::from(places.findings.height);
     if let Some(found) = app.found() {
         findings::truncate_row(&mut findings[found], room, side);
     }
     let findings = findings::shown(findings, app.near_finding(), room);
-    show(frame, places.findings, findings);
-    show(frame, places.footer, below);
+    draw_lines(frame, places.findings, findings);
+    draw_lines(frame, places.footer, below);
 }
 
 /// Returns the lines of the nodes from `first` on. The last line counts the nodes that do not fit.
@@ -189,11 +189,11 @@ fn title(frame: &mut Frame<'_>, pane: Rect, words: &str) {
         height: 1,
         ..pane
     };
-    show(frame, line, vec![rule(words, pane.width.into())]);
+    draw_lines(frame, line, vec![horizontal_rule(words, pane.width.into())]);
 }
 
 /// Renders a horizontal rule with a title.
-fn rule(words: &str, width: usize) -> Line<'static> {
+fn horizontal_rule(words: &str, width: usize) -> Line<'static> {
     let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
     StyledText::new(SemanticTextStyle::Faint, "── ")
         .with(SemanticTextStyle::Strong, words)
@@ -201,7 +201,7 @@ fn rule(words: &str, width: usize) -> Line<'static> {
         .truncate(width)
 }
 
-fn help(frame: &mut Frame<'_>, area: Rect, down: usize) {
+fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(1);
     let keys = KEYS.iter().map(|(_, keys, _, what)| (*keys, *what));
@@ -235,9 +235,9 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
     lines.push(StyledText::new(SemanticTextStyle::Selected, more).truncate(width));
-    show(frame, area, lines);
+    draw_lines(frame, area, lines);
 }
 
-fn show(frame: &mut Frame<'_>, area: Rect, lines: Vec<Line<'static>>) {
+fn draw_lines(frame: &mut Frame<'_>, area: Rect, lines: Vec<Line<'static>>) {
     frame.render_widget(Paragraph::new(lines), area);
 }

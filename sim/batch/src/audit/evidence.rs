@@ -261,7 +261,7 @@ impl BuildPair {
             }
             let plan = load(smaller, "smaller.json")?;
             for seed in seeds {
-                if !self.shows(&plan, symptom, *seed)? {
+                if !self.shows_symptom(&plan, symptom, *seed)? {
                     return Ok(false);
                 }
             }
@@ -275,7 +275,7 @@ impl BuildPair {
         rebound_generate::smallest(scenario, SHRINK_TRIES, reproduces)
     }
 
-    fn shows(&self, plan: &Arc<Plan>, symptom: &Symptom, seed: u64) -> Result<bool, Error> {
+    fn shows_symptom(&self, plan: &Arc<Plan>, symptom: &Symptom, seed: u64) -> Result<bool, Error> {
         let ours = execute(plan, self.suspected, seed, &mut NoTrace)?;
         Ok(ours.may_be_worse(symptom)
             && match self.other {
@@ -302,7 +302,7 @@ impl BuildPair {
             Some(theirs) => ours.is_worse(symptom, theirs),
             None => ours.may_be_worse(symptom),
         };
-        let until = ours.finding(symptom).map(|finding| Time(finding.at_ns));
+        let until = ours.finding_with_symptom(symptom).map(|finding| Time(finding.at_ns));
         let log = own_log.excerpt(&other_log, until).map(|(at, host, text)| {
             let seconds = at.nanos() as f64 / 1e9;
             let (process, text) = (plan.names().host(*host), truncate(text, 200));

@@ -128,7 +128,7 @@ pub fn audit(
     let context = AuditContext {
         options,
         setups,
-        known: Mutex::new(state.tally.known_evidence()),
+        lowest_seed_by_evidence: Mutex::new(state.tally.known_evidence()),
     };
     let mut collector = AuditCollector {
         progress: AuditProgress {
@@ -177,7 +177,7 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
     fn update_progress(&mut self) {
         let state = &self.checkpointer.state;
         self.progress.runs = state.tally.runs;
-        self.progress.regressions = state.regressions().map(str::to_owned).collect();
+        self.progress.regressions = state.regressed_symptom_names().map(str::to_owned).collect();
     }
 
     /// Saves the checkpoint, and returns the report.

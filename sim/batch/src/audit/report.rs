@@ -142,7 +142,7 @@ impl AuditCheckpointState {
     /// Returns the report. `complete` says whether the audit has spent its budget.
     pub(crate) fn report(&self, model: &str, complete: bool) -> AuditReport {
         let (worse, better) = (AuditDirection::Worse, AuditDirection::Better);
-        let regressions = self.findings(worse, |it| self.is_regression(it));
+        let regressions = self.findings_in_direction(worse, |it| self.is_regression(it));
         let tally = &self.tally;
         let verdict = if !regressions.is_empty() {
             AuditVerdict::Worse
@@ -161,21 +161,21 @@ impl AuditCheckpointState {
             model: model.to_owned(),
             server: self.server.clone(),
             baseline: self.baseline.clone(),
-            seeds: seeds.span(self.finished),
+            seeds: seeds.to_coverage(self.finished),
             verdict,
             regressions,
-            improvements: self.findings(better, |it| it.is_confirmed(better)),
-            unconfirmed: self.findings(worse, |it| {
+            improvements: self.findings_in_direction(better, |it| it.is_confirmed(better)),
+            unconfirmed: self.findings_in_direction(worse, |it| {
                 let is_one_sided = it.comparison(worse, 0).disagree == 0;
                 it.is_guarantee && is_one_sided && !it.is_confirmed(worse)
             }),
-            known: self.findings(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
+            known: self.findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
             expected: tally.expected.clone(),
             coverage: self.coverage(),
         }
     }
 
-    fn findings(
+    fn findings_in_direction(
         &self,
         direction: AuditDirection,
         is_wanted: impl Fn(&SymptomTally) -> bool,

@@ -34,7 +34,7 @@ pub(super) struct AuditContext<'a> {
     pub(super) setups: AuditSetups,
     /// The lowest seed that has each kind of evidence. The report has only the evidence of the
     /// lowest seed, so a higher one can skip that work without changing the result.
-    pub(super) known: Mutex<BTreeMap<EvidenceKey, u64>>,
+    pub(super) lowest_seed_by_evidence: Mutex<BTreeMap<EvidenceKey, u64>>,
 }
 
 /// The result of one seed.
@@ -76,7 +76,7 @@ impl AuditContext<'_> {
                 continue;
             }
             tally.count_difference(*direction, symptom);
-            let key = |confirmed| (*direction, symptom.key(), confirmed);
+            let key = |confirmed| (*direction, symptom.checkpoint_key(), confirmed);
             if self.is_known(&key(true), seed) {
                 continue;
             }
@@ -88,12 +88,12 @@ impl AuditContext<'_> {
             };
             let builds = BuildPair::new(self.options, *direction);
             if let Some(evidence) = builds.examine(suspect, symptom, scope, stop)? {
-                let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut known = self.lowest_seed_by_evidence.lock().unwrap_or_else(PoisonError::into_inner);
                 let lowest = known.entry(key(evidence.confirmed)).or_insert(seed);
                 *lowest = seed.min(*lowest);
                 let is_regression = evidence.confirmed
                     && *direction == AuditDirection::Worse
-                    && symptom.hazard().is_none();
+                    && symptom.known_hazard().is_none();
                 tally.add_evidence(*direction, symptom, evidence);
                 if is_regression && self.options.fail_fast {
                     break;
@@ -105,7 +105,7 @@ impl AuditContext<'_> {
     }
 
     fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
-        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.lowest_seed_by_evidence.lock().unwrap_or_else(PoisonError::into_inner);
         known.get(key).is_some_and(|lowest| *lowest < seed)
     }
 }
@@ -163,13 +163,13 @@ impl<'a> SetupSearch<'a> {
         };
         let (trial, plan, report) = match self.fuzzer.run(&trial) {
             Ok(executed) => {
-                self.fuzzer.learn(&executed);
-                self.tally.add_coverage(executed.visited.servers);
+                self.fuzzer.add_run(&executed);
+                self.tally.add_coverage(executed.coverage.servers);
                 (executed.trial, executed.plan, Ok(executed.report))
             }
             // A server that cannot continue is a symptom if the other build can.
             Err(Error::Input(why)) => {
-                let plan = load(&self.fuzzer.scenario(&trial), &self.setup.plan.path)?;
+                let plan = load(&self.fuzzer.trial_scenario(&trial), &self.setup.plan.path)?;
                 (trial, plan, Err(why))
             }
             Err(error) => return Err(error),
@@ -178,10 +178,10 @@ impl<'a> SetupSearch<'a> {
         let theirs = (self.options.baseline)
             .map(|baseline| execute(&plan, baseline, trial.seed, &mut NoTrace))
             .transpose()?;
-        let scenario = self.fuzzer.scenario(&trial);
+        let scenario = self.fuzzer.trial_scenario(&trial);
         self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);
         // A setup that cannot run by itself cannot run with injections either.
-        Ok(ours.error().is_none() || !trial.added.is_empty())
+        Ok(ours.error().is_none() || !trial.injections.is_empty())
     }
 
     fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
@@ -190,7 +190,7 @@ impl<'a> SetupSearch<'a> {
             self.tally.skipped.insert(self.setup.plan.name.clone());
             return;
         }
-        self.tally.add_run(self.setup.deployment(), ours, error);
+        self.tally.add_run(self.setup.deployment_kind(), ours, error);
         let differences: Vec<(AuditDirection, Symptom)> = match theirs {
             Some(theirs) => [
                 (AuditDirection::Worse, ours.worst_symptom(theirs)),
@@ -201,8 +201,8 @@ impl<'a> SetupSearch<'a> {
             .collect(),
             // A known hazard explains the other guarantees that its run breaks.
             None => {
-                let broken = || ours.found().filter(|symptom| symptom.is_guarantee());
-                let known = broken().find(|symptom| symptom.hazard().is_some());
+                let broken = || ours.finding_symptoms().filter(|symptom| symptom.is_guarantee());
+                let known = broken().find(|symptom| symptom.known_hazard().is_some());
                 let symptom = known.or(broken().next()).cloned();
                 Vec::from_iter(symptom.map(|symptom| (AuditDirection::Worse, symptom)))
             }

@@ -38,7 +38,7 @@ pub(super) struct AuditSetup {
 
 impl AuditSetup {
     /// Returns the kind of deployment.
-    pub(super) fn deployment(&self) -> &'static str {
+    pub(super) fn deployment_kind(&self) -> &'static str {
         match (&self.plan.cluster, &self.plan.sentinel) {
             (Some(_), _) => "cluster",
             (None, Some(_)) => "sentinel",

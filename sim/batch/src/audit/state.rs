@@ -112,7 +112,7 @@ impl AuditTally {
     pub(super) fn add_run(&mut self, deployment: &str, outcome: &RunOutcome, error: Option<&str>) {
         self.runs += 1;
         add_counts(&mut self.deployments, [(deployment.to_owned(), 1)]);
-        let expected = outcome.found().filter(|symptom| !symptom.is_guarantee());
+        let expected = outcome.finding_symptoms().filter(|symptom| !symptom.is_guarantee());
         let checks: BTreeSet<CheckId> = expected.filter_map(Symptom::check).collect();
         let counts = checks.iter().map(|check| (check.name().to_owned(), 1));
         add_counts(&mut self.expected, counts);
@@ -133,20 +133,20 @@ impl AuditTally {
         }
     }
 
-    fn symptom(&mut self, symptom: &Symptom) -> &mut SymptomTally {
-        let entry = self.symptoms.entry(symptom.key());
+    fn symptom_tally_mut(&mut self, symptom: &Symptom) -> &mut SymptomTally {
+        let entry = self.symptoms.entry(symptom.checkpoint_key());
         entry.or_insert_with(|| SymptomTally {
             name: symptom.name(),
             check: symptom.check(),
             is_guarantee: symptom.is_guarantee(),
-            hazard: symptom.hazard().map(|hazard| hazard.title.to_owned()),
+            hazard: symptom.known_hazard().map(|hazard| hazard.title.to_owned()),
             seeds: BTreeMap::new(),
             evidence: BTreeMap::new(),
         })
     }
 
     pub(super) fn count_difference(&mut self, direction: AuditDirection, symptom: &Symptom) {
-        add_counts(&mut self.symptom(symptom).seeds, [(direction, 1)]);
+        add_counts(&mut self.symptom_tally_mut(symptom).seeds, [(direction, 1)]);
     }
 
     pub(super) fn add_evidence(
@@ -155,7 +155,7 @@ impl AuditTally {
         symptom: &Symptom,
         evidence: AuditEvidence,
     ) {
-        self.symptom(symptom).add_evidence(direction, evidence);
+        self.symptom_tally_mut(symptom).add_evidence(direction, evidence);
     }
 
     /// Adds the results of later seeds.
@@ -239,7 +239,7 @@ impl AuditCheckpointState {
     }
 
     /// Returns the names of the symptoms that make the audited build worse.
-    pub(super) fn regressions(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn regressed_symptom_names(&self) -> impl Iterator<Item = &str> {
         let symptoms = self.tally.symptoms.values();
         let worse = symptoms.filter(|symptom| self.is_regression(symptom));
         worse.map(|symptom| symptom.name.as_str())

@@ -92,7 +92,7 @@ impl Symptom {
         }
     }
 
-    pub(super) fn hazard(&self) -> Option<&'static KnownHazard> {
+    pub(super) fn known_hazard(&self) -> Option<&'static KnownHazard> {
         if let Symptom::BrokenGuarantee { hazard, .. } = self {
             *hazard
         } else {
@@ -122,7 +122,7 @@ impl Symptom {
 
     /// Returns a text that identifies the symptom in checkpoints. The most serious kinds of symptom
     /// have the smallest keys.
-    pub(super) fn key(&self) -> String {
+    pub(super) fn checkpoint_key(&self) -> String {
         let rank = match self {
             Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
             Symptom::RunError | Symptom::NoRecovery(_) => 2,
@@ -134,7 +134,7 @@ impl Symptom {
             Symptom::ReadOutage => 8,
             Symptom::ClientFinding(..) => 9,
         };
-        let hazard = self.hazard().map_or("", |hazard| hazard.title);
+        let hazard = self.known_hazard().map_or("", |hazard| hazard.title);
         format!("{rank} {} {hazard}", self.name())
     }
 }
@@ -185,11 +185,11 @@ impl RunOutcome {
     }
 
     /// Returns the symptoms of the run's findings.
-    pub(super) fn found(&self) -> impl Iterator<Item = &Symptom> {
+    pub(super) fn finding_symptoms(&self) -> impl Iterator<Item = &Symptom> {
         self.findings.keys()
     }
 
-    pub(super) fn finding(&self, symptom: &Symptom) -> Option<&Finding> {
+    pub(super) fn finding_with_symptom(&self, symptom: &Symptom) -> Option<&Finding> {
         let index = *self.findings.get(symptom)?;
         self.report.as_ref().ok()?.findings.get(index)
     }
@@ -204,7 +204,7 @@ impl RunOutcome {
             Symptom::WriteOutage,
             Symptom::ReadOutage,
         ];
-        let candidates = self.found().cloned().chain(MEASURED);
+        let candidates = self.finding_symptoms().cloned().chain(MEASURED);
         candidates.filter(|it| self.is_worse(it, other)).min()
     }
 
@@ -227,7 +227,7 @@ impl RunOutcome {
         if theirs.stopped.is_some() || (ours.stopped.is_some() && needs_whole_run) {
             return false;
         }
-        let (own, other_amount) = (amount(symptom, ours), amount(symptom, theirs));
+        let (own, other_amount) = (compared_amount(symptom, ours), compared_amount(symptom, theirs));
         match symptom {
             Symptom::BrokenGuarantee { .. }
             | Symptom::NoRecovery(_)
@@ -250,7 +250,7 @@ impl RunOutcome {
 
     /// Describes `symptom` in this run, which is worse than `other`.
     pub(super) fn describe(&self, symptom: &Symptom, other: Option<&RunOutcome>) -> String {
-        if let Some(finding) = self.finding(symptom) {
+        if let Some(finding) = self.finding_with_symptom(symptom) {
             let subject = [&finding.client, &finding.command].into_iter().flatten();
             let subject: String = subject.map(|part| format!("{part}: ")).collect();
             return subject + &finding.why;
@@ -258,7 +258,7 @@ impl RunOutcome {
         let (Ok(ours), Some(Ok(theirs))) = (&self.report, other.map(|other| &other.report)) else {
             return self.error().unwrap_or_default().to_owned();
         };
-        let (own, other) = (amount(symptom, ours), amount(symptom, theirs));
+        let (own, other) = (compared_amount(symptom, ours), compared_amount(symptom, theirs));
         let outage = |commands| {
             let [own, other] = [own, other].map(|nanos| Duration::millis(nanos / 1_000_000));
             format!("{commands} were unavailable for {own} instead of {other}.")
@@ -288,7 +288,7 @@ impl RunOutcome {
 }
 
 /// Returns the figure that `symptom` compares, or zero if it has none.
-fn amount(symptom: &Symptom, report: &RunReport) -> u64 {
+fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
     let groups = report.groups.iter();
     match symptom {
         Symptom::LostWrites => report.writes.lost,
@@ -349,7 +349,7 @@ mod tests {
     fn a_run_is_not_worse_than_itself() {
         let forced = step("FAILOVER TO b 6379 FORCE TIMEOUT 1");
         let [one, other] = [(); 2].map(|()| outcome("9.1", &forced));
-        assert!(one.found().count() > 0);
+        assert!(one.finding_symptoms().count() > 0);
         assert_eq!(one.worst_symptom(&other), None);
     }
 

@@ -25,7 +25,7 @@ pub(super) struct ReproductionCurve {
     /// The candidate branch points: the instants of random choices, then that of the finding.
     times: Vec<Time>,
     /// The number of reproducing continuations, by index into `times`.
-    alike: BTreeMap<usize, u64>,
+    reproduction_counts: BTreeMap<usize, u64>,
 }
 
 /// An interval in which the share changes significantly.
@@ -67,8 +67,8 @@ impl ReproductionCurve {
         let evenly: Vec<usize> = evenly.chain([last]).collect();
         curve.sample_at(variations, &evenly)?;
         let most = EVENT_BUDGET / (events.max(1) * curve.futures);
-        while curve.alike.len() < MAX_POINTS.min(most as usize).max(EVEN_POINTS + 4) {
-            let Some(between) = curve.steepest() else {
+        while curve.reproduction_counts.len() < MAX_POINTS.min(most as usize).max(EVEN_POINTS + 4) {
+            let Some(between) = curve.steepest_jump_midpoint() else {
                 break;
             };
             curve.sample_at(variations, &[between])?;
@@ -91,21 +91,21 @@ impl ReproductionCurve {
         let shown = variations.try_all(futures.collect())?;
         for (index, shown) in indices.iter().zip(shown.chunks(self.futures as usize)) {
             let alike = shown.iter().filter(|alike| **alike).count() as u64;
-            self.alike.insert(*index, alike);
+            self.reproduction_counts.insert(*index, alike);
         }
         Ok(())
     }
 
     /// Returns the adjacent points, as `(index, count)`, whose shares differ significantly.
-    fn jumps(&self) -> impl Iterator<Item = ((usize, u64), (usize, u64))> {
-        let points = self.alike.iter().map(|(index, alike)| (*index, *alike));
+    fn significant_jumps(&self) -> impl Iterator<Item = ((usize, u64), (usize, u64))> {
+        let points = self.reproduction_counts.iter().map(|(index, alike)| (*index, *alike));
         let pairs = points.clone().zip(points.skip(1));
         pairs.filter(|(one, other)| differ_significantly(one.1, other.1, self.futures))
     }
 
     /// Returns the midpoint of the steepest jump that can still be bisected.
-    fn steepest(&self) -> Option<usize> {
-        let open = self.jumps().filter(|(one, other)| other.0 - one.0 > 1);
+    fn steepest_jump_midpoint(&self) -> Option<usize> {
+        let open = self.significant_jumps().filter(|(one, other)| other.0 - one.0 > 1);
         let steepest = open.max_by_key(|(one, other)| (one.1.abs_diff(other.1), other.0 - one.0));
         steepest.map(|(one, other)| one.0.midpoint(other.0))
     }
@@ -119,7 +119,7 @@ impl ReproductionCurve {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
         };
-        let turns = self.jumps().map(|(one, other)| {
+        let turns = self.significant_jumps().map(|(one, other)| {
             let (from, until) = (self.times[one.0], self.times[other.0]);
             ReproductionRateChange {
                 from,
@@ -129,7 +129,7 @@ impl ReproductionCurve {
                 choices: between(from, until).collect(),
             }
         });
-        let at_start = self.alike.get(&0).copied().unwrap_or(self.seeds);
+        let at_start = self.reproduction_counts.get(&0).copied().unwrap_or(self.seeds);
         // Other seeds differ from continuations at time zero only in the choices made before the
         // run starts. Those about faults are the likeliest causes, so they go first.
         let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))
@@ -154,7 +154,7 @@ impl ReproductionCurve {
             alike: self.seeds,
         });
         let points = self
-            .alike
+            .reproduction_counts
             .iter()
             .map(|(index, alike)| ReproductionRatePoint {
                 from_ns: Some(self.times[*index].nanos()),

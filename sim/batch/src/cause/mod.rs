@@ -50,11 +50,11 @@ pub fn cause(
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
     let variations = RootCauseRerunner {
         case,
-        given,
-        wanted: wanted.clone(),
+        given_schedule: given,
+        wanted_signature: wanted.clone(),
         threads,
     };
-    let curve = match variations.given {
+    let curve = match variations.given_schedule {
         Some(_) => ReproductionCurve::default(),
         None => ReproductionCurve::sample(&variations, &decided, found_at, report.events)?,
     };
@@ -63,7 +63,7 @@ pub fn cause(
     let turns = turns
         .iter()
         .map(|jump| analyse_jump(&variations, jump, &story));
-    let choices = match variations.given {
+    let choices = match variations.given_schedule {
         Some(_) => ablate_choices(&variations, decided.iter().take(2 * MAX_ABLATIONS))?,
         None => Vec::new(),
     };
@@ -152,7 +152,7 @@ fn run_recorded(
     given: Option<&Schedule>,
 ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
     let Some(given) = given else {
-        return case.decided(&mut NoTrace);
+        return case.run_recording_choices(&mut NoTrace);
     };
     let decided = |(name, answer): (&RandomChoiceName, &ChoiceValue)| RecordedChoice {
         at: Time::ZERO,

@@ -30,8 +30,8 @@ pub(super) struct RootCauseRerunner<'a> {
     /// The original run.
     pub case: &'a RunSpec,
     /// The schedule that replaces the seed, if there is one.
-    pub given: Option<Schedule>,
-    pub wanted: FindingSignature,
+    pub given_schedule: Option<Schedule>,
+    pub wanted_signature: FindingSignature,
     pub threads: usize,
 }
 
@@ -41,9 +41,9 @@ impl RootCauseRerunner<'_> {
         let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
         let reproduces = |runner: &mut ScenarioRunner, variation| {
             let report = self.run(runner, &variation);
-            Ok(self.wanted.find(&report).is_some())
+            Ok(self.wanted_signature.find(&report).is_some())
         };
-        Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, reproduces)
+        Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
     }
 
     fn run(&self, runner: &mut ScenarioRunner, variation: &RootCauseExperiment) -> RunReport {
@@ -52,7 +52,7 @@ impl RootCauseRerunner<'_> {
             RootCauseExperiment::Continuation(at, number) => {
                 runner.run_reseeded(self.case.seed, (*at, *number), &mut NoTrace)
             }
-            RootCauseExperiment::ResetChoice(choice) => match &self.given {
+            RootCauseExperiment::ResetChoice(choice) => match &self.given_schedule {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
                     runner.follow_or(self.case.seed, &calm, ReplayFallback::Seeded, &mut NoTrace)
@@ -73,7 +73,7 @@ impl RootCauseRerunner<'_> {
                     plan.timeline.remove(*step);
                 }
                 let mut other = ScenarioRunner::new(Arc::new(plan), self.case.behaviour);
-                match &self.given {
+                match &self.given_schedule {
                     None => other.run(self.case.seed, &mut NoTrace),
                     Some(given) => other.follow(self.case.seed, given, &mut NoTrace),
                 }

@@ -20,7 +20,7 @@ pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) ->
 pub(crate) struct ExpectationTally<'a> {
     expectation: &'a Expectation,
     runs: u64,
-    flagged: u64,
+    flagged_runs: u64,
     inconclusive: u64,
     max_chain: u64,
     problems: Vec<String>,
@@ -42,7 +42,7 @@ impl<'a> ExpectationTally<'a> {
         ExpectationTally {
             expectation,
             runs: 0,
-            flagged: 0,
+            flagged_runs: 0,
             inconclusive: 0,
             max_chain: 0,
             problems: Vec::new(),
@@ -61,7 +61,7 @@ impl<'a> ExpectationTally<'a> {
         self.first.get_or_insert(seed);
         self.max_chain = self.max_chain.max(run.hops.max_chain);
         if run.verdict == Verdict::Flagged {
-            self.flagged += 1;
+            self.flagged_runs += 1;
             self.first_flagged.get_or_insert(seed);
         } else {
             self.first_unflagged.get_or_insert(seed);
@@ -115,8 +115,8 @@ impl<'a> ExpectationTally<'a> {
         let (is_refuted, is_open) = match self.expectation.verdict {
             _ if remaining == 0 => (!self.passed(), false),
             ExpectedVerdict::Share { least, most } => (
-                self.flagged * 1_000 > u64::from(most) * full
-                    || (self.flagged + remaining) * 1_000 < u64::from(least) * full,
+                self.flagged_runs * 1_000 > u64::from(most) * full
+                    || (self.flagged_runs + remaining) * 1_000 < u64::from(least) * full,
                 (least, most) != (0, 1_000) || !self.verdict_holds(),
             ),
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => (!self.verdict_holds(), false),
@@ -141,13 +141,13 @@ impl<'a> ExpectationTally<'a> {
 
     fn verdict_holds(&self) -> bool {
         match self.expectation.verdict {
-            ExpectedVerdict::Clean => self.flagged == 0 && self.inconclusive == 0,
-            ExpectedVerdict::Flagged => self.flagged == self.runs,
+            ExpectedVerdict::Clean => self.flagged_runs == 0 && self.inconclusive == 0,
+            ExpectedVerdict::Flagged => self.flagged_runs == self.runs,
             ExpectedVerdict::Share { least, most } => {
                 // A share of runs that are all inconclusive says nothing.
                 self.inconclusive < self.runs
-                    && self.flagged * 1_000 >= u64::from(least) * self.runs
-                    && self.flagged * 1_000 <= u64::from(most) * self.runs
+                    && self.flagged_runs * 1_000 >= u64::from(least) * self.runs
+                    && self.flagged_runs * 1_000 <= u64::from(most) * self.runs
             }
         }
     }
@@ -190,7 +190,7 @@ impl<'a> ExpectationTally<'a> {
 
     /// Describes the results.
     pub fn found(&self) -> String {
-        let mut text = format!("{} of {} runs flagged", self.flagged, self.runs);
+        let mut text = format!("{} of {} runs flagged", self.flagged_runs, self.runs);
         if self.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", self.inconclusive));
         }
@@ -213,7 +213,7 @@ impl<'a> ExpectationTally<'a> {
             ExpectedVerdict::Clean => false,
             ExpectedVerdict::Flagged => true,
             ExpectedVerdict::Share { least, .. } => {
-                self.flagged * 1_000 < u64::from(least) * self.runs
+                self.flagged_runs * 1_000 < u64::from(least) * self.runs
             }
         };
         let by_verdict = if has_too_few_flagged {

@@ -158,7 +158,7 @@ pub fn check_and_list_skipped(
     let tasks = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
     let (mut items, mut skipped) = selection::select(&tasks, servers);
     if !has_regressions && file.exists() {
-        skipped.push(SkippedFile::regressions(&file));
+        skipped.push(SkippedFile::regression_file(&file));
     }
     for item in items.iter_mut().filter(|_| !overrides.is_empty()) {
         item.plan = item.plan.with_overrides(overrides)?.into();

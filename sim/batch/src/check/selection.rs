@@ -22,7 +22,7 @@ pub struct SkippedFile {
 }
 
 impl SkippedFile {
-    pub(super) fn regressions(file: &Path) -> SkippedFile {
+    pub(super) fn regression_file(file: &Path) -> SkippedFile {
         SkippedFile {
             file: file.to_string_lossy().into_owned(),
             reason: "regression seeds pin runs of the model on unchanged scenarios".to_owned(),

@@ -59,7 +59,7 @@ pub struct InputFileError {
 /// The problems found so far.
 #[derive(Default)]
 struct InputFileErrors {
-    first: Option<Error>,
+    first_error: Option<Error>,
     mistakes: Vec<InputFileError>,
 }
 
@@ -73,7 +73,7 @@ impl InputFileErrors {
         if !self.mistakes.contains(&mistake) {
             self.mistakes.push(mistake);
         }
-        self.first.get_or_insert(error);
+        self.first_error.get_or_insert(error);
     }
 
     /// Returns the value of `read`, or records its error.
@@ -135,7 +135,7 @@ pub fn discover(
     for path in &files {
         items.extend(expectation_tasks(path, seeds, &mut problems));
     }
-    match problems.first {
+    match problems.first_error {
         None => Ok(items),
         Some(error) => Err(RegressionCheckError {
             error,

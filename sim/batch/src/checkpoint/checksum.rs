@@ -7,7 +7,7 @@ use super::origin::CheckpointBuildInfo;
 
 /// Returns the checksum of `content`. Format version 4 has no origin.
 pub(super) fn of_value(origin: Option<&CheckpointBuildInfo>, content: &impl Serialize) -> String {
-    digest(origin, &compact(content))
+    digest(origin, &compact_json(content))
 }
 
 /// Returns the checksum of the content as it is spelled in the file `text`.
@@ -24,13 +24,13 @@ pub(super) fn of_text(origin: Option<&CheckpointBuildInfo>, text: &str) -> Optio
 fn digest(origin: Option<&CheckpointBuildInfo>, content: &[u8]) -> String {
     let mut hasher = Xxh3Default::new();
     if let Some(origin) = origin {
-        hasher.update(&compact(origin));
+        hasher.update(&compact_json(origin));
     }
     hasher.update(content);
     format!("{:032x}", hasher.digest128())
 }
 
-fn compact(value: &impl Serialize) -> Vec<u8> {
+fn compact_json(value: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("checkpoints hold only JSON types")
 }
 

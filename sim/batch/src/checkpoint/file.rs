@@ -204,7 +204,7 @@ impl CheckpointFile {
             (_, None) if is_current => return Err(self.refusal("it has no field \"origin\"")),
             (_, _) if T::VERSION != SWEEP_VERSION => {
                 let ours = format!("not {}/{}", T::KIND, T::VERSION);
-                return Err(self.mismatch("schema", &header.schema, &ours));
+                return Err(self.mismatch_error("schema", &header.schema, &ours));
             }
             (Some("4"), _) => CheckpointBuildInfo::of_release("5b112ed"),
             (Some("1"), _) => {
@@ -213,7 +213,7 @@ impl CheckpointFile {
             }
             (_, _) => {
                 let ours = format!("not {}/{SWEEP_VERSION}, /4 or /1", T::KIND);
-                return Err(self.mismatch("schema", &header.schema, &ours));
+                return Err(self.mismatch_error("schema", &header.schema, &ours));
             }
         };
         let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
@@ -282,7 +282,7 @@ impl CheckpointFile {
         for (name, theirs, ours) in pairs {
             if theirs != ours {
                 let ours = format!("but {} is for {name} {ours}", self.against);
-                return Err(self.mismatch(name, theirs, &ours));
+                return Err(self.mismatch_error(name, theirs, &ours));
             }
         }
         Ok(())
@@ -296,7 +296,7 @@ impl CheckpointFile {
         self.agree([("seeds", &*seeds.to_string(), &*expected.to_string())])
     }
 
-    fn mismatch(&self, name: &str, theirs: &str, ours: &str) -> Error {
+    fn mismatch_error(&self, name: &str, theirs: &str, ours: &str) -> Error {
         let theirs = truncate(theirs, MAX_QUOTED);
         self.refusal(&format!("it is for {name} {theirs}, {ours}"))
     }

@@ -34,9 +34,9 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
 struct ShardSeedRange<'a> {
     path: &'a Path,
     seeds: Seeds,
-    finished: u64,
+    finished_seeds: u64,
     /// The range that was split, or else the shard's own.
-    whole: Seeds,
+    whole_range: Seeds,
 }
 
 impl<'a> ShardSeedRange<'a> {
@@ -44,8 +44,8 @@ impl<'a> ShardSeedRange<'a> {
         ShardSeedRange {
             path,
             seeds: shard.seeds().clone(),
-            finished: shard.finished_count(),
-            whole: shard.part_of().unwrap_or(shard.seeds()).clone(),
+            finished_seeds: shard.finished_count(),
+            whole_range: shard.part_of().unwrap_or(shard.seeds()).clone(),
         }
     }
 }
@@ -57,7 +57,7 @@ impl<'a> ShardSeedRange<'a> {
 fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
     shards.compact_sort_by_key(|shard| shard.seeds.0.start);
     for shard in &shards {
-        let (seeds, done) = (&shard.seeds, shard.finished);
+        let (seeds, done) = (&shard.seeds, shard.finished_seeds);
         if done < seeds.count() {
             return Err(Error::Input(format!(
                 "cannot merge {}: it has {done} of its {} seeds ({seeds}); rerun the command that \
@@ -79,7 +79,7 @@ fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
         }
     }
     let span = (shards.iter())
-        .map(|shard| shard.whole.0.clone())
+        .map(|shard| shard.whole_range.0.clone())
         .reduce(|one, other| one.start.min(other.start)..one.end.max(other.end))
         .unwrap_or_default();
     let ends = shards.iter().map(|shard| shard.seeds.0.end);

@@ -8,7 +8,7 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 #[derive(Debug, Default)]
 pub(super) struct FailoverHandOverTimer {
     /// The hand-overs in progress, with their start times.
-    open: Vec<(NodeId, Time)>,
+    open_hand_overs: Vec<(NodeId, Time)>,
     longest: Duration,
 }
 
@@ -16,21 +16,21 @@ impl FailoverHandOverTimer {
     /// Records a change of a node's failover state.
     pub(super) fn state(&mut self, node: NodeId, state: FailoverState, now: Time) {
         match state {
-            FailoverState::InProgress => self.open.push((node, now)),
+            FailoverState::InProgress => self.open_hand_overs.push((node, now)),
             FailoverState::NoFailover | FailoverState::WaitForSync => self.end_at_node(node, now),
         }
     }
 
     /// Ends the hand-over of `node`, if it has one.
     pub(super) fn end_at_node(&mut self, node: NodeId, now: Time) {
-        for (_, since) in self.open.extract_if(.., |(owner, _)| *owner == node) {
+        for (_, since) in self.open_hand_overs.extract_if(.., |(owner, _)| *owner == node) {
             self.longest = self.longest.max(now.since(since));
         }
     }
 
     /// Ends all hand-overs at `end` and returns the longest duration.
     pub(super) fn finish(self, end: Time) -> Duration {
-        let open = self.open.iter().map(|(_, since)| end.since(*since));
+        let open = self.open_hand_overs.iter().map(|(_, since)| end.since(*since));
         open.fold(self.longest, Duration::max)
     }
 }

@@ -49,7 +49,7 @@ fn critical_value(level: f64, seeds: u64) -> f64 {
 ///
 /// # Panics
 /// If the columns differ in length.
-pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<MeanDifference> {
+pub(super) fn means_with_intervals(differences: &[Vec<i64>]) -> Vec<MeanDifference> {
     let count = differences.first().map_or(0, Vec::len);
     assert!(differences.iter().all(|column| column.len() == count));
     if count == 0 {
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn equal_differences_give_an_empty_interval() {
-        let found = intervals(&[vec![-3; 50], vec![0; 50]]);
+        let found = means_with_intervals(&[vec![-3; 50], vec![0; 50]]);
         let fixed = |mean| MeanDifference {
             mean,
             low: mean,
@@ -100,7 +100,7 @@ mod tests {
         };
         assert_eq!(found, [fixed(-3.0), fixed(0.0)]);
         assert!(found[0].is_significant(50, 24) && !found[1].is_significant(50, 1));
-        assert!(intervals(&[]).is_empty());
+        assert!(means_with_intervals(&[]).is_empty());
     }
 
     #[test]
@@ -126,7 +126,7 @@ mod tests {
                 let mut value = || draw.between(0, 30).pow(3) as i64;
                 let mut column = |_| (0..seeds).map(|_| value() - value()).collect();
                 let columns: Vec<Vec<i64>> = (0..8).map(&mut column).collect();
-                (intervals(&columns).iter()).any(|it| it.is_significant(seeds, 8))
+                (means_with_intervals(&columns).iter()).any(|it| it.is_significant(seeds, 8))
             };
             let errors = (0..1_000).filter(errs).count();
             assert!((1..=50).contains(&errors), "{seeds}: {errors}");

@@ -43,7 +43,7 @@ impl PeakLoadTally {
     }
 
     /// Opens a window after postponed commands were released.
-    pub(super) fn released(&mut self, now: Time) {
+    pub(super) fn on_commands_released(&mut self, now: Time) {
         self.release = Some((now + INTERVAL, 0));
     }
 }
@@ -68,7 +68,7 @@ mod tests {
         let mut load = PeakLoadTally::default();
         let at = |ms| Time::ZERO + Duration::millis(ms);
         load.request(NodeId(0), at(100));
-        load.released(at(105));
+        load.on_commands_released(at(105));
         load.request(NodeId(0), at(105));
         load.request(NodeId(1), at(114));
         load.request(NodeId(1), at(115));

@@ -240,12 +240,12 @@ impl MetricsSink {
         }
     }
 
-    fn history(&mut self, record: &Record) {
+    fn on_history_record(&mut self, record: &Record) {
         let stale = self.freshness.observe(record.at, &record.event);
         self.stale_reads += u64::from(stale.is_some());
     }
 
-    fn node(&self, host: HostId) -> Option<NodeId> {
+    fn node_of_host(&self, host: HostId) -> Option<NodeId> {
         (host.0 < self.plan.nodes.len() as u32).then_some(NodeId(host.0 as u16))
     }
 }
@@ -259,29 +259,29 @@ impl Sink for MetricsSink {
         let now = record.at;
         match record.event {
             Event::Client(_, ClientEvent::Issued { .. } | ClientEvent::Element { .. }) => {
-                self.history(record)
+                self.on_history_record(record)
             }
-            Event::Client(_, ClientEvent::Hop { .. }) => self.series.redirect(now),
+            Event::Client(_, ClientEvent::Hop { .. }) => self.series.on_redirect(now),
             Event::Client(_, ClientEvent::Ended { outcome, .. }) => {
-                self.series.ended(now, outcome == CommandOutcome::Served);
-                self.history(record);
+                self.series.on_command_ended(now, outcome == CommandOutcome::Served);
+                self.on_history_record(record);
             }
             Event::Node(node, ServerEvent::Gate { peer, verdict, .. })
                 if self.plan.client_at(peer).is_some() =>
             {
                 if matches!(verdict, GateVerdict::Postponed(_)) {
-                    self.postponed.postponed(node, peer, now);
+                    self.postponed.on_postponed(node, peer, now);
                 }
                 self.load.request(node, now);
             }
             Event::Node(node, ServerEvent::Released { .. }) => {
-                self.postponed.released(node, now, &mut self.series);
-                self.load.released(now);
+                self.postponed.on_released(node, now, &mut self.series);
+                self.load.on_commands_released(now);
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
                 // A server may close it too, as `CLIENT KILL` does.
                 let ends =
-                    [(to, from), (from, to)].map(|(node, peer)| Some((self.node(node)?, peer)));
+                    [(to, from), (from, to)].map(|(node, peer)| Some((self.node_of_host(node)?, peer)));
                 if let Some(connection) = ends[0].or(ends[1]) {
                     self.postponed
                         .on_connection_closed(connection, now, &mut self.series);
@@ -292,8 +292,8 @@ impl Sink for MetricsSink {
                 from,
                 ..
             } => {
-                if let Some(node) = self.node(from) {
-                    self.postponed.released(node, now, &mut self.series);
+                if let Some(node) = self.node_of_host(from) {
+                    self.postponed.on_released(node, now, &mut self.series);
                     self.hand_overs.end_at_node(node, now);
                 }
             }
@@ -361,7 +361,7 @@ impl RunMetrics {
     }
 
     /// Returns each client's longest outage of `kind`, in nanoseconds.
-    pub(crate) fn outages(&self, kind: ReadOrWrite) -> &[u64] {
+    pub(crate) fn longest_outages(&self, kind: ReadOrWrite) -> &[u64] {
         &self.outages[kind as usize]
     }
 }

@@ -16,22 +16,22 @@ struct PostponedCommand {
 /// The postponed commands of a run.
 #[derive(Debug, Default)]
 pub(super) struct PostponedCommandTracker {
-    held: Vec<PostponedCommand>,
+    commands: Vec<PostponedCommand>,
     count: u64,
     longest: Duration,
 }
 
 impl PostponedCommandTracker {
     /// Records that `node` postponed a command of `peer`.
-    pub(super) fn postponed(&mut self, node: NodeId, peer: HostId, now: Time) {
+    pub(super) fn on_postponed(&mut self, node: NodeId, peer: HostId, now: Time) {
         self.count += 1;
         let since = now;
-        self.held.push(PostponedCommand { node, peer, since });
+        self.commands.push(PostponedCommand { node, peer, since });
     }
 
     /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
     /// A command that is postponed again counts again.
-    pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut TimeSeriesAccumulator) {
+    pub(super) fn on_released(&mut self, node: NodeId, now: Time, series: &mut TimeSeriesAccumulator) {
         self.end(now, series, |held| held.node == node);
     }
 
@@ -51,9 +51,9 @@ impl PostponedCommandTracker {
         series: &mut TimeSeriesAccumulator,
         ends: impl Fn(&PostponedCommand) -> bool,
     ) {
-        for held in self.held.extract_if(.., |held| ends(held)) {
+        for held in self.commands.extract_if(.., |held| ends(held)) {
             self.longest = self.longest.max(now.since(held.since));
-            series.postponed(held.since, now);
+            series.on_postponed(held.since, now);
         }
     }
 
@@ -79,9 +79,9 @@ mod tests {
     #[test]
     fn a_node_releases_what_it_holds_and_nothing_else() {
         let mut postponed = PostponedCommandTracker::default();
-        postponed.postponed(A, HostId(7), Time(10));
-        postponed.postponed(B, HostId(8), Time(10));
-        postponed.released(A, Time(30), &mut TimeSeriesAccumulator::default());
+        postponed.on_postponed(A, HostId(7), Time(10));
+        postponed.on_postponed(B, HostId(8), Time(10));
+        postponed.on_released(A, Time(30), &mut TimeSeriesAccumulator::default());
         let finished = postponed.finish(Time(25), &mut TimeSeriesAccumulator::default());
         assert_eq!(finished, (2, Duration(20)));
     }
@@ -89,8 +89,8 @@ mod tests {
     #[test]
     fn an_unreleased_command_counts_until_the_end() {
         let mut postponed = PostponedCommandTracker::default();
-        postponed.postponed(A, HostId(7), Time(10));
-        postponed.postponed(A, HostId(8), Time(20));
+        postponed.on_postponed(A, HostId(7), Time(10));
+        postponed.on_postponed(A, HostId(8), Time(20));
         postponed.on_connection_closed(
             (A, HostId(7)),
             Time(15),

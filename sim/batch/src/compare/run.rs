@@ -160,7 +160,7 @@ fn run_scenarios<O: ProgressListener<CompareProgress>>(
         collector.next_seed = seeds.start
             + collector.checkpointer.state.scenarios[scenario]
                 .figures
-                .seeds();
+                .finished_seed_count();
         if collector.tick().is_break() {
             return Ok(());
         }

@@ -22,11 +22,11 @@ pub struct TimeSeriesAccumulator {
 }
 
 impl TimeSeriesAccumulator {
-    pub(super) fn redirect(&mut self, now: Time) {
+    pub(super) fn on_redirect(&mut self, now: Time) {
         self.redirects.add(now, 1);
     }
 
-    pub(super) fn ended(&mut self, now: Time, served: bool) {
+    pub(super) fn on_command_ended(&mut self, now: Time, served: bool) {
         let bins = if served {
             &mut self.served
         } else {
@@ -35,7 +35,7 @@ impl TimeSeriesAccumulator {
         bins.add(now, 1);
     }
 
-    pub(super) fn postponed(&mut self, from: Time, until: Time) {
+    pub(super) fn on_postponed(&mut self, from: Time, until: Time) {
         self.postponed.spread(from, until);
     }
 
@@ -75,7 +75,7 @@ impl TimeSeriesAccumulator {
     }
 
     /// Returns the scale of the bin width, which doubles with each increment.
-    pub(super) fn exponent(&self) -> u32 {
+    pub(super) fn bin_width_exponent(&self) -> u32 {
         self.covered.exponent()
     }
 }
@@ -110,10 +110,10 @@ mod tests {
         let run = |ms: u64| {
             let at = |ms| Time::ZERO + Duration::millis(ms);
             let mut series = TimeSeriesAccumulator::default();
-            series.redirect(at(ms / 2));
-            series.ended(at(ms - 1), true);
-            series.ended(at(ms - 1), false);
-            series.postponed(at(0), at(ms / 2));
+            series.on_redirect(at(ms / 2));
+            series.on_command_ended(at(ms - 1), true);
+            series.on_command_ended(at(ms - 1), false);
+            series.on_postponed(at(0), at(ms / 2));
             series.finish(at(ms));
             series
         };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::findings::FindingsTally;
-use super::intervals::intervals;
+use super::intervals::means_with_intervals;
 use super::metrics::{Metric, RunMetrics};
 use super::report::{BehaviourResults, DistributionSummary, MeanDifference, ScenarioComparison};
 use super::series::TimeSeriesAccumulator;
@@ -143,7 +143,7 @@ impl ComparisonAccumulator {
 
     /// Returns the number of seeds added.
     pub fn seeds(&self) -> u64 {
-        self.saved.seeds()
+        self.saved.finished_seed_count()
     }
 
     /// Adds the runs of one seed, in the order of the behaviours. Seeds must be added in ascending
@@ -188,10 +188,10 @@ impl ComparisonTallies {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
-            for outage in measures.outages(ReadOrWrite::Read) {
+            for outage in measures.longest_outages(ReadOrWrite::Read) {
                 *column.read_outages.entry(*outage).or_default() += 1;
             }
-            for outage in measures.outages(ReadOrWrite::Write) {
+            for outage in measures.longest_outages(ReadOrWrite::Write) {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
             match report.verdict {
@@ -216,7 +216,7 @@ impl ComparisonTallies {
     }
 
     /// Returns the number of finished seeds.
-    pub(super) fn seeds(&self) -> u64 {
+    pub(super) fn finished_seed_count(&self) -> u64 {
         let first = self.columns.first();
         first.map_or(0, |column| column.verdicts.total())
     }
@@ -231,7 +231,7 @@ impl ComparisonTallies {
         if self.columns.len() != behaviours {
             return Err("its metrics do not match its behaviours".to_owned());
         }
-        let seeds = self.seeds();
+        let seeds = self.finished_seed_count();
         let is_complete = |column: &BehaviourTally| {
             column.verdicts.total() == seeds
                 && column.values.len() == self.figures.len()
@@ -259,9 +259,9 @@ impl ComparisonTallies {
         plan: Option<&Plan>,
     ) -> ScenarioComparison {
         // Time series are comparable only if their bins are equally wide.
-        let widths = self.columns.iter().map(|column| column.series.exponent());
+        let widths = self.columns.iter().map(|column| column.series.bin_width_exponent());
         let widest = widths.max().unwrap_or(0);
-        let mut differences = self.differences().into_iter();
+        let mut differences = self.differences_from_first().into_iter();
         let columns = behaviours.iter().zip(&self.columns).enumerate();
         let behaviours = columns.map(|(index, (behaviour, column))| {
             let against_first = (index > 0).then(|| {
@@ -303,7 +303,7 @@ impl ComparisonTallies {
     }
 
     /// Returns the difference from the first behaviour, for each other behaviour and each metric.
-    fn differences(&self) -> Vec<MeanDifference> {
+    fn differences_from_first(&self) -> Vec<MeanDifference> {
         let Some((first, others)) = self.columns.split_first() else {
             return Vec::new();
         };
@@ -313,15 +313,15 @@ impl ComparisonTallies {
             .map(|(values, first)| {
                 let pairs = values.iter().zip(first);
                 pairs
-                    .map(|(value, first)| signed(*value) - signed(*first))
+                    .map(|(value, first)| to_signed(*value) - to_signed(*first))
                     .collect()
             })
             .collect();
-        intervals(&columns)
+        means_with_intervals(&columns)
     }
 }
 
 /// Metrics lie far below 2⁶², so their differences cannot overflow.
-pub(super) fn signed(value: u64) -> i64 {
+pub(super) fn to_signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX / 2)
 }

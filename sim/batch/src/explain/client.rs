@@ -39,7 +39,7 @@ pub(super) struct AbleServers<'a> {
 impl ClientView<'_> {
     /// Says why `command` is not being served. `length` is the time for which it goes on waiting
     /// for the same thing.
-    pub(super) fn obstacle(
+    pub(super) fn find_obstacle(
         &self,
         state: &DeploymentState<'_>,
         able: &AbleServers<'_>,
@@ -47,7 +47,7 @@ impl ClientView<'_> {
         length: Duration,
     ) -> Obstacle {
         let name = self.name;
-        let address = match command.waits {
+        let address = match command.wait_reason {
             WaitReason::Primary => return self.discovery_obstacle(state, able),
             WaitReason::Topology => {
                 return Obstacle::new(ClientDelay, format!("{name} was fetching a slot map"));
@@ -63,7 +63,7 @@ impl ClientView<'_> {
             | WaitReason::Retry { to, .. }
             | WaitReason::Redial { to, .. } => to,
         };
-        let target = self.target(state, address, command);
+        let target = self.target_node(state, address, command);
         let reads_replicas = self.policy.readonly && command.kind == ReadOrWrite::Read;
         match target {
             Some(node) if able.nodes.contains(&node) => {
@@ -78,14 +78,14 @@ impl ClientView<'_> {
 
     /// Returns the node at which `command` waits. An open connection stays with its node when the
     /// host name that it was made to leads elsewhere.
-    fn target(
+    fn target_node(
         &self,
         state: &DeploymentState<'_>,
         address: Addr,
         command: &OpenCommand,
     ) -> Option<NodeId> {
         let is_connected = matches!(
-            command.waits,
+            command.wait_reason,
             WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
         );
         let is_name = state.plan.cluster.is_none() && state.plan.dns_name_at(address).is_some();
@@ -94,7 +94,7 @@ impl ClientView<'_> {
     }
 
     /// Returns the error with which a node that seems able to serve has last answered.
-    pub(super) fn rejection(
+    pub(super) fn last_rejection(
         &self,
         state: &DeploymentState<'_>,
         able: &AbleServers<'_>,
@@ -166,7 +166,7 @@ impl ClientView<'_> {
         let was_disrupted = state.was_disrupted(from, id, command.waiting_since);
         let is_prompt = length <= self.latency;
         let delay = |why: String| Obstacle::new(ClientDelay, why);
-        match command.waits {
+        match command.wait_reason {
             WaitReason::Connection(_) | WaitReason::Redial { .. }
                 if state.has_fault(id, FaultKind::Refuse) =>
             {
@@ -208,7 +208,7 @@ impl ClientView<'_> {
         command: &OpenCommand,
     ) -> Obstacle {
         let (name, from) = (self.name, self.requests.from);
-        let target = self.target(state, address, command);
+        let target = self.target_node(state, address, command);
         let old = target.map_or_else(
             || state.plan.names().listener(address),
             |node| state.name(node).to_owned(),
@@ -221,10 +221,10 @@ impl ClientView<'_> {
         });
         // The client has had no occasion to choose a node since the right one is there.
         if is_silent && command.waiting_since < able.since {
-            if let WaitReason::Connection(_) = command.waits {
+            if let WaitReason::Connection(_) = command.wait_reason {
                 let why = format!("{name} was still connecting to the silent {old}");
                 return Obstacle::new(StaleClient, why).governed_by("dial_timeout");
-            } else if let WaitReason::Reply(_) | WaitReason::Element(_) = command.waits {
+            } else if let WaitReason::Reply(_) | WaitReason::Element(_) = command.wait_reason {
                 let why = self.awaiting_timeout(&format!("at the silent {old}"));
                 return Obstacle::new(StaleClient, why).governed_by("command_timeout");
             }
@@ -233,7 +233,7 @@ impl ClientView<'_> {
         let is_redirecting = matches!(self.last_verdict, Some((_, _, GateVerdict::Redirected(..))));
         let answers = !is_silent && target.is_some_and(|node| state.is_running(node));
         let is_new = command.waiting_since >= able.since
-            || matches!(command.waits, WaitReason::Retry { .. });
+            || matches!(command.wait_reason, WaitReason::Retry { .. });
         if answers && (is_redirecting || state.plan.cluster.is_some() || !is_new) {
             Obstacle::new(
                 ClientDelay,

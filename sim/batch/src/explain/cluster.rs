@@ -42,7 +42,7 @@ impl ElectionState {
 
 impl DeploymentState<'_> {
     /// Returns the newest primary of each shard that has slots.
-    fn voters(&self) -> Vec<NodeId> {
+    fn voting_primaries(&self) -> Vec<NodeId> {
         let mut voters: Vec<NodeId> = (self.nodes())
             .filter(|(_, node)| node.primary.is_none() && !node.is_empty)
             .map(|(id, _)| id)
@@ -56,7 +56,7 @@ impl DeploymentState<'_> {
 
     /// Says why no replica has replaced `primary`.
     pub(super) fn cluster_stage(&self, primary: NodeId) -> Obstacle {
-        let members = self.members(self.node(primary).shard);
+        let members = self.shard_members(self.node(primary).shard);
         let replicas: Vec<NodeId> = members
             .filter(|(id, node)| node.primary.is_some() && self.is_running(*id))
             .map(|(id, _)| id)
@@ -85,7 +85,7 @@ impl DeploymentState<'_> {
         let replica = replica.unwrap_or(primary);
         let (node, name) = (self.node(replica), self.name(replica));
         match node.election {
-            ElectionState::Idle if !node.failed.contains(&primary) => {
+            ElectionState::Idle if !node.failed_nodes.contains(&primary) => {
                 Obstacle::no_primary("the other primaries had not yet marked it as failed")
                     .governed_by("cluster-node-timeout")
             }
@@ -119,7 +119,7 @@ impl DeploymentState<'_> {
 
     /// Says why too few primaries can report `primary` as failed and vote, if that is so.
     fn why_no_majority(&self, primary: NodeId) -> Option<Obstacle> {
-        let voters = self.voters();
+        let voters = self.voting_primaries();
         let (all, needed) = (voters.len(), voters.len() / 2 + 1);
         let running = voters
             .into_iter()
@@ -143,7 +143,7 @@ impl DeploymentState<'_> {
     /// Says why a running node answers `CLUSTERDOWN`.
     pub(super) fn why_cluster_is_down(&self, id: NodeId) -> Obstacle {
         let (node, name) = (self.node(id), self.name(id));
-        let voters = self.voters();
+        let voters = self.voting_primaries();
         let silent = voters
             .iter()
             .find_map(|it| Some((*it, self.unresponsive_reason(*it)?)));

@@ -140,7 +140,7 @@ impl RunExplanation {
     ) -> Result<RunExplanation, Error> {
         Ok(RunExplanation {
             outages: worst.explain(case, report)?,
-            required_steps: steps::required(case, report)?,
+            required_steps: steps::required_steps(case, report)?,
         })
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn explain(
     let changes = &recorder.clients[&outage.client].changes;
     let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
     let shard = shard.unwrap_or(NodeId(0));
-    let mut segments = segments(case, recorder, outage, shard);
+    let mut segments = obstacle_segments(case, recorder, outage, shard);
     let group = &plan.groups[plan.group_of(outage.client.0).0];
     attribute_idle_time(&mut segments, &group.name);
     let is_served = |it: &Segment| {
@@ -113,7 +113,7 @@ fn attribute_idle_time(segments: &mut [Segment], client: &str) {
 
 /// Returns the obstacles from the client's last success before `outage` until its end. One segment
 /// starts with the outage.
-fn segments(
+fn obstacle_segments(
     case: &RunSpec,
     recorder: &OutageRecorder<'_>,
     outage: &ClientOutage,
@@ -169,7 +169,7 @@ fn segments(
                 ClientChange::Open(commands) => {
                     open = commands;
                     for command in commands {
-                        if let WaitReason::Connection(address) = command.waits {
+                        if let WaitReason::Connection(address) = command.wait_reason {
                             client.last_peer = state.resolve(address);
                         }
                     }
@@ -193,10 +193,10 @@ fn segments(
             Ok(nodes) => {
                 let since = able_since;
                 let able = AbleServers { nodes, since };
-                client.rejection(&state, &able).or_else(|| {
+                client.last_rejection(&state, &able).or_else(|| {
                     let command = representative_command(open, outage.kind, shard)?;
                     let length = wait_length(changes, command, outage.until);
-                    Some(client.obstacle(&state, &able, command, length))
+                    Some(client.find_obstacle(&state, &able, command, length))
                 })
             }
         };

@@ -20,7 +20,7 @@ const LEAD_ENTRIES: usize = 1_024;
 pub(super) struct OpenCommand {
     pub(super) kind: ReadOrWrite,
     pub(super) shard: NodeId,
-    pub(super) waits: WaitReason,
+    pub(super) wait_reason: WaitReason,
     /// The time since which it has had this `waits`.
     pub(super) waiting_since: Time,
     number: u32,
@@ -189,7 +189,7 @@ impl Sink for OutageRecorder<'_> {
             }
             let mut before = history.open.iter();
             let waiting_since = match before.find(|it| it.number == number) {
-                Some(it) if it.waits == pending.waits => it.waiting_since,
+                Some(it) if it.wait_reason == pending.waits => it.waiting_since,
                 Some(_) => at,
                 // Older commands have hidden this one until now.
                 None => pending.issued_at,
@@ -197,7 +197,7 @@ impl Sink for OutageRecorder<'_> {
             open.push(OpenCommand {
                 kind,
                 shard,
-                waits: pending.waits,
+                wait_reason: pending.waits,
                 waiting_since,
                 number,
             });

@@ -27,7 +27,7 @@ pub(super) struct SentinelState {
     /// The primary that it names, or `None` after `SENTINEL REMOVE`.
     pub(super) primary: Option<NodeId>,
     /// The nodes that it has in SDOWN.
-    pub(super) down: BTreeSet<NodeId>,
+    pub(super) sdown_nodes: BTreeSet<NodeId>,
     /// The last time at which it put its primary in SDOWN.
     primary_down_at: Time,
     has_odown: bool,
@@ -40,7 +40,7 @@ impl SentinelState {
         let state = SentinelState {
             is_running: true,
             primary: plan.sentinel.as_ref().map(|it| it.primary),
-            down: BTreeSet::new(),
+            sdown_nodes: BTreeSet::new(),
             primary_down_at: Time::ZERO,
             has_odown: false,
             is_in_tilt: false,
@@ -50,7 +50,7 @@ impl SentinelState {
     }
 
     fn forget_failure(&mut self) {
-        self.down.clear();
+        self.sdown_nodes.clear();
         (self.has_odown, self.attempt) = (false, None);
     }
 
@@ -72,12 +72,12 @@ impl SentinelState {
             }
             E::GoesOn | E::StartsAgain => self.is_running = true,
             E::Down => {
-                self.down.extend(node);
+                self.sdown_nodes.extend(node);
                 if node == self.primary {
                     self.primary_down_at = at;
                 }
             }
-            E::Up => self.down.retain(|down| Some(*down) != node),
+            E::Up => self.sdown_nodes.retain(|down| Some(*down) != node),
             E::ObjectivelyDown | E::ObjectivelyUp => self.has_odown = what == E::ObjectivelyDown,
             E::TiltBegins | E::TiltEnds => self.is_in_tilt = what == E::TiltBegins,
             E::TryFailover => self.attempt = Some(FailoverAttempt::Electing),
@@ -172,7 +172,7 @@ impl DeploymentState<'_> {
         let watching = self
             .sentinels
             .iter()
-            .filter(|it| it.down.contains(&primary));
+            .filter(|it| it.sdown_nodes.contains(&primary));
         let down_at = watching.map(|it| it.primary_down_at).min();
         let is_outdated = |id: &NodeId| {
             let node = self.node(*id);

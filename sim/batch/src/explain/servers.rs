@@ -22,7 +22,7 @@ pub(super) struct Requests {
 impl DeploymentState<'_> {
     /// Returns the nodes that were primaries of a shard when they last ran, the newest first.
     pub(super) fn primaries(&self, shard: usize) -> Vec<NodeId> {
-        let mut all: Vec<NodeId> = (self.members(shard))
+        let mut all: Vec<NodeId> = (self.shard_members(shard))
             .filter(|(_, node)| node.primary.is_none())
             .map(|(id, _)| id)
             .collect();
@@ -44,7 +44,7 @@ impl DeploymentState<'_> {
             return Ok(able);
         }
         // A dead node that was replaced long ago still calls itself a primary.
-        let newest = self.members(requests.shard);
+        let newest = self.shard_members(requests.shard);
         let newest = newest.max_by_key(|(id, node)| (node.promoted_at, primaries.contains(id)));
         let current = primaries.iter().copied().find(|id| {
             self.node(*id).process == ProcessState::Running
@@ -128,8 +128,8 @@ impl DeploymentState<'_> {
 
     /// Returns whether a Sentinel or a cluster node considers a node down.
     fn is_suspected(&self, id: NodeId) -> bool {
-        self.sentinels.iter().any(|it| it.down.contains(&id))
-            || self.nodes().any(|(_, node)| node.failed.contains(&id))
+        self.sentinels.iter().any(|it| it.sdown_nodes.contains(&id))
+            || self.nodes().any(|(_, node)| node.failed_nodes.contains(&id))
     }
 
     /// Returns whether a node is cut off from a process that watches it.
@@ -160,7 +160,7 @@ impl DeploymentState<'_> {
     /// Says why a shard has replicas and no primary.
     fn why_only_replicas(&self, shard: usize) -> Obstacle {
         let upstream = |id: NodeId| self.resolve(self.node(id).primary?);
-        let mut members = self.members(shard);
+        let mut members = self.shard_members(shard);
         if let Some((id, node)) = members.find(|(_, it)| it.failover == FailoverState::InProgress) {
             let target = node.primary.map(|it| self.plan.names().listener(it));
             return Obstacle::no_primary(format!(
@@ -169,14 +169,14 @@ impl DeploymentState<'_> {
                 target.unwrap_or_default()
             ));
         }
-        let count = self.members(shard).count();
+        let count = self.shard_members(shard).count();
         let is_in_cycle = |id: &NodeId| {
             let chain = std::iter::successors(upstream(*id), |node| upstream(*node));
             chain.take(count).any(|node| node == *id)
         };
-        let members = self.members(shard).map(|(id, _)| id);
+        let members = self.shard_members(shard).map(|(id, _)| id);
         let cycle: Vec<NodeId> = members.filter(is_in_cycle).collect();
-        let last = self.members(shard).max_by_key(|(_, node)| node.promoted_at);
+        let last = self.shard_members(shard).max_by_key(|(_, node)| node.promoted_at);
         let why = match (&cycle[..], last) {
             ([only], _) => format!("{} replicated itself", self.name(*only)),
             ([_, ..], _) => format!("{} replicated each other", self.list(&cycle)),

@@ -55,7 +55,7 @@ pub(super) struct NodeState {
     pub(super) is_empty: bool,
     pub(super) health: ClusterHealth,
     /// The nodes that it has marked `FAIL`.
-    pub(super) failed: BTreeSet<NodeId>,
+    pub(super) failed_nodes: BTreeSet<NodeId>,
     pub(super) forgotten: BTreeSet<NodeId>,
     pub(super) election: ElectionState,
 }
@@ -106,7 +106,7 @@ impl<'a> DeploymentState<'a> {
         (0..).map(NodeId).zip(&self.nodes)
     }
 
-    pub(super) fn members(&self, shard: usize) -> impl Iterator<Item = (NodeId, &NodeState)> {
+    pub(super) fn shard_members(&self, shard: usize) -> impl Iterator<Item = (NodeId, &NodeState)> {
         self.nodes().filter(move |(_, node)| node.shard == shard)
     }
 
@@ -269,9 +269,9 @@ impl<'a> DeploymentState<'a> {
     fn apply_cluster_event(&mut self, id: NodeId, event: ClusterEvent) {
         let node = &mut self.nodes[usize::from(id.0)];
         match event {
-            ClusterEvent::Failed { peer } => drop(node.failed.insert(peer)),
+            ClusterEvent::Failed { peer } => drop(node.failed_nodes.insert(peer)),
             ClusterEvent::Reachable { peer } => {
-                node.failed.remove(&peer);
+                node.failed_nodes.remove(&peer);
                 if node.primary == Some(AddressBook::of(peer)) {
                     node.election = ElectionState::Idle;
                 }

@@ -149,14 +149,14 @@ impl Pool {
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         work: impl Fn(J) -> Result<T, Error> + Sync,
     ) -> Result<Vec<T>, Error> {
-        self.results(jobs, || (), |(), job| work(job))
+        self.run_all(jobs, || (), |(), job| work(job))
     }
 
     /// Runs `work` on all jobs and returns the results in the order of jobs.
     ///
     /// # Errors
     /// As [`Pool::run`].
-    pub(crate) fn results<J, S, T: Send, E: Send + From<Panic>>(
+    pub(crate) fn run_all<J, S, T: Send, E: Send + From<Panic>>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
@@ -220,11 +220,11 @@ impl Pool {
         let mut results = ReorderBuffer {
             order: self.order,
             early: VecDeque::new(),
-            next: 0,
+            next_job: 0,
             failure: None,
         };
         let worker = |announce: &dyn Fn() -> bool| {
-            shared.worker(&state, &work, |outcome| {
+            shared.run_worker(&state, &work, |outcome| {
                 lock(&finished).push_back(outcome);
                 announce()
             });
@@ -283,7 +283,7 @@ struct JobQueue<I> {
 }
 
 impl<J, I: Iterator<Item = J>> JobQueue<I> {
-    fn worker<S, T, E: From<Panic>>(
+    fn run_worker<S, T, E: From<Panic>>(
         &self,
         state: &impl Fn() -> S,
         work: &impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E>,
@@ -319,7 +319,7 @@ struct ReorderBuffer<T, E> {
     /// The results of the jobs from `next` on, with gaps for those that have none yet.
     early: VecDeque<Option<T>>,
     /// The next job to deliver.
-    next: usize,
+    next_job: usize,
     /// The failure with the lowest job index so far.
     failure: Option<(usize, E)>,
 }
@@ -345,7 +345,7 @@ impl<T, E> ReorderBuffer<T, E> {
         match self.order {
             ResultOrder::AsDone => collector.done(job, result),
             ResultOrder::OfJobs => {
-                let index = job - self.next;
+                let index = job - self.next_job;
                 if self.early.len() <= index {
                     self.early.resize_with(index + 1, || None);
                 }
@@ -361,12 +361,12 @@ impl<T, E> ReorderBuffer<T, E> {
             .failure
             .as_ref()
             .map_or(usize::MAX, |(first, _)| *first);
-        while self.next <= last
+        while self.next_job <= last
             && let Some(result) = self.early.front_mut().and_then(Option::take)
         {
             self.early.pop_front();
-            collector.done(self.next, result);
-            self.next += 1;
+            collector.done(self.next_job, result);
+            self.next_job += 1;
         }
     }
 }

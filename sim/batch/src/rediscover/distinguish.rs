@@ -20,7 +20,7 @@ const CONTINUATIONS: u64 = 6;
 ///
 /// Once two models diverge, they also get different random choices. So the difference must persist
 /// when all choices are drawn afresh from that instant. A panic of the mutant also counts.
-pub(super) fn distinguishes(
+pub(super) fn distinguishes_models(
     executed: &ExecutedFaultTrial,
     unmodified: &'static Behaviour,
     broken: &'static Behaviour,

@@ -94,7 +94,7 @@ fn command_kind(command: &Command) -> &'static str {
 
 /// A run of a search, with a cache of its reruns on subsets of the timeline.
 pub(super) struct FaultSubsetRerunCache<'t> {
-    tried: &'t ExecutedFaultTrial,
+    trial: &'t ExecutedFaultTrial,
     behaviour: &'static Behaviour,
     /// The number of timeline items that belong to the base scenario.
     base_steps: usize,
@@ -108,7 +108,7 @@ impl<'t> FaultSubsetRerunCache<'t> {
         behaviour: &'static Behaviour,
     ) -> Self {
         FaultSubsetRerunCache {
-            tried,
+            trial: tried,
             behaviour,
             base_steps: searched.timeline.len(),
             reports: BTreeMap::new(),
@@ -117,9 +117,9 @@ impl<'t> FaultSubsetRerunCache<'t> {
 
     /// Returns whether the run has `hazard`, and still has it without the injections of other
     /// kinds.
-    pub(super) fn shows(&mut self, hazard: &KnownFailureSignature) -> Result<bool, Error> {
-        let ExecutedFaultTrial { plan, trial, .. } = self.tried;
-        if !hazard.is_in(&self.tried.report) {
+    pub(super) fn shows_hazard(&mut self, hazard: &KnownFailureSignature) -> Result<bool, Error> {
+        let ExecutedFaultTrial { plan, trial, .. } = self.trial;
+        if !hazard.is_in(&self.trial.report) {
             return Ok(false);
         }
         let stays = |index: &usize| {

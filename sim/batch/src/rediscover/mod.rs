@@ -15,7 +15,7 @@ use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
-use distinguish::distinguishes;
+use distinguish::distinguishes_models;
 use hazard::FaultSubsetRerunCache;
 
 #[doc(hidden)]
@@ -89,17 +89,17 @@ impl FaultSearchBenchmark {
         let (budget, seeds) = (FaultSearchOptions::BUDGET, first..first + self.most);
         let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);
         while !open.is_empty()
-            && let Some(round) = fuzzer.round()
+            && let Some(round) = fuzzer.next_round()
         {
             for (seed, trial) in round {
                 let executed = fuzzer.run(&trial)?;
-                fuzzer.learn(&executed);
+                fuzzer.add_run(&executed);
                 let mut reruns = FaultSubsetRerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
-                        BenchmarkTargetBug::Hazard(hazard) => reruns.shows(hazard)?,
+                        BenchmarkTargetBug::Hazard(hazard) => reruns.shows_hazard(hazard)?,
                         BenchmarkTargetBug::Broken(broken) => {
-                            distinguishes(&executed, self.behaviour, broken)
+                            distinguishes_models(&executed, self.behaviour, broken)
                         }
                     };
                     if is_found {

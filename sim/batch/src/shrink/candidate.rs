@@ -41,7 +41,7 @@ impl ShrinkTrialResult {
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct ShrinkGoal {
-    pub same: FindingSignature,
+    pub signature: FindingSignature,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
@@ -109,9 +109,9 @@ impl ShrinkCandidate {
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let mut trial = self.run_once(&wanted.same, most);
+        let mut trial = self.run_once(&wanted.signature, most);
         if trial.reproduced.is_some() && wanted.by_steps {
-            let idle = self.without_steps().run_once(&wanted.same, most);
+            let idle = self.without_steps().run_once(&wanted.signature, most);
             trial.cost += idle.cost;
             if idle.reproduced.is_some() {
                 trial.reproduced = None;

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use rebound_engine::{ChoiceValue, CompactSort, RandomChoiceName};
 
 use super::candidate::ShrinkCandidate;
-use super::edits::{ChoicesToReset, ShrinkEdit, simpler};
+use super::edits::{ChoicesToReset, ShrinkEdit, simpler_durations};
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
-pub(super) fn kinds(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn reset_by_kind_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let names = || best.choices.choices.keys();
     let kinds = by_count(names().map(|name| &name.what));
     let subjects = by_count(names().map(|name| &name.subject));
@@ -32,7 +32,7 @@ fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
 }
 
 /// Resets each block of `length` consecutive choices.
-pub(super) fn blocks(best: &ShrinkCandidate, length: usize) -> Vec<ShrinkEdit> {
+pub(super) fn reset_block_edits(best: &ShrinkCandidate, length: usize) -> Vec<ShrinkEdit> {
     let all = best.choices.choices.len();
     let starts = (0..all).step_by(length.max(1));
     starts
@@ -41,11 +41,11 @@ pub(super) fn blocks(best: &ShrinkCandidate, length: usize) -> Vec<ShrinkEdit> {
 }
 
 /// Replaces each choice's value with simpler ones.
-pub(super) fn answers(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn simpler_value_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let schedule = &*best.choices;
     let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
         match answer {
-            ChoiceValue::Time(time) => simpler(*time).into_iter().map(ChoiceValue::Time).collect(),
+            ChoiceValue::Time(time) => simpler_durations(*time).into_iter().map(ChoiceValue::Time).collect(),
             ChoiceValue::Number(number) => {
                 let less = [1, 2, number / 2]
                     .into_iter()

@@ -13,7 +13,7 @@ use rebound_sim::valkey::ServerEvent;
 use rebound_sim::world::{ScenarioRunner, random_faults};
 use serde_json::{Value, json};
 
-use super::edits::{ChoicesToReset, ShrinkEdit, limited};
+use super::edits::{ChoicesToReset, ShrinkEdit, with_command_limit};
 
 use super::candidate::{ShrinkCandidate, list};
 use super::search::Shrinker;
@@ -59,7 +59,7 @@ impl<F: FnMut(&Record)> Sink for FnSink<F> {
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
 fn affected_client(search: &Shrinker<'_>) -> Option<(ClientNamedInFinding, Arc<Plan>)> {
-    let finding = search.wanted.same.find(&search.report)?;
+    let finding = search.goal.signature.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
     Some((ClientNamedInFinding::of(finding, &plan)?, plan))
 }
@@ -91,10 +91,10 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Sh
                 let scenario = affected.replace_group(scenario, group, others);
                 edits.push(ShrinkEdit::run(scenario, choices));
             };
-            for (group, commands) in affected.groups(scenario) {
+            for (group, commands) in affected.group_variants(scenario) {
                 add(group, &affected.same_key(&best.choices, commands));
             }
-            add(affected.group(scenario), &own);
+            add(affected.reduced_group(scenario), &own);
         }
     }
     edits
@@ -132,7 +132,7 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     };
     // `groups` needs a time to offer a single command. The loop below replaces it.
     affected.issued = Some(Time::ZERO);
-    let Some((mut one, commands)) = affected.groups(scenario).into_iter().next() else {
+    let Some((mut one, commands)) = affected.group_variants(scenario).into_iter().next() else {
         return Vec::new();
     };
     let choices = affected.same_key(&search.best.choices, commands);
@@ -201,7 +201,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
     let Some(group) = scenario.get("clients").and_then(|clients| clients.get(0)) else {
         return Vec::new();
     };
-    let mut one = limited(group, 1);
+    let mut one = with_command_limit(group, 1);
     if let Some(one) = one.as_object_mut() {
         one.remove("count");
     }
@@ -236,7 +236,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
 pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let best = &search.best;
     let mut instants = change_times(best);
-    let found = search.wanted.same.find(&search.report);
+    let found = search.goal.signature.find(&search.report);
     instants.extend(found.map(|finding| Time(finding.at_ns)));
     let lead = [100_000, 10_000, 1_000, 0].map(Duration::micros);
     let around = instants.iter().flat_map(|at| {
@@ -277,7 +277,7 @@ pub(super) fn one_kind(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 
 impl ClientNamedInFinding {
     /// Returns the client's group, reduced to this client.
-    fn group(&self, scenario: &Value) -> Value {
+    fn reduced_group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
         if let Some(group) = group.as_object_mut() {
             group.remove("count");
@@ -293,8 +293,8 @@ impl ClientNamedInFinding {
     /// Returns variants of [`ClientNamedInFinding::group`], the simplest first: a client that issues only
     /// the command at its original time, or that arrives then. Each comes with its number of
     /// commands, or 0 if that is unchanged.
-    fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {
-        let group = self.group(scenario);
+    fn group_variants(&self, scenario: &Value) -> Vec<(Value, u32)> {
+        let group = self.reduced_group(scenario);
         let mut groups = Vec::new();
         if let Some(issued) = self.issued {
             let issued = issued.since(Time::ZERO);
@@ -303,7 +303,7 @@ impl ClientNamedInFinding {
             if let Some((_, kind)) = &self.command {
                 // A finding names a transaction by its `EXEC`, and a mix by its `MULTI`.
                 let kind = if kind == "exec" { "multi" } else { kind };
-                let mut one = limited(&then, 1);
+                let mut one = with_command_limit(&then, 1);
                 one["workload"]["mix"] = json!({kind: 1});
                 groups.push((one.clone(), 1));
                 // Default choices move the critical instant, so the client must be active

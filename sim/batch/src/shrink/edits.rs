@@ -95,7 +95,7 @@ fn is_fixed(path: &JsonPath) -> bool {
 }
 
 /// Removes each part of the scenario, containers before their contents.
-pub(super) fn parts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn remove_part_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let places = places(&best.scenario).into_iter();
     places
         .filter(|path| !is_fixed(path))
@@ -104,7 +104,7 @@ pub(super) fn parts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 }
 
 /// Removes one to three consecutive arguments of each operator command.
-pub(super) fn words(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn remove_argument_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let in_run = path.iter().any(|step| member(step) == Some("run"));
@@ -139,12 +139,12 @@ const COUNTS: [&str; 11] = [
 ];
 
 /// Lowers each count, trying the smallest value first.
-pub(super) fn counts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn lower_count_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let number = at(&best.scenario, &path).and_then(Value::as_u64);
         if let Some(number) = number.filter(|_| ends_in(&path, &COUNTS)) {
-            let smaller = fewer(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
+            let smaller = smaller_numbers(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
         }
     }
@@ -152,7 +152,7 @@ pub(super) fn counts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 }
 
 /// Adds the limits that the scenario lacks: an earlier end, and a number of commands per client.
-pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn add_limit_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = phases(&best.scenario);
 
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
@@ -160,7 +160,7 @@ pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
             let clients = JsonPathSegment::Member("clients".to_owned());
             let path = vec![clients, JsonPathSegment::Element(index)];
-            let with_limit = |commands| ShrinkEdit::With(path.clone(), limited(group, commands));
+            let with_limit = |commands| ShrinkEdit::With(path.clone(), with_command_limit(group, commands));
             edits.extend([1, 2, 5, 20, 100].map(with_limit));
         }
     }
@@ -168,14 +168,14 @@ pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 }
 
 /// Returns `group` with a limit of `commands` commands per client.
-pub(super) fn limited(group: &Value, commands: u64) -> Value {
+pub(super) fn with_command_limit(group: &Value, commands: u64) -> Value {
     let mut group = group.clone();
     group["workload"]["commands"] = json!(commands);
     group
 }
 
 /// Returns some numbers below `number`, in ascending order.
-fn fewer(number: u64) -> impl Iterator<Item = u64> {
+fn smaller_numbers(number: u64) -> impl Iterator<Item = u64> {
     let steps = [
         1,
         2,
@@ -195,7 +195,7 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
 }
 
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.
-pub(super) fn times(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn simpler_time_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = joint_time_edits(&best.scenario);
     for path in places(&best.scenario) {
         let value = at(&best.scenario, &path);
@@ -204,7 +204,7 @@ pub(super) fn times(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
             && let Ok(time) = Duration::parse(text)
         {
             let with_time = |time| ShrinkEdit::With(path.clone(), json!(time));
-            edits.extend(simpler(time).into_iter().map(with_time));
+            edits.extend(simpler_durations(time).into_iter().map(with_time));
         } else if let Some(Value::Object(shape)) = value {
             edits.extend(one_value(shape).map(|value| ShrinkEdit::With(path, value)));
         }
@@ -227,7 +227,7 @@ fn one_value(shape: &Map<String, Value>) -> Option<Value> {
 }
 
 /// Returns the number of significant digits.
-fn digits(time: Duration) -> u32 {
+fn significant_digits(time: Duration) -> u32 {
     let mut left = time.as_nanos();
     while left > 0 && left.is_multiple_of(10) {
         left /= 10;
@@ -236,7 +236,7 @@ fn digits(time: Duration) -> u32 {
 }
 
 /// Rounds `time` up or down to `digits` significant digits.
-fn rounded(time: Duration, digits: u32, up: bool) -> Duration {
+fn round_to_digits(time: Duration, digits: u32, up: bool) -> Duration {
     let nanos = time.as_nanos();
     let all = nanos.checked_ilog10().map_or(0, |log| log + 1);
     let unit = 10_u64.pow(all.saturating_sub(digits));
@@ -249,14 +249,14 @@ const SHORTEST: Duration = Duration::micros(100);
 
 /// Returns simpler durations, the simplest first. Each has fewer digits, or as many and is shorter,
 /// which guarantees termination.
-pub(super) fn simpler(time: Duration) -> Vec<Duration> {
-    let own = digits(time);
+pub(super) fn simpler_durations(time: Duration) -> Vec<Duration> {
+    let own = significant_digits(time);
     let parts = [10_000, 1_000, 100, 10, 4, 2];
-    let shorter = parts.map(|part| rounded(Duration::nanos(time.as_nanos() / part), 1, false));
-    let rounder = (1..own).flat_map(|digits| [false, true].map(|up| rounded(time, digits, up)));
+    let shorter = parts.map(|part| round_to_digits(Duration::nanos(time.as_nanos() / part), 1, false));
+    let rounder = (1..own).flat_map(|digits| [false, true].map(|up| round_to_digits(time, digits, up)));
     let mut simpler: Vec<Duration> = shorter.into_iter().chain(rounder).collect();
     let is_simpler =
-        |other: &Duration| *other >= SHORTEST.min(time) && (digits(*other), *other) < (own, time);
+        |other: &Duration| *other >= SHORTEST.min(time) && (significant_digits(*other), *other) < (own, time);
     simpler.retain(is_simpler);
     simpler.dedup();
     simpler
@@ -294,7 +294,7 @@ fn map_times(
     new: impl Fn(Duration) -> Duration,
 ) -> Option<ShrinkEdit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
-        old.iter().map(|(_, time)| digits(new(*time))).sum()
+        old.iter().map(|(_, time)| significant_digits(new(*time))).sum()
     };
     if all_digits(&new) > all_digits(&|time| time) {
         return None;
@@ -363,7 +363,7 @@ mod tests {
     fn simpler_durations_are_simpler_and_come_to_an_end() {
         let simplest = |time: &str| {
             let time = Duration::parse(time).expect("a duration");
-            simpler(time)
+            simpler_durations(time)
                 .iter()
                 .map(ToString::to_string)
                 .collect::<Vec<_>>()
@@ -376,7 +376,7 @@ mod tests {
         assert_eq!(simplest("1ns"), [""; 0]);
         let mut time = Duration::nanos(987_654_321_987);
         for steps in 0.. {
-            match simpler(time).last() {
+            match simpler_durations(time).last() {
                 Some(next) => time = *next,
                 None => break,
             }

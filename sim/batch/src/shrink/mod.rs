@@ -122,7 +122,7 @@ pub fn shrink(
         scenario: scenario.clone(),
         choices: Arc::new(recorded.choices),
     };
-    let before = size::of(&first, &report);
+    let before = size::candidate_size(&first, &report);
     let whole = ShrinkSizeLimit {
         events: u64::MAX,
         commands: u64::MAX,
@@ -133,7 +133,7 @@ pub fn shrink(
             .run_once(&wanted, whole)
             .reproduced
             .is_none(),
-        same: wanted,
+        signature: wanted,
     };
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
@@ -143,20 +143,20 @@ pub fn shrink(
         Err(ShrinkInterruption::Early) => false,
         Err(ShrinkInterruption::Failed(error)) => return Err(error),
     };
-    let shrunk = output::scenario(&search.best, &search.wanted.same, case);
-    let story = story(&shrunk, case.behaviour, &search.wanted.same)?;
+    let shrunk = output::minimised_scenario(&search.best, &search.goal.signature, case);
+    let story = story(&shrunk, case.behaviour, &search.goal.signature)?;
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: plan.name.clone(),
         behaviour: case.behaviour.name.to_owned(),
         seed: case.seed.to_string(),
         before,
-        after: size::of(&search.best, &search.report),
+        after: size::candidate_size(&search.best, &search.report),
         trials: search.trials,
         complete,
         shrunk,
         story,
-        same: search.wanted.same,
+        same: search.goal.signature,
     })
 }
 
@@ -241,7 +241,7 @@ fn reduce_coarsely(
         commands: 2 * commands + 10,
     };
     search.first_within(&coarse_edits, twice)?;
-    search.pass(edits::limits)?;
+    search.pass(edits::add_limit_edits)?;
     Ok(())
 }
 
@@ -266,7 +266,7 @@ fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption>
                 .first_within(&coarse::delay_arrivals(search), fewer)?
                 .is_some()
             || search
-                .first_within(&edits::limits(&search.best), fewer)?
+                .first_within(&edits::add_limit_edits(&search.best), fewer)?
                 .is_some();
     }
     Ok(kept)
@@ -279,10 +279,10 @@ fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> 
     }
     let mut kept = search.pass(coarse::one_kind)?
         | search.pass(coarse::one_of_group)?
-        | search.pass(choices::kinds)?;
+        | search.pass(choices::reset_by_kind_edits)?;
     let mut length = search.best.choices.choices.len() / 2;
     while length > 0 {
-        kept |= search.pass(|best| choices::blocks(best, length))?;
+        kept |= search.pass(|best| choices::reset_block_edits(best, length))?;
         length /= 2;
     }
     Ok(kept)
@@ -290,10 +290,10 @@ fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> 
 
 /// Removes and simplifies the rest of the scenario.
 fn simplify_scenario(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
-    let kept = search.pass(edits::parts)?
-        | search.pass(edits::words)?
-        | search.pass(edits::counts)?
-        | search.pass(edits::times)?
-        | search.pass(choices::answers)?;
+    let kept = search.pass(edits::remove_part_edits)?
+        | search.pass(edits::remove_argument_edits)?
+        | search.pass(edits::lower_count_edits)?
+        | search.pass(edits::simpler_time_edits)?
+        | search.pass(choices::simpler_value_edits)?;
     Ok(kept)
 }

@@ -28,7 +28,7 @@ const ORDER: [&str; 15] = [
 ];
 
 /// Returns the scenario for `run`, the minimised form of `case`.
-pub(super) fn scenario(run: &ShrinkCandidate, same: &FindingSignature, case: &RunSpec) -> Value {
+pub(super) fn minimised_scenario(run: &ShrinkCandidate, same: &FindingSignature, case: &RunSpec) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
     // A name may have 100 characters, and the suffix takes up to 26.
@@ -55,11 +55,11 @@ fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
-    let sentences = steps.chain(choices).map(|clause| sentence(&clause) + " ");
+    let sentences = steps.chain(choices).map(|clause| to_sentence(&clause) + " ");
     format!("{}It shows {same}.", sentences.collect::<String>())
 }
 
-fn sentence(clause: &str) -> String {
+fn to_sentence(clause: &str) -> String {
     let mut letters = clause.chars();
     let first = letters.next().map(|first| first.to_uppercase().to_string());
     format!("{}{}.", first.unwrap_or_default(), letters.as_str())
@@ -150,7 +150,7 @@ pub fn text(scenario: &Value) -> String {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {
             (Some(items), _) if items.iter().any(Value::is_object) => {
-                let items = items.iter().map(|item| format!("    {}", line(item)));
+                let items = items.iter().map(|item| format!("    {}", format_on_one_line(item)));
                 format!("[\n{}\n  ]", items.collect::<Vec<_>>().join(",\n"))
             }
             (_, Some(members)) if is_long(name, members.len()) => {
@@ -158,7 +158,7 @@ pub fn text(scenario: &Value) -> String {
                 let members = members.map(|(name, value)| format!("    {}: {value}", json!(name)));
                 format!("{{\n{}\n  }}", members.collect::<Vec<_>>().join(",\n"))
             }
-            (_, _) => line(value),
+            (_, _) => format_on_one_line(value),
         };
         format!("  {}: {value}", json!(name))
     });
@@ -175,7 +175,7 @@ fn is_long(field: &str, members: usize) -> bool {
 }
 
 /// Formats a value on one line, with identifying members first.
-fn line(value: &Value) -> String {
+fn format_on_one_line(value: &Value) -> String {
     match value {
         Value::Object(members) => {
             let mut members: Vec<_> = members.iter().collect();

@@ -35,7 +35,7 @@ impl From<Error> for ShrinkInterruption {
 
 /// The state of the search.
 pub(super) struct Shrinker<'o> {
-    pub wanted: ShrinkGoal,
+    pub goal: ShrinkGoal,
     pub best: ShrinkCandidate,
     /// The report of `best`.
     pub report: RunReport,
@@ -43,7 +43,7 @@ pub(super) struct Shrinker<'o> {
     until: Option<Instant>,
     observer: &'o mut dyn ProgressListener<ShrinkProgress>,
     /// The hashes of rejected candidates, so that none is run twice.
-    rejected: BTreeSet<u128>,
+    rejected_hashes: BTreeSet<u128>,
     pub trials: u64,
     cost: u64,
 }
@@ -57,13 +57,13 @@ impl<'o> Shrinker<'o> {
         observer: &'o mut dyn ProgressListener<ShrinkProgress>,
     ) -> Shrinker<'o> {
         Shrinker {
-            wanted,
+            goal: wanted,
             best,
             report,
             threads: options.threads,
             until: options.max_time.map(|time| Instant::now() + time),
             observer,
-            rejected: BTreeSet::new(),
+            rejected_hashes: BTreeSet::new(),
             trials: 0,
             cost: 0,
         }
@@ -108,8 +108,8 @@ impl<'o> Shrinker<'o> {
             return Err(ShrinkInterruption::Early);
         }
         // An edit that changes nothing would reproduce the finding, and count as progress.
-        self.rejected.extend(self.best.key());
-        let (wanted, best, rejected) = (&self.wanted, &self.best, &self.rejected);
+        self.rejected_hashes.extend(self.best.key());
+        let (wanted, best, rejected) = (&self.goal, &self.best, &self.rejected_hashes);
         let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
@@ -122,19 +122,19 @@ impl<'o> Shrinker<'o> {
         };
         let mut results = ShrinkTrialCollector {
             found: None,
-            rejected: Vec::new(),
+            rejected_hashes: Vec::new(),
             cost: self.cost,
             until: self.until,
             progress: ShrinkProgress {
                 trials: self.trials,
-                size: size::of(&self.best, &self.report),
+                size: size::candidate_size(&self.best, &self.report),
             },
             observer: &mut *self.observer,
             ended: false,
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
         (self.trials, self.cost) = (results.progress.trials, results.cost);
-        self.rejected.extend(results.rejected);
+        self.rejected_hashes.extend(results.rejected_hashes);
         if let Some((index, candidate, report)) = results.found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
@@ -152,7 +152,7 @@ impl<'o> Shrinker<'o> {
 /// threads.
 struct ShrinkTrialCollector<'a> {
     found: Option<(usize, ShrinkCandidate, Box<RunReport>)>,
-    rejected: Vec<u128>,
+    rejected_hashes: Vec<u128>,
     cost: u64,
     until: Option<Instant>,
     progress: ShrinkProgress,
@@ -174,7 +174,7 @@ impl JobResultCollector<TriedCandidate> for ShrinkTrialCollector<'_> {
         self.cost += trial.cost;
         match trial.reproduced {
             Some(reproduced) => self.found = Some((index, candidate, reproduced)),
-            None => self.rejected.extend(key),
+            None => self.rejected_hashes.extend(key),
         }
         self.ended = self.found.is_none() && self.cost > EVENT_BUDGET;
     }

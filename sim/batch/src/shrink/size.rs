@@ -25,7 +25,7 @@ pub struct ShrinkSizeMetrics {
 }
 
 /// Returns the size of a candidate, given its report.
-pub(super) fn of(run: &ShrinkCandidate, report: &RunReport) -> ShrinkSizeMetrics {
+pub(super) fn candidate_size(run: &ShrinkCandidate, report: &RunReport) -> ShrinkSizeMetrics {
     let scenario = &run.scenario;
     let faults = list(&scenario["faults"], "may");
     ShrinkSizeMetrics {

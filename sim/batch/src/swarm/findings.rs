@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::FaultSearchOptions;
-use super::fuzzer::{ExecutedFaultTrial, Fuzzer, signatures};
+use super::fuzzer::{ExecutedFaultTrial, Fuzzer, finding_signatures};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::pool::StopFlag;
@@ -107,7 +107,7 @@ impl FaultSearchFailure {
         options: &FaultSearchOptions,
         fuzzer: &Fuzzer,
     ) -> FaultSearchFailure {
-        let scenario = annotate(fuzzer.scenario(trial), "an error", trial.seed, options);
+        let scenario = annotate(fuzzer.trial_scenario(trial), "an error", trial.seed, options);
         FaultSearchFailure {
             error,
             run_seed: trial.seed,
@@ -129,12 +129,12 @@ const FEW_SETS: usize = 12;
 type FaultKindSet = BTreeSet<&'static str>;
 
 fn fault_kinds(trial: &FaultSearchTrial) -> FaultKindSet {
-    (trial.added.iter().map(|injection| injection.feature.name())).collect()
+    (trial.injections.iter().map(|injection| injection.feature.name())).collect()
 }
 
 /// Returns whether the trigger set `set` makes `needs` redundant. The empty set explains only
 /// itself: the base scenario may have a finding on rare seeds, and faults may cause it on others.
-fn explains(set: &FaultKindSet, needs: &FaultKindSet) -> bool {
+fn makes_redundant(set: &FaultKindSet, needs: &FaultKindSet) -> bool {
     set == needs || (!set.is_empty() && set.is_subset(needs))
 }
 
@@ -152,7 +152,7 @@ struct FindingFaultSets {
 impl FindingFaultSets {
     /// Returns whether no known trigger set explains `needs`.
     fn is_unexplained(&self, needs: &FaultKindSet) -> bool {
-        !self.sets.keys().any(|set| explains(set, needs))
+        !self.sets.keys().any(|set| makes_redundant(set, needs))
     }
 
     /// Returns whether the base scenario has had the finding.
@@ -179,11 +179,11 @@ impl FindingFaultSets {
         // Minimising a trial that contains a known set could just find that set again.
         let mut rest = trial.clone();
         for set in self.sets.keys() {
-            if explains(set, &fault_kinds(&rest)) {
+            if makes_redundant(set, &fault_kinds(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
-                let mut names = rest.added.iter().map(|injection| injection.feature.name());
+                let mut names = rest.injections.iter().map(|injection| injection.feature.name());
                 let last = names.rfind(|name| set.contains(name))?;
-                rest.added
+                rest.injections
                     .retain(|injection| injection.feature.name() != last);
             }
         }
@@ -207,7 +207,7 @@ impl FaultSearchFindings {
         executed: &ExecutedFaultTrial,
         stop: &StopFlag,
     ) -> Result<FindingsWithMinimalTrial, Error> {
-        let found = signatures(&executed.report);
+        let found = finding_signatures(&executed.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
             check_trace(executed.trial.seed, &executed.report.trace_hash, &again)?;
@@ -215,7 +215,7 @@ impl FaultSearchFindings {
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];
         let mut reproduces = |trial: &FaultSearchTrial, same: &FindingSignature| {
-            let known = smaller.iter().position(|(one, _)| one.added == trial.added);
+            let known = smaller.iter().position(|(one, _)| one.injections == trial.injections);
             if known.is_none() && stop.is_set() {
                 return false;
             }
@@ -226,7 +226,7 @@ impl FaultSearchFindings {
             smaller[index].1.contains(same)
         };
         let plain = FaultSearchTrial {
-            added: Vec::new(),
+            injections: Vec::new(),
             ..executed.trial
         };
         let common = if executed.report.real_servers.is_some() {
@@ -262,7 +262,7 @@ impl FaultSearchFindings {
             let needs = fault_kinds(&trial);
             // An earlier seed of the same round may have added a set that explains this one.
             if known.is_unexplained(&needs) {
-                known.sets.retain(|set, _| !explains(&needs, set));
+                known.sets.retain(|set, _| !makes_redundant(&needs, set));
                 known.sets.insert(needs, (seed, trial));
             }
         }
@@ -283,7 +283,7 @@ impl FaultSearchFindings {
                     needs: needs.iter().map(|name| (*name).to_owned()).collect(),
                     first_seed: Some(seed.to_string()),
                     run_seed: trial.seed.to_string(),
-                    scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
+                    scenario: annotate(fuzzer.trial_scenario(trial), same, trial.seed, options),
                 });
             let mut ways: Vec<MinimalFaultSet> = ways.collect();
             ways.compact_sort_by_key(|set| set.needs.len());
@@ -329,7 +329,7 @@ mod tests {
         let plan = options("0..1", FaultSearchStrategy::Nothing).plan;
         let generator = FaultInjectionGenerator::new(&plan, 1);
         let trial = |added| FaultSearchTrial {
-            added,
+            injections: added,
             seed: 0,
             entry: None,
         };

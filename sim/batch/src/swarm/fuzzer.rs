@@ -40,13 +40,13 @@ pub(crate) struct ExecutedFaultTrial {
     pub report: RunReport,
     /// The run's client groups, tallied as in a sweep.
     pub tally: SweepTally,
-    pub visited: RunCoverage,
+    pub coverage: RunCoverage,
     /// `true` if an injected pause reached into a quiet period that the search needs.
     has_late_pause: bool,
 }
 
 /// Returns the signatures of a run's findings, except exceeded budgets.
-pub(super) fn signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
+pub(super) fn finding_signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
     let findings = report.findings.iter();
     let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
     findings.map(FindingSignature::of).collect()
@@ -65,7 +65,7 @@ pub(crate) struct Fuzzer {
     done: usize,
     pub(super) coverage: CoveragePointSet,
     corpus: Corpus,
-    found: BTreeSet<FindingSignature>,
+    found_signatures: BTreeSet<FindingSignature>,
     /// The watched source lines that real servers have reached.
     lines: BTreeSet<u32>,
 }
@@ -91,27 +91,27 @@ impl Fuzzer {
             done: 0,
             coverage: CoveragePointSet::default(),
             corpus: Corpus::default(),
-            found: BTreeSet::new(),
+            found_signatures: BTreeSet::new(),
             lines: BTreeSet::new(),
         }
     }
 
     /// Returns the next seeds with their trials, which can run in parallel, or `None` at the end.
     /// Early rounds are short, because each run still teaches a lot.
-    pub(crate) fn round(&mut self) -> Option<Vec<(u64, FaultSearchTrial)>> {
+    pub(crate) fn next_round(&mut self) -> Option<Vec<(u64, FaultSearchTrial)>> {
         let size = (1 + self.done / 4).min(128);
         let seeds: Vec<u64> = self.seeds.by_ref().take(size).collect();
         self.done += seeds.len();
-        let trials = seeds.iter().map(|seed| (*seed, self.trial(*seed)));
+        let trials = seeds.iter().map(|seed| (*seed, self.trial_for_seed(*seed)));
         (!seeds.is_empty()).then(|| trials.collect())
     }
 
     /// Returns the trial of the next seed, for a search that learns from each run at once.
     pub(crate) fn next_trial(&mut self) -> Option<FaultSearchTrial> {
-        self.seeds.next().map(|seed| self.trial(seed))
+        self.seeds.next().map(|seed| self.trial_for_seed(seed))
     }
 
-    fn trial(&mut self, seed: u64) -> FaultSearchTrial {
+    fn trial_for_seed(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
         let added = match self.strategy {
             FaultSearchStrategy::Nothing => {
@@ -128,7 +128,7 @@ impl Fuzzer {
             FaultSearchStrategy::Coverage if draw.once_in(8) => {
                 self.generator.blind(FaultTimingStrategy::Anywhere, draw)
             }
-            FaultSearchStrategy::Coverage => match self.corpus.follow(&self.generator, draw) {
+            FaultSearchStrategy::Coverage => match self.corpus.follow_up_trial(&self.generator, draw) {
                 // An injection that waits for a trigger also hits under another seed.
                 Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
                 Some(trial) => return trial,
@@ -136,16 +136,16 @@ impl Fuzzer {
             },
         };
         let entry = None;
-        FaultSearchTrial { added, seed, entry }
+        FaultSearchTrial { injections: added, seed, entry }
     }
 
-    pub(crate) fn scenario(&self, trial: &FaultSearchTrial) -> Value {
-        self.generator.scenario(&trial.added)
+    pub(crate) fn trial_scenario(&self, trial: &FaultSearchTrial) -> Value {
+        self.generator.scenario(&trial.injections)
     }
 
     /// An injection that makes the scenario invalid is a bug in the generator.
     fn plan(&self, trial: &FaultSearchTrial) -> Result<Arc<Plan>, Error> {
-        let text = self.scenario(trial).to_string();
+        let text = self.trial_scenario(trial).to_string();
         Ok(Arc::new(parse(&text, &self.plan.path)?))
     }
 
@@ -167,12 +167,12 @@ impl Fuzzer {
     /// If the model panics.
     pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let executed = self.run_once(trial)?;
-        if !executed.has_late_pause || signatures(&executed.report).is_empty() {
+        if !executed.has_late_pause || finding_signatures(&executed.report).is_empty() {
             return Ok(executed);
         }
         let mut fewer = trial.clone();
         fewer
-            .added
+            .injections
             .retain(|injection| injection.feature != SwarmFaultKind::ClientPause);
         // An error would be reported with the scenario of `trial`, which does not reproduce it.
         Ok(self.run_once(&fewer).unwrap_or(executed))
@@ -193,8 +193,8 @@ impl Fuzzer {
                 plan: Arc::clone(&plan),
                 report,
                 tally,
-                has_late_pause: sink.found,
-                visited: sink.inner.visited(),
+                has_late_pause: sink.has_late_pause,
+                coverage: sink.inner.run_coverage(),
             }
         });
         executed.map_err(|error| self.add_scenario_to_panic(error, trial))
@@ -217,7 +217,7 @@ impl Fuzzer {
         let mut sink = self.watch_pauses(&plan, NoTrace);
         let report = RunSpec::new(Arc::clone(&plan), self.behaviour, trial.seed).run(&mut sink);
         match report {
-            Ok(report) if !sink.found => signatures(&report),
+            Ok(report) if !sink.has_late_pause => finding_signatures(&report),
             Ok(_) | Err(_) => BTreeSet::new(),
         }
     }
@@ -235,20 +235,20 @@ impl Fuzzer {
             panic = again;
             true
         });
-        let what = format!("{what} as the scenario {}", self.scenario(&trial));
+        let what = format!("{what} as the scenario {}", self.trial_scenario(&trial));
         Error::Panicked { what, panic }
     }
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind
     /// of finding, or a new source line.
-    pub(crate) fn learn(&mut self, executed: &ExecutedFaultTrial) -> bool {
-        let known = self.found.len() + self.lines.len();
-        self.lines.extend(&executed.visited.servers.lines);
-        self.found.extend(signatures(&executed.report));
-        let is_new = self.coverage.add(&executed.visited.points)
-            || self.found.len() + self.lines.len() > known;
+    pub(crate) fn add_run(&mut self, executed: &ExecutedFaultTrial) -> bool {
+        let known = self.found_signatures.len() + self.lines.len();
+        self.lines.extend(&executed.coverage.servers.lines);
+        self.found_signatures.extend(finding_signatures(&executed.report));
+        let is_new = self.coverage.add(&executed.coverage.points)
+            || self.found_signatures.len() + self.lines.len() > known;
         self.corpus
-            .add(&executed.trial, &executed.visited.route, is_new);
+            .add(&executed.trial, &executed.coverage.route, is_new);
         is_new
     }
 }
@@ -304,15 +304,15 @@ mod tests {
         let (mut blamed, mut kept) = (0, 0);
         for seed in 0..30 {
             let trial = FaultSearchTrial {
-                added: vec![generator.aimed(pause, &scene, &mut Draw::of(seed, "test"))],
+                injections: vec![generator.aimed(pause, &scene, &mut Draw::of(seed, "test"))],
                 seed,
                 entry: None,
             };
             let executed = strict.run(&trial).expect("a run");
-            assert!(!is_stuck(signatures(&executed.report)), "{seed}");
+            assert!(!is_stuck(finding_signatures(&executed.report)), "{seed}");
             assert!(!is_stuck(strict.find(&trial)), "{seed}");
             blamed += usize::from(is_stuck(lenient.find(&trial)));
-            kept += executed.trial.added.len();
+            kept += executed.trial.injections.len();
         }
         assert!(blamed > 0 && kept > 0, "{blamed} blamed, {kept} kept");
     }

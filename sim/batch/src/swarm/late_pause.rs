@@ -16,7 +16,7 @@ const TOLERANCE: Duration = Duration::millis(100);
 pub(super) struct LatePauseDetector<'p, S> {
     pub(super) inner: S,
     /// `true` once a watched pause is known to outlast the fault phase.
-    pub(super) found: bool,
+    pub(super) has_late_pause: bool,
     plan: &'p Plan,
     /// The index of the first timeline step to watch.
     first_step: usize,
@@ -27,14 +27,14 @@ pub(super) struct LatePauseDetector<'p, S> {
 struct PendingPause {
     step: usize,
     node: NodeId,
-    lasts: Duration,
+    duration: Duration,
 }
 
 impl<'p, S> LatePauseDetector<'p, S> {
     pub(super) fn new(plan: &'p Plan, first_step: usize, inner: S) -> LatePauseDetector<'p, S> {
         LatePauseDetector {
             inner,
-            found: false,
+            has_late_pause: false,
             plan,
             first_step,
             pending: Vec::new(),
@@ -62,8 +62,8 @@ impl<S: Sink> Sink for LatePauseDetector<'_, S> {
             && let Some(index) = self.pending.iter().rposition(|pause| pause.node == node)
         {
             let pause = self.pending.remove(index);
-            let is_late = record.at + pause.lasts > self.plan.limits.heal_at + TOLERANCE;
-            self.found |= is_late && reply == Reply::Ok && pause.step >= self.first_step;
+            let is_late = record.at + pause.duration > self.plan.limits.heal_at + TOLERANCE;
+            self.has_late_pause |= is_late && reply == Reply::Ok && pause.step >= self.first_step;
         }
         self.inner.record(record);
     }
@@ -85,7 +85,7 @@ impl<S: Sink> Sink for LatePauseDetector<'_, S> {
             for command in commands {
                 if let Command::ClientPause(_, ms) = *command {
                     let lasts = Duration::millis(u64::from(ms));
-                    self.pending.push(PendingPause { step, node, lasts });
+                    self.pending.push(PendingPause { step, node, duration: lasts });
                 }
             }
         }

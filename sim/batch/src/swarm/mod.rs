@@ -136,7 +136,7 @@ pub fn swarm_until_failure(
     let mut failure = None;
     while !collector.stopped
         && !collector.is_covered(options)
-        && let Some(round) = fuzzer.round()
+        && let Some(round) = fuzzer.next_round()
         && collector.tick().is_continue()
     {
         let run = |(seed, trial): &(u64, _), stop: &_| {
@@ -191,7 +191,7 @@ impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
     fn take(&mut self, seed: u64, executed: ExecutedFaultTrial, fuzzer: &mut Fuzzer) {
-        self.without_new = if fuzzer.learn(&executed) {
+        self.without_new = if fuzzer.add_run(&executed) {
             0
         } else {
             self.without_new + 1

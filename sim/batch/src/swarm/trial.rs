@@ -6,7 +6,7 @@ use rebound_generate::swarm::FaultInjection;
 #[derive(Clone, Debug)]
 pub(crate) struct FaultSearchTrial {
     /// The injections.
-    pub added: Vec<FaultInjection>,
+    pub injections: Vec<FaultInjection>,
     /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
     pub seed: u64,
     /// The index of the corpus entry to which the trial returns.
@@ -19,16 +19,16 @@ impl FaultSearchTrial {
         mut self,
         mut is_same: impl FnMut(&FaultSearchTrial) -> bool,
     ) -> FaultSearchTrial {
-        let mut left = self.added.len();
+        let mut left = self.injections.len();
         while let Some(index) = left.checked_sub(1) {
             let mut fewer = self.clone();
-            fewer.added.remove(index);
+            fewer.injections.remove(index);
             left = index;
             if is_same(&fewer) {
                 // An injection that was needed together with the removed one may be unnecessary
                 // without it.
                 self = fewer;
-                left = self.added.len();
+                left = self.injections.len();
             }
         }
         self

@@ -12,14 +12,14 @@ const MAX_CHUNK: u64 = 16;
 pub(crate) struct SeedChunks {
     ranges: VecDeque<Range<u64>>,
     /// The number of seeds in `ranges`.
-    left: u64,
+    seeds_left: u64,
     threads: u64,
 }
 
 impl SeedChunks {
     pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> SeedChunks {
         SeedChunks {
-            left: ranges.iter().map(|range| range.end - range.start).sum(),
+            seeds_left: ranges.iter().map(|range| range.end - range.start).sum(),
             ranges: ranges.into(),
             threads: threads.max(1) as u64,
         }
@@ -31,9 +31,9 @@ impl Iterator for SeedChunks {
 
     fn next(&mut self) -> Option<Range<u64>> {
         let first = self.ranges.front_mut()?;
-        let size = (self.left / (self.threads * 8)).clamp(1, MAX_CHUNK);
+        let size = (self.seeds_left / (self.threads * 8)).clamp(1, MAX_CHUNK);
         let end = first.end.min(first.start.saturating_add(size));
-        self.left -= end - first.start;
+        self.seeds_left -= end - first.start;
         let taken = first.start..end;
         first.start = end;
         if first.is_empty() {

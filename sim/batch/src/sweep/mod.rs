@@ -157,7 +157,7 @@ impl<O: ProgressListener<SweepProgress>> SweepCollector<'_, O> {
             resumed: self.done_before,
             seeds: count(&self.counters.seeds),
             events: count(&self.counters.events),
-            flagged: count(&self.counters.flagged),
+            flagged: count(&self.counters.flagged_runs),
             elapsed: self.began.elapsed(),
         }
     }

@@ -26,7 +26,7 @@ pub(crate) struct SweepJobs<'a>(pub &'a SweepOptions);
 pub(crate) struct SweepProgressCounters {
     pub seeds: AtomicU64,
     pub events: AtomicU64,
-    pub flagged: AtomicU64,
+    pub flagged_runs: AtomicU64,
 }
 
 /// The result of one job: the seeds that it ran, and their sum.
@@ -92,7 +92,7 @@ impl SweepJobs<'_> {
         counters.seeds.fetch_add(1, Ordering::Relaxed);
         counters.events.fetch_add(report.events, Ordering::Relaxed);
         counters
-            .flagged
+            .flagged_runs
             .fetch_add(u64::from(flagged), Ordering::Relaxed);
         Ok(())
     }

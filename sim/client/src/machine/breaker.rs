@@ -64,7 +64,7 @@ impl Client {
         if self.breakers.is_empty() {
             return false;
         }
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let (class, addr, failures) = (entry.class, entry.addr, entry.dial_failures);
         let (pool, dials) = (pool_of(spec, addr), spec.policy.dials_per_round());
         let is_open = (self.breakers.iter()).any(|it| it.pool == pool && it.probe_at.is_some());
@@ -77,7 +77,7 @@ impl Client {
             return false;
         }
         // `retry_dial` counts the last dial of the round.
-        self.batches.at(batch).dial_failures = failures.saturating_add(dials - 1);
+        self.batches.batch_mut(batch).dial_failures = failures.saturating_add(dials - 1);
         self.clear_results(batch);
         self.sleep(spec, ctx, batch, REJECTION_TIME, AfterBackoffAction::Reject);
         true

@@ -40,7 +40,7 @@ impl Client {
         self.batches.sort_free();
         for member in &mut self.in_flight {
             member.issued_at = Time::ZERO;
-            member.queued = Duration::ZERO;
+            member.queued_for = Duration::ZERO;
         }
         for conn in &mut self.conns.table {
             if conn.state == ConnState::Free {

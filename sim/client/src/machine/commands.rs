@@ -17,7 +17,7 @@ pub(super) const NO_WORKER: u16 = u16::MAX;
 
 impl Client {
     /// Issues a worker's next command or pipeline.
-    pub(super) fn issue(
+    pub(super) fn issue_next(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
@@ -31,7 +31,7 @@ impl Client {
     /// Returns the number of commands that the application has yet to issue.
     #[inline]
     pub(super) fn commands_left(&self, spec: &ClientSpec) -> u64 {
-        let left = |most: u64| most.saturating_sub(self.issued - self.renewed);
+        let left = |most: u64| most.saturating_sub(self.issued_commands - self.renewal_commands);
         spec.workload.commands.map_or(u64::MAX, left)
     }
 
@@ -56,15 +56,15 @@ impl Client {
             let generated = next(ctx);
             if index == 0 && worker != NO_WORKER {
                 let own = &mut self.workers[usize::from(worker)];
-                own.remaining = count as u16;
+                own.remaining_commands = count as u16;
                 own.think = generated.think;
             }
             self.add(spec, ctx, batch, generated, worker, wanted_at);
             if count == 1 {
-                self.batches.at(batch).class = ConnectionPurpose::of(generated.kind);
+                self.batches.batch_mut(batch).class = ConnectionPurpose::of(generated.kind);
             }
         }
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.pipelined = count > 1;
         entry.each = count == 1
             || spec.policy.batch == PipelineResendScope::Each
@@ -85,16 +85,16 @@ impl Client {
         wanted_at: Time,
     ) {
         let member = InFlightCommand {
-            queued: ctx.now.since(wanted_at),
+            queued_for: ctx.now.since(wanted_at),
             ..InFlightCommand::new(
-                self.issued as u32,
+                self.issued_commands as u32,
                 &generated,
                 worker,
                 ctx.now,
                 self.primary,
             )
         };
-        self.issued += 1;
+        self.issued_commands += 1;
         self.open += 1;
         ctx.effects.push(Effect::Note(member.issued_event(spec)));
         self.enter(batch, member);
@@ -103,9 +103,9 @@ impl Client {
     /// Records the latest command in the tables as a member of a batch.
     #[inline]
     pub(super) fn enter(&mut self, batch: u16, member: InFlightCommand) {
-        self.command_index.issue(batch, member.number);
+        self.command_index.add_command(batch, member.number);
         let place = self.store(member);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.members.push(place);
         entry.transaction = matches!(member.body, CommandOrTransaction::Transaction { .. });
     }
@@ -123,11 +123,11 @@ impl Client {
 
     /// Moves a member of a pipeline into a new batch, and returns that batch.
     pub(super) fn detach(&mut self, batch: u16, member: u32) -> u16 {
-        let old = self.batches.at(batch);
+        let old = self.batches.batch_mut(batch);
         let (class, addr, issued_at, pipelined) =
             (old.class, old.addr, old.issued_at, old.pipelined);
         let own = self.batches.take(class, addr, issued_at);
-        let entry = self.batches.at(own);
+        let entry = self.batches.batch_mut(own);
         entry.pipelined = pipelined;
         self.join(own, member);
         own
@@ -135,7 +135,7 @@ impl Client {
 
     /// Appends a command from another batch to this one.
     pub(super) fn join(&mut self, batch: u16, member: u32) {
-        self.batches.at(batch).members.push(member);
+        self.batches.batch_mut(batch).members.push(member);
         let number = self.in_flight[member as usize].number;
         self.command_index.move_to(batch, number);
     }
@@ -201,15 +201,15 @@ impl Client {
     /// Marks a batch as sent and starts its reply timeout.
     #[inline(always)]
     pub(super) fn await_replies(&mut self, batch: u16, slot: u32, expected: u32, deadline: Time) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.state = BatchState::Sent;
         entry.slot = slot;
         entry.received = 0;
         entry.expected = expected;
         entry.inner_redirect = None;
         entry.redirected = false;
-        let conn = self.conns.at(slot);
-        conn.held = entry.transaction;
+        let conn = self.conns.conn_mut(slot);
+        conn.in_transaction = entry.transaction;
         self.batches.load(batch, conn);
         self.batches.set_deadline(batch, deadline);
     }
@@ -227,7 +227,7 @@ impl Client {
         if wait == Duration::ZERO {
             self.resume(spec, ctx, batch, next);
         } else {
-            self.batches.at(batch).state = BatchState::Sleeping(next);
+            self.batches.batch_mut(batch).state = BatchState::Sleeping(next);
             self.batches.set_deadline(batch, ctx.now + wait);
         }
     }
@@ -241,7 +241,7 @@ impl Client {
         next: AfterBackoffAction,
     ) {
         match next {
-            AfterBackoffAction::Follow(to) => self.follow(spec, ctx, batch, to),
+            AfterBackoffAction::Follow(to) => self.follow_redirect(spec, ctx, batch, to),
             AfterBackoffAction::TimeOut => {
                 self.clear_results(batch);
                 self.fail(ctx, batch, CommandOutcome::TimedOut);
@@ -254,7 +254,7 @@ impl Client {
 
     /// Handles the reply timeout of a batch.
     fn on_reply_timeout(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let slot = entry.slot;
         if spec.policy.on_timeout == TimeoutAction::Close
             || entry.class != ConnectionPurpose::Shared
@@ -266,7 +266,7 @@ impl Client {
             entry.first += entry.received as usize;
         }
         // The reply to EXEC will be ignored, and it may leave the server in MULTI.
-        self.conns.at(slot).dirty |= entry.transaction;
+        self.conns.conn_mut(slot).dirty |= entry.transaction;
         self.release_connection(spec, ctx, batch);
         self.fail(ctx, batch, CommandOutcome::TimedOut);
         self.on_refresh_trigger(spec, ctx, RefreshTrigger::Timeout);
@@ -274,9 +274,9 @@ impl Client {
 
     /// Completes a batch. Members with a result keep it; the others end with `otherwise`.
     pub(super) fn fail(&mut self, ctx: &mut Context<'_>, batch: u16, otherwise: CommandOutcome) {
-        let first = self.batches.at(batch).first;
-        for place in first..self.batches.at(batch).members.len() {
-            let member = self.batches.at(batch).members[place];
+        let first = self.batches.batch_mut(batch).first;
+        for place in first..self.batches.batch_mut(batch).members.len() {
+            let member = self.batches.batch_mut(batch).members[place];
             let outcome = match self.in_flight[member as usize].answer {
                 LastReplyKind::Served => CommandOutcome::Served,
                 LastReplyKind::Failed(kind) => CommandOutcome::Error(kind),
@@ -297,8 +297,8 @@ impl Client {
         self.open -= 1;
         if ended.worker != NO_WORKER {
             let worker = &mut self.workers[usize::from(ended.worker)];
-            worker.remaining -= 1;
-            if worker.remaining == 0 && !self.draining {
+            worker.remaining_commands -= 1;
+            if worker.remaining_commands == 0 && !self.draining {
                 let at = ctx.now + worker.think;
                 self.worker_timers.push(at, ended.worker);
             }
@@ -315,9 +315,9 @@ impl Client {
 
     #[inline(never)]
     fn wake_batches(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        let mut left = self.batches.all();
+        let mut left = self.batches.index_range();
         while let Some(batch) = self.batches.next_due(&mut left, ctx.now) {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             match entry.state {
                 BatchState::Sent => self.on_reply_timeout(spec, ctx, batch),
                 BatchState::Queued => {

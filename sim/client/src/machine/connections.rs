@@ -28,7 +28,7 @@ impl Client {
 
     /// Records the node that a connection dialled by host name has reached.
     pub fn set_resolved_node(&mut self, slot: ConnSlot, node: NodeId) {
-        self.conns.at(slot.0).node = AddressBook::of(node);
+        self.conns.conn_mut(slot.0).node = AddressBook::of(node);
     }
 
     /// Returns a connection to `addr`: an idle one, else a new one if the limit allows, else the
@@ -79,7 +79,7 @@ impl Client {
     /// Closes the connection of an answered query, if it was opened for that query alone.
     pub(super) fn finish_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
         if spec.policy.ask_over != InternalQueryConnMode::Own
-            && self.conns.at(slot).class == ConnectionPurpose::Queries
+            && self.conns.conn_mut(slot).class == ConnectionPurpose::Queries
         {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
@@ -100,7 +100,7 @@ impl Client {
             missing += 1;
             self.send(ctx, slot, LibraryRequestKind::Handshake.tag(), command);
         }
-        self.conns.at(slot).state = ConnState::Handshake(missing);
+        self.conns.conn_mut(slot).state = ConnState::Handshake(missing);
         if missing == 0 {
             self.on_ready(spec, ctx, slot);
         }
@@ -113,7 +113,7 @@ impl Client {
         ctx: &mut Context<'_>,
         slot: u32,
     ) {
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if let ConnState::Handshake(missing) = conn.state {
             conn.state = ConnState::Handshake(missing.saturating_sub(1));
             if missing <= 1 {
@@ -123,7 +123,7 @@ impl Client {
     }
 
     fn on_ready(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         conn.state = ConnState::Ready;
         conn.deadline = Time::NEVER;
         let addr = conn.addr;
@@ -133,19 +133,19 @@ impl Client {
             return self.close_breaker(spec, addr);
         }
         self.end_outage(addr);
-        if self.moving.is_some_and(|moving| moving.slot == slot) {
+        if self.pending_switch.is_some_and(|moving| moving.slot == slot) {
             self.complete_move(spec, ctx);
         }
-        if std::mem::take(&mut self.conns.at(slot).probe) {
+        if std::mem::take(&mut self.conns.conn_mut(slot).probe) {
             self.send_probe_query(spec, ctx, slot);
         }
-        if std::mem::take(&mut self.conns.at(slot).asks_topology) {
+        if std::mem::take(&mut self.conns.conn_mut(slot).asks_topology) {
             self.send_topology_query(spec, ctx, slot);
         }
-        if std::mem::take(&mut self.conns.at(slot).asks_also) {
+        if std::mem::take(&mut self.conns.conn_mut(slot).asks_also) {
             self.send_cluster_slots(ctx, slot);
         }
-        if self.conns.at(slot).class == ConnectionPurpose::Events {
+        if self.conns.conn_mut(slot).class == ConnectionPurpose::Events {
             self.subscribe_to_events(ctx, slot);
         }
         self.flush(spec, ctx, slot);
@@ -153,13 +153,13 @@ impl Client {
 
     /// Sends the batches queued on a connection, up to and including the next transaction.
     pub(super) fn flush(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        let generation = self.conns.at(slot).generation;
+        let generation = self.conns.conn_mut(slot).generation;
         loop {
-            let conn = self.conns.at(slot);
-            if conn.state != ConnState::Ready || conn.generation != generation || conn.held {
+            let conn = self.conns.conn_mut(slot);
+            if conn.state != ConnState::Ready || conn.generation != generation || conn.in_transaction {
                 return;
             }
-            let Some(batch) = conn.waiting.pop_front() else {
+            let Some(batch) = conn.waiting_batches.pop_front() else {
                 return;
             };
             self.transmit(spec, ctx, batch, slot);
@@ -179,7 +179,7 @@ impl Client {
 
     /// Sends `DISCARD` if a redirected or timed-out `EXEC` may have left the server in `MULTI`.
     pub(super) fn discard_open_multi(&mut self, ctx: &mut Context<'_>, slot: u32) {
-        if std::mem::take(&mut self.conns.at(slot).dirty) {
+        if std::mem::take(&mut self.conns.conn_mut(slot).dirty) {
             self.send(
                 ctx,
                 slot,
@@ -195,10 +195,10 @@ impl Client {
             return;
         }
         let mut waiting = self.take_waiting(slot);
-        let probing = self.conns.at(slot).probe;
-        let asks_topology = self.conns.at(slot).asks_topology;
-        let addr = self.conns.at(slot).addr;
-        let conn = self.conns.at(slot);
+        let probing = self.conns.conn_mut(slot).probe;
+        let asks_topology = self.conns.conn_mut(slot).asks_topology;
+        let addr = self.conns.conn_mut(slot).addr;
+        let conn = self.conns.conn_mut(slot);
         // A failure that nothing waits for must not trigger a refresh, which would repeat it.
         let is_optional = conn.class == ConnectionPurpose::Check
             || (conn.asks_also && !asks_topology && waiting.is_empty());
@@ -209,7 +209,7 @@ impl Client {
         if self.topology.is_some() && !is_optional {
             self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
         }
-        if self.moving.is_some_and(|moving| moving.slot == slot) {
+        if self.pending_switch.is_some_and(|moving| moving.slot == slot) {
             self.cancel_move(spec, ctx);
         }
         if probing {
@@ -232,7 +232,7 @@ impl Client {
         if !self.conns.is_used(slot) {
             return;
         }
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if conn.state != ConnState::Ready {
             // The connection closed during the handshake.
             self.on_dial_failed(spec, ctx, slot);
@@ -241,11 +241,11 @@ impl Client {
         let expected = conn.abandoned;
         let mut affected = self.take_waiting(slot);
         let unsent = affected.len();
-        affected.extend(self.batches.on(self.conns.at(slot)));
+        affected.extend(self.batches.awaiting_replies_on(self.conns.conn_mut(slot)));
         affected[unsent..].sort_unstable();
         self.free_connection(spec, ctx, slot);
         for batch in &affected {
-            self.batches.at(*batch).state = BatchState::Idle;
+            self.batches.batch_mut(*batch).state = BatchState::Idle;
         }
         if self.probe.slot == Some(slot) {
             self.on_probe_failed(spec, ctx);
@@ -274,7 +274,7 @@ impl Client {
 
     /// Frees a connection's slot and updates the Sentinel state.
     fn free_connection(&mut self, spec: &ClientSpec, ctx: &Context<'_>, slot: u32) {
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         let (addr, class) = (conn.addr, conn.class);
         self.conns.release(slot);
         self.requery_before_reconnect(spec, addr);
@@ -293,7 +293,7 @@ impl Client {
         while let Some(slot) = self.conns.next_pooled(&mut passed)
             && passed <= existing
         {
-            if self.conns.at(slot).addr != addr {
+            if self.conns.conn_mut(slot).addr != addr {
                 continue;
             }
             let displaced = self.take_waiting(slot);
@@ -322,7 +322,7 @@ impl Client {
         mut displaced: Vec<u16>,
     ) {
         for batch in displaced.drain(..) {
-            self.batches.at(batch).state = BatchState::Idle;
+            self.batches.batch_mut(batch).state = BatchState::Idle;
             self.dispatch(spec, ctx, batch);
         }
         self.conns.scratch = displaced;
@@ -332,7 +332,7 @@ impl Client {
     pub(super) fn take_waiting(&mut self, slot: u32) -> Vec<u16> {
         let mut taken = std::mem::take(&mut self.conns.scratch);
         taken.clear();
-        taken.extend(self.conns.at(slot).waiting.drain(..));
+        taken.extend(self.conns.conn_mut(slot).waiting_batches.drain(..));
         taken
     }
 
@@ -348,12 +348,12 @@ impl Client {
         let keeps_subscriptions = spec.policy.reach == RedirectConnectionMode::NewPool;
         let mut passed = 0;
         while let Some(slot) = self.conns.next_pooled(&mut passed) {
-            let conn = self.conns.at(slot);
+            let conn = self.conns.conn_mut(slot);
             let borrowed = keeps_subscriptions && conn.class == ConnectionPurpose::Subscriber;
             if Some(slot) == kept || conn.class == ConnectionPurpose::Move || borrowed {
                 continue;
             }
-            displaced.extend(conn.waiting.drain(..));
+            displaced.extend(conn.waiting_batches.drain(..));
             self.abandon(spec, ctx, slot);
         }
         self.redispatch(spec, ctx, displaced);
@@ -362,7 +362,7 @@ impl Client {
     fn abandon(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
         self.conns.leave_pool(slot);
         let linger = spec.policy.linger;
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         conn.abandoned = true;
         let probing = std::mem::take(&mut conn.probe);
         let unused = conn.state != ConnState::Ready;
@@ -373,7 +373,7 @@ impl Client {
                 self.on_probe_failed(spec, ctx);
             }
         } else if linger > Duration::ZERO {
-            self.conns.linger(slot, ctx.now + linger);
+            self.conns.schedule_close(slot, ctx.now + linger);
         }
     }
 
@@ -385,13 +385,13 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
     ) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.state = BatchState::Idle;
         entry.deadline = Time::NEVER;
         let (slot, transaction) = (entry.slot, entry.transaction);
-        self.batches.unload(batch, self.conns.at(slot));
+        self.batches.unload(batch, self.conns.conn_mut(slot));
         self.conns.update_rank(slot);
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if conn.abandoned && conn.load == 0 && spec.policy.linger == Duration::ZERO {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
@@ -399,7 +399,7 @@ impl Client {
                 self.on_probe_failed(spec, ctx);
             }
         } else if transaction {
-            conn.held = false;
+            conn.in_transaction = false;
             self.flush(spec, ctx, slot);
         }
     }
@@ -419,7 +419,7 @@ impl Client {
         {
             self.conns.lingering.pop_front();
             if self.conns.is_used(next.slot)
-                && self.conns.at(next.slot).generation == next.generation
+                && self.conns.conn_mut(next.slot).generation == next.generation
             {
                 self.close_after_timeout(spec, ctx, next.slot, None);
             }
@@ -428,12 +428,12 @@ impl Client {
             return;
         }
         while let Some(slot) = self.conns.oldest_unready()
-            && self.conns.at(slot).deadline <= ctx.now
+            && self.conns.conn_mut(slot).deadline <= ctx.now
         {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.on_dial_failed(spec, ctx, slot);
         }
         let next = self.conns.oldest_unready();
-        self.conns.earliest = next.map_or(Time::NEVER, |slot| self.conns.at(slot).deadline);
+        self.conns.earliest = next.map_or(Time::NEVER, |slot| self.conns.conn_mut(slot).deadline);
     }
 }

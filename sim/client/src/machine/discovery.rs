@@ -125,7 +125,7 @@ impl Client {
         match spec.policy.on_disconnect {
             DisconnectAction::Redial => false,
             DisconnectAction::Rediscover { attempts, backoff } => {
-                let entry = self.batches.at(batch);
+                let entry = self.batches.batch_mut(batch);
                 entry.cause = cause;
                 self.batches.park(batch, BatchWaitReason::Primary);
                 self.start_search(spec, ctx, attempts, backoff);
@@ -139,7 +139,7 @@ impl Client {
         self.probe.slot = None;
         let addr = self.probe.addr;
         let slot = self.query_connection(spec, ctx, addr);
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if conn.state == ConnState::Ready {
             self.send_probe_query(spec, ctx, slot);
         } else {
@@ -152,7 +152,7 @@ impl Client {
     /// Sends the probe's query on a ready connection.
     pub(super) fn send_probe_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
         if self.probe.goal == PrimaryLookupReason::None
-            || self.conns.at(slot).addr != self.probe.addr
+            || self.conns.conn_mut(slot).addr != self.probe.addr
         {
             return;
         }
@@ -284,9 +284,9 @@ impl Client {
 
     /// Ends a search: the parked batches are sent to the primary, or fail if none was `found`.
     pub(super) fn finish_search(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, found: bool) {
-        let mut left = self.batches.all();
+        let mut left = self.batches.index_range();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Primary) {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             entry.addr = self.primary;
             let cause = entry.cause;
             if found {

@@ -34,20 +34,20 @@ impl Client {
         }
         let (said, (known, primary)) = (redirect.epoch?, self.known_epoch?);
         let older = said < known || (said == known && redirect.to != primary);
-        let may_ignore = self.batches.at(batch).ignored < MAX_IGNORED_REDIRECTS;
+        let may_ignore = self.batches.batch_mut(batch).ignored_redirects < MAX_IGNORED_REDIRECTS;
         (older && may_ignore).then_some((said, known))
     }
 
     /// Adopts the epoch of a redirect that is being followed.
     pub(super) fn adopt_epoch(&mut self, batch: u16, redirect: Redirect) {
-        self.batches.at(batch).ignored = 0;
+        self.batches.batch_mut(batch).ignored_redirects = 0;
         if let Some(epoch) = redirect.epoch {
             self.known_epoch = Some((epoch, redirect.to));
         }
     }
 
     /// Records an ignored redirect, and returns the wait before the command is resent.
-    pub(super) fn ignore(
+    pub(super) fn ignore_redirect(
         &mut self,
         ctx: &mut Context<'_>,
         batch: u16,
@@ -70,8 +70,8 @@ impl Client {
                 known,
             }));
         }
-        let before = entry.ignored;
-        entry.ignored += 1;
+        let before = entry.ignored_redirects;
+        entry.ignored_redirects += 1;
         Backoff::GUARD.wait(before, "epoch-wait", ctx)
     }
 }

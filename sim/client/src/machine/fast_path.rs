@@ -31,7 +31,7 @@ pub(super) struct ClientFastPathState {
     /// The issue time of the open command, or else of the next one.
     issue_at: Time,
     /// The command that waits for its reply.
-    open: Option<GeneratedCommand>,
+    open_command: Option<GeneratedCommand>,
     /// The connection of the latest command.
     conn: Option<IdleConnection>,
 }
@@ -54,21 +54,21 @@ pub struct FastPathEffects {
 impl ClientFastPathState {
     /// Returns the earliest timer other than the worker's.
     #[inline]
-    fn until(&self) -> Time {
+    fn next_other_timer(&self) -> Time {
         self.other_timers.min(self.earliest_deadline)
     }
 
     /// Returns the earliest timer.
     #[inline]
     pub(super) fn next_due(&self) -> Time {
-        match self.open {
-            Some(_) => self.until(),
-            None => self.until().min(self.issue_at),
+        match self.open_command {
+            Some(_) => self.next_other_timer(),
+            None => self.next_other_timer().min(self.issue_at),
         }
     }
 
     #[inline]
-    fn command(&self, number: u32, generated: &GeneratedCommand, from: Addr) -> InFlightCommand {
+    fn in_flight_command(&self, number: u32, generated: &GeneratedCommand, from: Addr) -> InFlightCommand {
         InFlightCommand::new(number, generated, WORKER, self.issue_at, from)
     }
 }
@@ -76,7 +76,7 @@ impl ClientFastPathState {
 impl Client {
     /// The length in bytes of the prefix of the struct that the fast path reads.
     #[doc(hidden)]
-    pub const FAST_PATH_BYTES: usize = std::mem::offset_of!(Client, renewed);
+    pub const FAST_PATH_BYTES: usize = std::mem::offset_of!(Client, renewal_commands);
 
     /// Returns true if the next input is likely to need more than that prefix.
     #[inline]
@@ -101,7 +101,7 @@ impl Client {
                 other_timers: self.next_due(),
                 earliest_deadline,
                 issue_at,
-                open: None,
+                open_command: None,
                 conn: None,
             });
         }
@@ -115,11 +115,11 @@ impl Client {
             return;
         };
         self.batches.earliest = fast_path.earliest_deadline;
-        let Some((generated, conn)) = fast_path.open.zip(fast_path.conn) else {
+        let Some((generated, conn)) = fast_path.open_command.zip(fast_path.conn) else {
             return self.worker_timers.push(fast_path.issue_at, WORKER);
         };
         self.workers[usize::from(WORKER)] = WorkloadWorker {
-            remaining: 1,
+            remaining_commands: 1,
             think: generated.think,
         };
         let batch = self
@@ -127,7 +127,7 @@ impl Client {
             .take(ConnectionPurpose::Shared, conn.addr, fast_path.issue_at);
         self.enter(
             batch,
-            fast_path.command(self.latest_number(), &generated, self.primary),
+            fast_path.in_flight_command(self.latest_number(), &generated, self.primary),
         );
         let deadline = fast_path.issue_at + spec.policy.reply_timeout();
         self.await_replies(batch, conn.slot.0, 1, deadline);
@@ -143,14 +143,14 @@ impl Client {
         ctx: &mut Context<'_>,
     ) -> Option<FastPathEffects> {
         if let Some(fast_path) = &self.fast_path
-            && ctx.now < fast_path.until()
+            && ctx.now < fast_path.next_other_timer()
         {
             if let Input::Reply(slot, tag, reply) = &input {
                 if let Some(step) = self.complete_fast(ctx.now, *slot, *tag, reply) {
                     return Some(step);
                 }
             } else if matches!(input, Input::Wake)
-                && fast_path.open.is_none()
+                && fast_path.open_command.is_none()
                 && fast_path.issue_at == ctx.now
                 && self.commands_left(spec) > 0
             {
@@ -174,7 +174,7 @@ impl Client {
     #[inline]
     fn skip_stale_deadline(&mut self, ctx: &mut Context<'_>) -> bool {
         let Some(fast_path) = self.fast_path.as_mut().filter(|fast_path| {
-            fast_path.open.is_none()
+            fast_path.open_command.is_none()
                 && fast_path.earliest_deadline <= ctx.now
                 && ctx.now < fast_path.other_timers.min(fast_path.issue_at)
         }) else {
@@ -200,7 +200,7 @@ impl Client {
         else {
             return None;
         };
-        let number = self.issued as u32;
+        let number = self.issued_commands as u32;
         let addr = self.first_destination(
             spec,
             ctx,
@@ -217,14 +217,14 @@ impl Client {
         let fast_path = self.fast_path.as_mut()?;
         let deadline = ctx.now + spec.policy.reply_timeout();
         fast_path.earliest_deadline = fast_path.earliest_deadline.min(deadline);
-        fast_path.open = Some(*generated);
+        fast_path.open_command = Some(*generated);
         fast_path.conn = Some(conn);
-        self.issued += 1;
+        self.issued_commands += 1;
         self.open += 1;
-        let (tag, until) = (RequestTag::command(number), fast_path.until());
+        let (tag, until) = (RequestTag::command(number), fast_path.next_other_timer());
         Some(FastPathEffects {
             note: fast_path
-                .command(number, generated, self.primary)
+                .in_flight_command(number, generated, self.primary)
                 .issued_event(spec),
             send: Some((conn.slot, Request { tag, command })),
             wake_at: self.wake_ups.request(until).then_some(until),
@@ -255,7 +255,7 @@ impl Client {
     ) -> Option<FastPathEffects> {
         let number = self.latest_number();
         let fast_path = self.fast_path.as_mut()?;
-        let (generated, conn) = (fast_path.open.as_ref()?, fast_path.conn?);
+        let (generated, conn) = (fast_path.open_command.as_ref()?, fast_path.conn?);
         let is_awaited = slot == conn.slot && tag.part_of() == Some(number);
         if !is_awaited
             || !matches!(classify_reply(*reply), LastReplyKind::Served)
@@ -265,10 +265,10 @@ impl Client {
         }
         let command = InFlightCommand {
             saw: read_result(*reply),
-            ..fast_path.command(number, generated, conn.node)
+            ..fast_path.in_flight_command(number, generated, conn.node)
         };
         fast_path.issue_at = now + generated.think;
-        fast_path.open = None;
+        fast_path.open_command = None;
         self.open -= 1;
         let due = fast_path.next_due();
         Some(FastPathEffects {
@@ -281,10 +281,10 @@ impl Client {
     /// Returns the connection that a command to `addr` would use, if it can be sent immediately.
     #[inline(never)]
     fn idle_connection(&self, addr: Addr) -> Option<IdleConnection> {
-        let mut pool = self.conns.pooled();
+        let mut pool = self.conns.pooled_conns();
         let (slot, conn) =
             pool.find(|(_, conn)| conn.addr == addr && conn.class == ConnectionPurpose::Shared)?;
-        let is_used = !conn.is_idle() || conn.held || conn.dirty;
+        let is_used = !conn.is_idle() || conn.in_transaction || conn.dirty;
         (conn.state == ConnState::Ready && !is_used).then_some(IdleConnection {
             slot: ConnSlot(slot),
             addr,
@@ -295,7 +295,7 @@ impl Client {
     /// Returns the open command of the fast path.
     pub(crate) fn pending_on_fast_path(&self) -> Option<PendingCommandInfo> {
         let fast_path = self.fast_path.as_ref()?;
-        let (generated, conn) = fast_path.open.zip(fast_path.conn)?;
+        let (generated, conn) = fast_path.open_command.zip(fast_path.conn)?;
         Some(PendingCommandInfo {
             command: self.latest_number(),
             kind: generated.kind,
@@ -308,6 +308,6 @@ impl Client {
 
     #[inline]
     fn latest_number(&self) -> u32 {
-        (self.issued as u32).wrapping_sub(1)
+        (self.issued_commands as u32).wrapping_sub(1)
     }
 }

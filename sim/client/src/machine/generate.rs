@@ -100,7 +100,7 @@ pub(super) fn generate(
     let think = ctx.chooser.sample(stream, "think", &spec.think);
     let among = [spec.mix.total(), u64::from(workload.keys)];
     let [kind, key] = ctx.chooser.two_below(stream, ["kind", "key"], among);
-    let kind = spec.mix.at(kind);
+    let kind = spec.mix.select_command(kind);
     let key = key as u32;
 
     let strings = first_key(spec, client, 0);

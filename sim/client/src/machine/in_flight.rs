@@ -27,7 +27,7 @@ pub(super) struct InFlightCommand {
     pub slot: Option<HashSlot>,
     pub issued_at: Time,
     /// Time spent in the application's backlog before the issue, because of `max_open`.
-    pub queued: Duration,
+    pub queued_for: Duration,
     pub worker: u16,
     pub writes: WriteRange,
     pub answer: LastReplyKind,
@@ -60,7 +60,7 @@ impl InFlightCommand {
             key: generated.key,
             slot: generated.slot,
             issued_at,
-            queued: Duration::ZERO,
+            queued_for: Duration::ZERO,
             worker,
             writes: generated.writes,
             answer: LastReplyKind::None,
@@ -88,7 +88,7 @@ impl InFlightCommand {
                     of: spec.workload.keys,
                 },
             },
-            queued_us: u32::try_from(self.queued.0 / 1_000).unwrap_or(u32::MAX),
+            queued_us: u32::try_from(self.queued_for.0 / 1_000).unwrap_or(u32::MAX),
         }
     }
 

@@ -52,7 +52,7 @@ use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, ErrorKind, R
 #[derive(Copy, Clone, Debug, Default, Hash)]
 struct WorkloadWorker {
     /// The number of unfinished commands in its pipeline.
-    pub remaining: u16,
+    pub remaining_commands: u16,
     /// The think time after the pipeline.
     pub think: Duration,
 }
@@ -89,10 +89,10 @@ pub struct Client {
     /// The slot map and its refresh, in a cluster.
     topology: Option<Box<TopologyState>>,
     /// The number of commands issued so far.
-    pub(crate) issued: u64,
+    pub(crate) issued_commands: u64,
     wake_ups: PendingWakeUps,
     /// The number of those that the library issued to renew a subscription.
-    pub(crate) renewed: u64,
+    pub(crate) renewal_commands: u64,
     /// The epoch and target of the last followed redirect that had an epoch.
     known_epoch: Option<(Epoch, Addr)>,
     draining: bool,
@@ -104,7 +104,7 @@ pub struct Client {
     conns: ConnPool,
     outages: Vec<NodeReconnectState>,
     breakers: Vec<CircuitBreakerState>,
-    moving: Option<PendingRedirectSwitch>,
+    pending_switch: Option<PendingRedirectSwitch>,
     probe: PrimaryLookupState,
     sentinels: SentinelDiscovery,
     workers: Vec<WorkloadWorker>,
@@ -211,8 +211,8 @@ impl Client {
             fast_path: None,
             known_epoch: None,
             draining: false,
-            issued: 0,
-            renewed: 0,
+            issued_commands: 0,
+            renewal_commands: 0,
             subscriptions: Vec::new(),
             open: 0,
             in_flight: Vec::with_capacity(1),
@@ -222,7 +222,7 @@ impl Client {
             conns: ConnPool::default(),
             outages: Vec::new(),
             breakers: Vec::new(),
-            moving: None,
+            pending_switch: None,
             probe: PrimaryLookupState::default(),
             sentinels: SentinelDiscovery::default(),
             topology: None,
@@ -244,8 +244,8 @@ impl Client {
             fast_path,
             known_epoch,
             draining,
-            issued,
-            renewed,
+            issued_commands: issued,
+            renewal_commands: renewed,
             subscriptions,
             open,
             in_flight,
@@ -255,7 +255,7 @@ impl Client {
             conns,
             outages,
             breakers,
-            moving,
+            pending_switch: moving,
             probe,
             sentinels,
             topology,
@@ -383,7 +383,7 @@ impl Client {
             return;
         }
         if let Some(number) = tag.part_of() {
-            if let Some(batch) = self.command_index.batch(number) {
+            if let Some(batch) = self.command_index.batch_of(number) {
                 self.on_command_reply(spec, ctx, slot, batch, reply);
             }
         } else if reply == Reply::Error(ErrorKind::MaxClients) && tag == RequestTag::PUSHED {
@@ -442,7 +442,7 @@ impl Client {
             self.run_arrivals(spec, ctx, u32::from(max_open));
         }
         while let Some((at, worker)) = self.worker_timers.pop_due(ctx.now) {
-            self.issue(spec, ctx, worker, at);
+            self.issue_next(spec, ctx, worker, at);
         }
     }
 
@@ -455,7 +455,7 @@ impl Client {
         while self.open + pipeline <= max_open
             && let Some(wanted_at) = self.backlog.pop_front()
         {
-            self.issue(spec, ctx, NO_WORKER, wanted_at);
+            self.issue_next(spec, ctx, NO_WORKER, wanted_at);
         }
         if self.commands_left(spec) == 0 {
             self.arrival = Time::NEVER;
@@ -516,7 +516,7 @@ impl Client {
                     command: member.number,
                     kind: member.kind,
                     issued_at: member.issued_at,
-                    queued: member.queued,
+                    queued: member.queued_for,
                     waits,
                     over,
                 }
@@ -547,7 +547,7 @@ impl Client {
                 | AfterBackoffAction::Reject,
             ) => WaitReason::Redial { to, at },
             BatchState::Parked(BatchWaitReason::Move) => {
-                WaitReason::Connection(self.moving.map_or(to, |moving| moving.to))
+                WaitReason::Connection(self.pending_switch.map_or(to, |moving| moving.to))
             }
             BatchState::Parked(BatchWaitReason::Primary) => WaitReason::Primary,
             BatchState::Parked(BatchWaitReason::SlotMap) => WaitReason::Topology,

@@ -150,14 +150,14 @@ impl Client {
         batch: u16,
         reply: Reply,
     ) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         if entry.state != BatchState::Sent || entry.slot != slot {
             return;
         }
         let position = entry.received;
         entry.received += 1;
         let complete = entry.received == entry.expected;
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         let source = ReplyConnectionRef {
             slot,
             generation: conn.generation,
@@ -184,7 +184,7 @@ impl Client {
             }
             return;
         }
-        self.settle(spec, ctx, batch, member, source, alone);
+        self.apply_result(spec, ctx, batch, member, source, alone);
         if complete && !alone {
             self.batches.release(batch);
         }
@@ -193,7 +193,7 @@ impl Client {
     /// Handles the error that a server sends before it closes a connection beyond `maxclients`.
     /// The client takes it for the reply to its first command, if it has sent one.
     pub(super) fn on_refusal(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        if let Some(batch) = self.batches.on(self.conns.at(slot)).last() {
+        if let Some(batch) = self.batches.awaiting_replies_on(self.conns.conn_mut(slot)).last() {
             let error = Reply::Error(ErrorKind::MaxClients);
             self.on_command_reply(spec, ctx, slot, batch, error);
         }
@@ -202,7 +202,7 @@ impl Client {
     /// Acts on one member's result. An unfinished member moves to a new batch, unless it is `alone`
     /// in this one.
     #[inline(always)]
-    fn settle(
+    fn apply_result(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
@@ -291,11 +291,11 @@ impl Client {
             (Some(_), PipelineResendScope::Whole | PipelineResendScope::Each) => (0, 0),
         };
         for place in begin..end {
-            let member = self.batches.at(batch).members[place];
-            self.settle(spec, ctx, batch, member, source, false);
+            let member = self.batches.batch_mut(batch).members[place];
+            self.apply_result(spec, ctx, batch, member, source, false);
         }
         if let Some((_, redirect)) = redirect {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             entry.first = entry.first.max(end);
             self.handle_redirect(spec, ctx, batch, redirect, source);
         } else {
@@ -314,7 +314,7 @@ impl Client {
         reply: Reply,
     ) {
         let answer = classify_reply(reply);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let (slot, member) = (entry.slot, entry.members[0]);
         if !complete {
             if let LastReplyKind::Redirected(redirect) = answer {
@@ -324,7 +324,7 @@ impl Client {
         }
         let inner = entry.inner_redirect;
         if matches!(answer, LastReplyKind::Redirected(..)) {
-            self.conns.at(slot).dirty = true;
+            self.conns.conn_mut(slot).dirty = true;
         }
         self.release_connection(spec, ctx, batch);
         // 8.0.0-rc1 drops a redirected command from the transaction and executes the rest. A
@@ -338,7 +338,7 @@ impl Client {
             }
             Some(_) | None => answer,
         };
-        self.settle(spec, ctx, batch, member, source, true);
+        self.apply_result(spec, ctx, batch, member, source, true);
     }
 
     /// Handles an error that the policy does not simply surface.
@@ -352,7 +352,7 @@ impl Client {
     ) {
         let late = self.is_past_deadline(spec, ctx.now, batch);
         let is_retried = self.is_retried(spec, batch);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.cause = CommandOutcome::Error(kind);
         let tries = entry.error_retries;
         let retry = next_retry(&spec.policy, entry, tries).filter(|_| is_retried && !late);
@@ -388,7 +388,7 @@ impl Client {
     }
 
     pub(super) fn is_past_deadline(&mut self, spec: &ClientSpec, now: Time, batch: u16) -> bool {
-        let since = now.since(self.batches.at(batch).issued_at);
+        let since = now.since(self.batches.batch_mut(batch).issued_at);
         spec.policy
             .redirect_deadline
             .is_some_and(|limit| since > limit)
@@ -406,11 +406,11 @@ impl Client {
         let to = redirect.to;
         let policy = &spec.policy;
         if policy.cluster.is_some() {
-            self.batches.at(batch).asking = matches!(redirect.kind, RedirectKind::Ask(_));
+            self.batches.batch_mut(batch).asking = matches!(redirect.kind, RedirectKind::Ask(_));
             self.update_slot_map(spec, ctx, redirect, source);
         }
         let late = self.is_past_deadline(spec, ctx.now, batch);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let follows = policy.redirect == RedirectAction::Follow
             && (policy.follow_transactions || !entry.transaction)
             && (policy.follow_pipelines || !entry.pipelined);
@@ -434,11 +434,11 @@ impl Client {
             && !late
             && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
         {
-            let wait = self.ignore(ctx, batch, source.node, epochs);
+            let wait = self.ignore_redirect(ctx, batch, source.node, epochs);
             self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             return;
         }
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let follow = entry.redirects;
         let most = match policy.max_transaction_redirects {
             Some(most) if entry.transaction => Some(most),
@@ -535,7 +535,7 @@ impl Client {
 
     /// Sends a batch to a redirect's target, moving the client too if the policy says so.
     #[inline(always)]
-    pub(super) fn follow(
+    pub(super) fn follow_redirect(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
@@ -543,7 +543,7 @@ impl Client {
         to: Addr,
     ) {
         let policy = &spec.policy;
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let to = if policy.same_node_only {
             entry.addr
         } else {
@@ -566,9 +566,9 @@ impl Client {
             (RedirectScope::Client, RedirectConnectionMode::Dial) => {
                 self.batches.park(batch, BatchWaitReason::Move);
                 self.clear_results(batch);
-                if self.moving.is_none() {
+                if self.pending_switch.is_none() {
                     let slot = self.dial(spec, ctx, ConnectionPurpose::Move, to);
-                    self.moving = Some(PendingRedirectSwitch {
+                    self.pending_switch = Some(PendingRedirectSwitch {
                         slot,
                         to,
                         leader: batch,
@@ -585,13 +585,13 @@ impl Client {
 
     /// Completes a move once the connection to the new primary is ready.
     pub(super) fn complete_move(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        let Some(moving) = self.moving.take() else {
+        let Some(moving) = self.pending_switch.take() else {
             return;
         };
         self.primary = moving.to;
-        self.conns.share(moving.slot);
+        self.conns.mark_shared(moving.slot);
         self.abandon_pool(spec, ctx, Some(moving.slot));
-        let mut left = self.batches.all();
+        let mut left = self.batches.index_range();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             self.dispatch(spec, ctx, batch);
         }
@@ -600,14 +600,14 @@ impl Client {
     /// Cancels a move whose target is unreachable. The batch that dialled backs off; the others
     /// return to the old primary immediately.
     pub(super) fn cancel_move(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        let Some(moving) = self.moving.take() else {
+        let Some(moving) = self.pending_switch.take() else {
             return;
         };
-        let mut left = self.batches.all();
+        let mut left = self.batches.index_range();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             if batch == moving.leader {
                 // The failure belongs to the target. `dispatch` restores the primary's address.
-                self.batches.at(batch).addr = moving.to;
+                self.batches.batch_mut(batch).addr = moving.to;
                 self.retry_dial(spec, ctx, batch);
             } else {
                 self.dispatch(spec, ctx, batch);

@@ -17,11 +17,11 @@ use rebound_server::valkey::{Addr, ErrorKind, Flags};
 pub(super) struct NodeReconnectState {
     addr: Addr,
     /// The number of waits so far, under [`ConnectBackoffScope::PerNode`].
-    waits: u32,
+    wait_count: u32,
     /// The earliest time of the next connection attempt.
     dial_at: Time,
     /// Idle connections that the node has closed without the library noticing.
-    unnoticed: u32,
+    unnoticed_closes: u32,
 }
 
 /// Returns the number of a batch's next retry, counted from zero, or `None` if the policy's budget
@@ -72,7 +72,7 @@ impl Client {
     /// Counts a failed connection attempt, and schedules the next one if the limits allow it.
     pub(super) fn retry_dial(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
         let policy = &spec.policy;
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.state = BatchState::Idle;
         entry.redirected = false;
         entry.asking = false;
@@ -135,7 +135,7 @@ impl Client {
     ) {
         let deadline = spec
             .policy
-            .unsent_deadline(self.batches.at(batch).issued_at);
+            .unsent_deadline(self.batches.batch_mut(batch).issued_at);
         if wait > Duration::ZERO && ctx.now + wait >= deadline {
             let left = deadline.since(ctx.now);
             self.sleep(spec, ctx, batch, left, AfterBackoffAction::TimeOut);
@@ -153,7 +153,7 @@ impl Client {
         cause: CommandOutcome,
     ) {
         let policy = &spec.policy;
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.deadline = Time::NEVER;
         if entry.each && !entry.transaction {
             entry.first += entry.received as usize;
@@ -166,7 +166,7 @@ impl Client {
             return self.fail(ctx, batch, cause);
         };
         let wait = policy.resend_delay.wait(retry, "resend-wait", ctx);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.resends = resends.saturating_add(1);
         entry.cause = cause;
         self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Resend);
@@ -174,7 +174,7 @@ impl Client {
 
     /// Resends an interrupted batch, after a search for the primary if the policy asks for one.
     pub(super) fn resend(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let (cause, class, addr) = (entry.cause, entry.class, entry.addr);
         if spec.policy.sentinel.is_some_and(|policy| policy.redial) {
             self.connection_to(spec, ctx, class, addr);
@@ -187,7 +187,7 @@ impl Client {
     /// Dispatches a batch again after a failure, to the node that the policy retries at.
     pub(super) fn retry(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
         let target = spec.policy.cluster.as_ref().map(|policy| policy.retry_at);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let failed = entry.addr;
         let is_subscriber = entry.class == ConnectionPurpose::Subscriber;
         let refreshes = match entry.cause {
@@ -201,7 +201,7 @@ impl Client {
         let detour = match target {
             _ if self.renews_anywhere(spec, batch) => self.random_node(ctx),
             Some(RetryTarget::RefreshedOwner | RetryTarget::RefreshedAnyPrimary) if refreshes => {
-                self.batches.at(batch).deadline = Time::NEVER;
+                self.batches.batch_mut(batch).deadline = Time::NEVER;
                 self.batches.park(batch, BatchWaitReason::SlotMap);
                 self.clear_results(batch);
                 return self.ensure_refresh(spec, ctx);
@@ -224,7 +224,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
     ) -> bool {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let (class, addr) = (entry.class, entry.addr);
         let Some(index) = self.outages.iter().position(|outage| outage.addr == addr) else {
             return false;
@@ -233,10 +233,10 @@ impl Client {
             return false;
         }
         let outage = &mut self.outages[index];
-        if outage.unnoticed > 0 && class == ConnectionPurpose::Shared {
-            outage.unnoticed -= 1;
+        if outage.unnoticed_closes > 0 && class == ConnectionPurpose::Shared {
+            outage.unnoticed_closes -= 1;
             self.clear_results(batch);
-            self.batches.at(batch).received = 0;
+            self.batches.batch_mut(batch).received = 0;
             self.on_interrupted(spec, ctx, batch, CommandOutcome::Disconnected);
             return true;
         }
@@ -262,7 +262,7 @@ impl Client {
     }
 
     pub(super) fn has_ready_connection(&self, addr: Addr) -> bool {
-        let mut pool = self.conns.pooled();
+        let mut pool = self.conns.pooled_conns();
         pool.any(|(_, conn)| conn.addr == addr && conn.state == ConnState::Ready)
     }
 
@@ -272,21 +272,21 @@ impl Client {
             return;
         }
         let policy = &spec.policy;
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         let addr = conn.addr;
         let is_for_commands = conn.class == ConnectionPurpose::Shared && !spec.is_sentinel(addr);
         if !is_for_commands || conn.abandoned || conn.state != ConnState::Ready {
             return;
         }
         if !policy.notices_close && conn.is_idle() {
-            self.outage(addr).unnoticed += 1;
+            self.outage_record_mut(addr).unnoticed_closes += 1;
         }
         if policy.dial_schedule == ConnectBackoffScope::PerNode
             && policy.resend_delay != Backoff::NONE
         {
             let wait = policy.resend_delay.wait(0, "resend-wait", ctx);
-            let outage = self.outage(addr);
-            outage.waits = 1;
+            let outage = self.outage_record_mut(addr);
+            outage.wait_count = 1;
             outage.dial_at = ctx.now + wait;
         }
     }
@@ -301,13 +301,13 @@ impl Client {
         if spec.policy.dial_schedule == ConnectBackoffScope::PerCommand || spec.is_sentinel(addr) {
             return;
         }
-        let outage = self.outage(addr);
+        let outage = self.outage_record_mut(addr);
         if outage.dial_at <= ctx.now {
             let wait = spec
                 .policy
                 .dial_backoff
-                .wait(outage.waits, "dial-wait", ctx);
-            outage.waits = outage.waits.saturating_add(1);
+                .wait(outage.wait_count, "dial-wait", ctx);
+            outage.wait_count = outage.wait_count.saturating_add(1);
             outage.dial_at = ctx.now + wait;
         }
     }
@@ -318,14 +318,14 @@ impl Client {
     }
 
     /// Returns the record of a node's outage, creating it if necessary.
-    fn outage(&mut self, addr: Addr) -> &mut NodeReconnectState {
+    fn outage_record_mut(&mut self, addr: Addr) -> &mut NodeReconnectState {
         let known = self.outages.iter().position(|outage| outage.addr == addr);
         let index = known.unwrap_or_else(|| {
             self.outages.push(NodeReconnectState {
                 addr,
-                waits: 0,
+                wait_count: 0,
                 dial_at: Time::ZERO,
-                unnoticed: 0,
+                unnoticed_closes: 0,
             });
             self.outages.len() - 1
         });

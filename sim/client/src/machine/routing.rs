@@ -60,11 +60,11 @@ impl Client {
 
     /// Sends a batch, or queues it until a connection is ready.
     pub(super) fn dispatch(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
-        if !self.route(spec, ctx, batch) {
+        if !self.route_batch(spec, ctx, batch) {
             return;
         }
         let primary = self.primary;
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         if sends_all_to_primary(spec) {
             entry.addr = primary;
         }
@@ -74,16 +74,16 @@ impl Client {
         if self.needs_discovery(spec) {
             return self.discover_primary(spec, ctx, batch);
         }
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         let (class, addr) = (entry.class, entry.addr);
         self.clear_results(batch);
         let slot = self.connection_to(spec, ctx, class, addr);
-        let conn = self.conns.at(slot);
-        if conn.state == ConnState::Ready && !conn.held {
+        let conn = self.conns.conn_mut(slot);
+        if conn.state == ConnState::Ready && !conn.in_transaction {
             self.transmit(spec, ctx, batch, slot);
         } else {
-            conn.waiting.push_back(batch);
-            let entry = self.batches.at(batch);
+            conn.waiting_batches.push_back(batch);
+            let entry = self.batches.batch_mut(batch);
             entry.state = BatchState::Queued;
             entry.slot = slot;
             let late = spec.policy.unsent_deadline(entry.issued_at);
@@ -94,11 +94,11 @@ impl Client {
     /// Sets a batch's address, and dispatches the parts of a pipeline that belong to other nodes.
     /// Returns false if the batch was parked until the first slot map arrives.
     #[inline]
-    pub(super) fn route(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) -> bool {
+    pub(super) fn route_batch(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) -> bool {
         let Some(topology) = &self.topology else {
             return true;
         };
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         if entry.redirected {
             return true;
         }
@@ -114,7 +114,7 @@ impl Client {
         }
         let first = entry.members[entry.first];
         let addr = self.destination(spec, ctx, first);
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.addr = addr;
         if entry.members.len() - entry.first > 1 {
             self.split(spec, ctx, batch, addr);
@@ -140,12 +140,12 @@ impl Client {
         let from = spec.policy.cluster.as_ref().map(|policy| policy.read_from);
         let slots = &topology.slots;
         let known = slot.and_then(|slot| match from {
-            Some(ReadFrom::Replicas) if reads => slots.reader(slot, number, ctx.topologies),
+            Some(ReadFrom::Replicas) if reads => slots.read_target(slot, number, ctx.topologies),
             Some(ReadFrom::Replicas | ReadFrom::Primary) | None => {
                 slots.owner(slot, ctx.topologies)
             }
         });
-        known.unwrap_or_else(|| slots.nth(number % slots.count()))
+        known.unwrap_or_else(|| slots.nth_known_node(number % slots.count()))
     }
 
     /// Returns the primary of a random range of slots, if the client has a slot map.
@@ -159,7 +159,7 @@ impl Client {
     /// Returns a random known node of the cluster.
     pub(super) fn random_node(&self, ctx: &mut Context<'_>) -> Option<Addr> {
         let slots = &self.topology.as_ref()?.slots;
-        Some(slots.nth(draw_retry_target(ctx, slots.count())))
+        Some(slots.nth_known_node(draw_retry_target(ctx, slots.count())))
     }
 
     /// Dispatches a batch to `detour`, or else by the usual rules.
@@ -171,7 +171,7 @@ impl Client {
         detour: Option<Addr>,
     ) {
         if let Some(addr) = detour {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             entry.addr = addr;
             entry.redirected = true;
         }
@@ -182,7 +182,7 @@ impl Client {
     pub(super) fn random_other_node(&self, ctx: &mut Context<'_>, failed: Addr) -> Option<Addr> {
         let slots = &self.topology.as_ref()?.slots;
         let steps = draw_retry_target(ctx, slots.count() - 1);
-        Some((0..=steps).fold(failed, |addr, _| slots.after(addr)))
+        Some((0..=steps).fold(failed, |addr, _| slots.next_known_node(addr)))
     }
 
     /// Splits off and dispatches the commands of a pipeline that do not go to `addr`.
@@ -192,23 +192,23 @@ impl Client {
         };
         let mut parts = std::mem::take(&mut topology.parts);
         parts.clear();
-        let mut place = self.batches.at(batch).first + 1;
-        while let Some(member) = self.batches.at(batch).members.get(place).copied() {
+        let mut place = self.batches.batch_mut(batch).first + 1;
+        while let Some(member) = self.batches.batch_mut(batch).members.get(place).copied() {
             let to = self.destination(spec, ctx, member);
             if to == addr {
                 place += 1;
                 continue;
             }
-            self.batches.at(batch).members.remove(place);
+            self.batches.batch_mut(batch).members.remove(place);
             if let Some((_, part)) = parts.iter().find(|(other, _)| *other == to) {
                 self.join(*part, member);
             } else {
                 let part = self.detach(batch, member);
                 let (resends, dial_failures) = {
-                    let whole = self.batches.at(batch);
+                    let whole = self.batches.batch_mut(batch);
                     (whole.resends, whole.dial_failures)
                 };
-                let own = self.batches.at(part);
+                let own = self.batches.batch_mut(part);
                 own.resends = resends;
                 own.dial_failures = dial_failures;
                 parts.push((to, part));
@@ -244,7 +244,7 @@ impl Client {
                     let promoted =
                         policy.moved_promotes && slots.promote(moved, redirect.to, ctx.topologies);
                     if policy.moved_corrects && !promoted {
-                        slots.correct(moved, redirect.to);
+                        slots.apply_moved(moved, redirect.to);
                     }
                 }
                 policy.on_moved
@@ -286,21 +286,21 @@ impl Client {
         source: ReplyConnectionRef,
     ) {
         let slot = source.slot;
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if conn.generation != source.generation || conn.abandoned {
             return;
         }
         let displaced = self.take_waiting(slot);
-        let asks = std::mem::take(&mut self.conns.at(slot).asks_topology);
+        let asks = std::mem::take(&mut self.conns.conn_mut(slot).asks_topology);
         self.conns.leave_pool(slot);
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         conn.abandoned = true;
         if conn.load == 0 {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
             self.on_topology_conn_lost(spec, ctx, slot, asks, RefreshTrigger::LostConnection);
         } else if spec.policy.linger > Duration::ZERO {
-            self.conns.linger(slot, ctx.now + spec.policy.linger);
+            self.conns.schedule_close(slot, ctx.now + spec.policy.linger);
         }
         self.redispatch(spec, ctx, displaced);
     }

@@ -21,9 +21,9 @@ const RESUBSCRIBE_DELAY: Duration = Duration::secs(1);
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct SentinelDiscovery {
     /// The index of the Sentinel that answered last.
-    pub(super) last: u16,
+    pub(super) last_responder: u16,
     /// The number of Sentinels queried in this round.
-    pub(super) asked: u16,
+    pub(super) queried_count: u16,
     confidence: PrimaryConfidence,
     /// The time at which to subscribe to events, if a subscription is needed.
     subscribe_at: Option<Time>,
@@ -32,7 +32,7 @@ pub(super) struct SentinelDiscovery {
 impl SentinelDiscovery {
     /// Selects the next Sentinel.
     fn advance(&mut self, spec: &ClientSpec) {
-        self.last = (self.last + 1) % spec.sentinels.1.max(1);
+        self.last_responder = (self.last_responder + 1) % spec.sentinels.1.max(1);
     }
 }
 
@@ -56,7 +56,7 @@ impl Client {
         now: Time,
     ) {
         if spec.is_sentinel(self.primary) {
-            self.sentinels.last = self.primary.0 - spec.sentinels.0.0;
+            self.sentinels.last_responder = self.primary.0 - spec.sentinels.0.0;
         }
         self.sentinels.subscribe_at = policy.on_switch.map(|_| now);
     }
@@ -69,7 +69,7 @@ impl Client {
     pub(super) fn run_sentinel_events(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         if self.sentinel_events_due() <= ctx.now {
             self.sentinels.subscribe_at = None;
-            let sentinel = spec.sentinel(self.sentinels.last);
+            let sentinel = spec.sentinel_addr(self.sentinels.last_responder);
             self.dial(spec, ctx, ConnectionPurpose::Events, sentinel);
         }
     }
@@ -82,7 +82,7 @@ impl Client {
 
     /// Schedules a subscription at the next Sentinel, unless the client is draining.
     pub(super) fn on_events_lost(&mut self, now: Time) {
-        self.sentinels.last += 1;
+        self.sentinels.last_responder += 1;
         self.sentinels.subscribe_at = (!self.draining).then(|| now + RESUBSCRIBE_DELAY);
     }
 
@@ -126,7 +126,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
     ) {
-        let entry = self.batches.at(batch);
+        let entry = self.batches.batch_mut(batch);
         entry.cause = CommandOutcome::Unreachable;
         self.batches.park(batch, BatchWaitReason::Primary);
         self.clear_results(batch);
@@ -138,7 +138,7 @@ impl Client {
     }
 
     fn is_connected_to_primary(&self) -> bool {
-        let mut pool = self.conns.pooled();
+        let mut pool = self.conns.pooled_conns();
         let own = [ConnectionPurpose::Queries, ConnectionPurpose::Check];
         pool.any(|(_, conn)| conn.addr == self.primary && !own.contains(&conn.class))
     }
@@ -161,9 +161,9 @@ impl Client {
 
     /// Starts a round, and returns the first node or Sentinel to query.
     pub(super) fn first_probe_target(&mut self, spec: &ClientSpec) -> Addr {
-        self.sentinels.asked = 0;
+        self.sentinels.queried_count = 0;
         match spec.policy.sentinel {
-            Some(_) => spec.sentinel(self.sentinels.last),
+            Some(_) => spec.sentinel_addr(self.sentinels.last_responder),
             None => Addr(0),
         }
     }
@@ -178,9 +178,9 @@ impl Client {
             return None;
         }
         self.sentinels.advance(spec);
-        self.sentinels.asked += 1;
-        let is_left = self.sentinels.asked < spec.sentinels.1;
-        is_left.then(|| spec.sentinel(self.sentinels.last))
+        self.sentinels.queried_count += 1;
+        let is_left = self.sentinels.queried_count < spec.sentinels.1;
+        is_left.then(|| spec.sentinel_addr(self.sentinels.last_responder))
     }
 
     /// Returns the query for `addr`: a `SENTINEL` subcommand or `ROLE`.
@@ -240,7 +240,7 @@ impl Client {
     /// Fails the batches that wait for a connection to `addr`.
     fn fail_waiting(&mut self, ctx: &mut Context<'_>, addr: Addr) {
         for batch in 0..self.batches.table.len() as u16 {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             let is_queued = entry.state == BatchState::Queued;
             let is_backing_off = matches!(
                 entry.state,

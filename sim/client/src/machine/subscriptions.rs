@@ -21,7 +21,7 @@ pub(super) struct Subscription {
     pub generation: u32,
 }
 
-fn handling(spec: &ClientSpec) -> SubscribeReplyPolicy {
+fn subscribe_reply_policy(spec: &ClientSpec) -> SubscribeReplyPolicy {
     let cluster = spec.policy.cluster.as_ref();
     cluster.map_or(SubscribeReplyPolicy::Checked, |it| it.subscriptions)
 }
@@ -46,13 +46,13 @@ impl Client {
         ) && matches!(
             member.answer,
             LastReplyKind::Failed(_) | LastReplyKind::Redirected(_)
-        ) && handling(spec) != SubscribeReplyPolicy::Checked
+        ) && subscribe_reply_policy(spec) != SubscribeReplyPolicy::Checked
     }
 
     /// Returns true if a batch is a subscription that the library renews at a random node.
     pub(super) fn renews_anywhere(&self, spec: &ClientSpec, batch: u16) -> bool {
         let entry = &self.batches.table[usize::from(batch)];
-        handling(spec) == SubscribeReplyPolicy::UncheckedAnyNode
+        subscribe_reply_policy(spec) == SubscribeReplyPolicy::UncheckedAnyNode
             && entry.class == ConnectionPurpose::Subscriber
             && self.in_flight[entry.members[entry.first] as usize].kind == CommandKind::SSubscribe
     }
@@ -69,7 +69,7 @@ impl Client {
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
         subscriptions.retain(|subscription| {
             let Subscription { channel, slot, .. } = *subscription;
-            if self.conns.at(slot).generation == subscription.generation {
+            if self.conns.conn_mut(slot).generation == subscription.generation {
                 return true;
             }
             self.lose_subscription(spec, ctx, channel);
@@ -87,7 +87,7 @@ impl Client {
         slot: u32,
         channel: u32,
     ) {
-        if handling(spec) != SubscribeReplyPolicy::Checked {
+        if subscribe_reply_policy(spec) != SubscribeReplyPolicy::Checked {
             return trace_unnoticed_loss(ctx, channel);
         }
         let before = self.subscriptions.len();
@@ -112,8 +112,8 @@ impl Client {
             .take(ConnectionPurpose::Subscriber, self.primary, ctx.now);
         let subscribe = GeneratedCommand::subscribe(spec, channel, Duration::ZERO);
         self.add(spec, ctx, batch, subscribe, NO_WORKER, ctx.now);
-        self.renewed += 1;
-        self.batches.at(batch).each = true;
+        self.renewal_commands += 1;
+        self.batches.batch_mut(batch).each = true;
         let anywhere = self.renews_anywhere(spec, batch);
         let detour = anywhere.then(|| self.random_node(ctx)).flatten();
         self.dispatch_to(spec, ctx, batch, detour);

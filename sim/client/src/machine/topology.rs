@@ -40,15 +40,15 @@ pub(super) struct TopologyState {
     /// The node that the client started at.
     seed: Addr,
     /// Failed queries in the current round. A round covers all known nodes.
-    tried: u32,
+    failed_queries: u32,
     rounds: u32,
     deadline: Time,
     /// The start of the latest refresh.
     began: Option<Time>,
     /// The time of the next periodic or delayed refresh.
-    due: Time,
+    refresh_at: Time,
     /// Events counted towards `EveryNth`.
-    counted: u32,
+    counted_events: u32,
     /// A reusable buffer for splitting a pipeline: each node with its batch.
     pub parts: Vec<(Addr, u16)>,
 }
@@ -61,12 +61,12 @@ impl TopologyState {
             addr: Addr(0),
             is_inline: false,
             seed: Addr(0),
-            tried: 0,
+            failed_queries: 0,
             rounds: 0,
             deadline: Time::NEVER,
             began: None,
-            due: Time::NEVER,
-            counted: 0,
+            refresh_at: Time::NEVER,
+            counted_events: 0,
             parts: Vec::new(),
         }
     }
@@ -76,12 +76,12 @@ impl TopologyState {
         self.is_inline = false;
         self.seed = seed;
         self.query = TopologyRefreshState::None;
-        self.tried = 0;
+        self.failed_queries = 0;
         self.rounds = 0;
         self.deadline = Time::NEVER;
         self.began = None;
-        self.due = Time::NEVER;
-        self.counted = 0;
+        self.refresh_at = Time::NEVER;
+        self.counted_events = 0;
     }
 
     /// Counts an event, and returns true if it calls for an immediate refresh.
@@ -94,22 +94,22 @@ impl TopologyState {
                 self.began.is_none_or(|began| now.since(began) >= span)
             }
             RefreshPolicy::After(wait) => {
-                self.due = self.due.min(now + wait);
+                self.refresh_at = self.refresh_at.min(now + wait);
                 false
             }
             RefreshPolicy::Within(longest) => {
-                if self.query == TopologyRefreshState::None && self.due > now + longest {
+                if self.query == TopologyRefreshState::None && self.refresh_at > now + longest {
                     let stream = ctx.policy_stream;
-                    self.due = now
+                    self.refresh_at = now
                         + (ctx.chooser).between(stream, "refresh-wait", Duration::ZERO, longest);
                 }
                 false
             }
             RefreshPolicy::EveryNth(n) => {
-                self.counted += 1;
-                let asks = self.counted >= n;
+                self.counted_events += 1;
+                let asks = self.counted_events >= n;
                 if asks {
-                    self.counted = 0;
+                    self.counted_events = 0;
                 }
                 asks
             }
@@ -120,7 +120,7 @@ impl TopologyState {
     fn finish(&mut self, spec: &ClientSpec, now: Time, draining: bool) {
         self.query = TopologyRefreshState::None;
         let every = spec.policy.cluster.as_ref().and_then(|policy| policy.every);
-        self.due = match every {
+        self.refresh_at = match every {
             Some(period) if !draining => now + period,
             Some(_) | None => Time::NEVER,
         };
@@ -128,7 +128,7 @@ impl TopologyState {
 
     fn due(&self) -> Time {
         match self.query {
-            TopologyRefreshState::None => self.due,
+            TopologyRefreshState::None => self.refresh_at,
             TopologyRefreshState::Connecting
             | TopologyRefreshState::Sent(_)
             | TopologyRefreshState::Backoff
@@ -230,7 +230,7 @@ impl Client {
         };
         let target = target.or(match policy.ask {
             SlotMapRefreshTarget::Any | SlotMapRefreshTarget::Redirector => None,
-            SlotMapRefreshTarget::First => Some(topology.slots.nth(0)),
+            SlotMapRefreshTarget::First => Some(topology.slots.nth_known_node(0)),
             SlotMapRefreshTarget::Seed | SlotMapRefreshTarget::RedirectorOrSeed => {
                 Some(topology.seed)
             }
@@ -246,9 +246,9 @@ impl Client {
                         as u32
                 }
             };
-            topology.slots.nth(drawn)
+            topology.slots.nth_known_node(drawn)
         });
-        topology.tried = 0;
+        topology.failed_queries = 0;
         topology.rounds = 0;
         topology.began = Some(ctx.now);
         self.query_next_node(spec, ctx);
@@ -261,7 +261,7 @@ impl Client {
             return;
         };
         let (asked, slots) = (topology.addr, &topology.slots);
-        let known = (0..slots.count()).map(|place| slots.nth(place));
+        let known = (0..slots.count()).map(|place| slots.nth_known_node(place));
         let mut others: Vec<Addr> = known.filter(|addr| *addr != asked).collect();
         if others.len() > wanted as usize {
             let first = draw_retry_target(ctx, others.len() as u32);
@@ -270,7 +270,7 @@ impl Client {
         }
         for addr in others {
             let slot = self.query_connection(spec, ctx, addr);
-            let conn = self.conns.at(slot);
+            let conn = self.conns.conn_mut(slot);
             if conn.state == ConnState::Ready {
                 self.send_cluster_slots(ctx, slot);
             } else {
@@ -291,7 +291,7 @@ impl Client {
         } else {
             self.query_connection(spec, ctx, addr)
         };
-        let conn = self.conns.at(slot);
+        let conn = self.conns.conn_mut(slot);
         if conn.state == ConnState::Ready {
             self.send_topology_query(spec, ctx, slot);
         } else {
@@ -343,7 +343,7 @@ impl Client {
             return;
         };
         let first = !topology.slots.is_filled();
-        topology.slots.fill(table, ctx.topologies);
+        topology.slots.replace_map(table, ctx.topologies);
         topology.query = TopologyRefreshState::Processing;
         topology.deadline = ctx.now + policy.refresh_cost;
         if first {
@@ -363,9 +363,9 @@ impl Client {
             return;
         };
         topology.finish(spec, ctx.now, self.draining);
-        let mut left = self.batches.all();
+        let mut left = self.batches.index_range();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::SlotMap) {
-            let entry = self.batches.at(batch);
+            let entry = self.batches.batch_mut(batch);
             let has_failed = [entry.dial_failures, entry.resends, entry.error_retries] != [0; 3];
             let anywhere = has_failed && policy.retry_at == RetryTarget::RefreshedAnyPrimary;
             let detour = anywhere.then(|| self.random_primary(ctx)).flatten();
@@ -383,7 +383,7 @@ impl Client {
             let Some(topology) = &self.topology else {
                 return;
             };
-            let addr = topology.slots.nth(place);
+            let addr = topology.slots.nth_known_node(place);
             self.connection_to(spec, ctx, ConnectionPurpose::Shared, addr);
             if spec.policy.ask_over == InternalQueryConnMode::Own {
                 self.query_connection(spec, ctx, addr);
@@ -397,18 +397,18 @@ impl Client {
         let Some(topology) = &mut self.topology else {
             return;
         };
-        topology.tried += 1;
-        topology.addr = topology.slots.after(topology.addr);
+        topology.failed_queries += 1;
+        topology.addr = topology.slots.next_known_node(topology.addr);
         topology.query = TopologyRefreshState::Backoff;
         topology.deadline = ctx.now;
-        if topology.tried < topology.slots.count() {
+        if topology.failed_queries < topology.slots.count() {
             return;
         }
         if topology.slots.is_filled() || (self.draining && self.open == 0) {
             // Every node has failed: keep the old map.
             return self.finish_refresh(spec, ctx);
         }
-        topology.tried = 0;
+        topology.failed_queries = 0;
         let wait = (spec.policy.dial_backoff).wait(topology.rounds, "refresh-wait", ctx);
         topology.rounds = topology.rounds.saturating_add(1);
         topology.deadline = ctx.now + wait;
@@ -438,7 +438,7 @@ impl Client {
     /// Stops periodic refreshes.
     pub(super) fn stop_topology_refresh(&mut self) {
         if let Some(topology) = &mut self.topology {
-            topology.due = Time::NEVER;
+            topology.refresh_at = Time::NEVER;
         }
     }
 }

@@ -101,16 +101,16 @@ impl Backoff {
 
     /// Returns the bound for attempt `k`, before jitter.
     #[inline]
-    fn bound(&self, k: u32) -> Duration {
+    fn bound_for_attempt(&self, k: u32) -> Duration {
         if self.high <= self.low {
             return self.low;
         }
-        self.low.max(self.high.min(self.growth(k)))
+        self.low.max(self.high.min(self.grown_base(k)))
     }
 
     /// Returns `base` as it has grown by attempt `k`.
     #[inline]
-    fn growth(&self, k: u32) -> Duration {
+    fn grown_base(&self, k: u32) -> Duration {
         self.base.times(match self.factor {
             0 => u64::from(k) + 1,
             factor => u64::from(factor).saturating_pow(k),
@@ -121,12 +121,12 @@ impl Backoff {
     #[inline]
     pub fn bounds(&self, k: u32) -> (Duration, Duration) {
         let (shortest, longest) = self.draw_range(k);
-        (self.adjust(shortest), self.adjust(longest))
+        (self.apply_cap_and_tick(shortest), self.apply_cap_and_tick(longest))
     }
 
     /// Applies `cap` and `tick` to a drawn wait.
     #[inline]
-    fn adjust(&self, wait: Duration) -> Duration {
+    fn apply_cap_and_tick(&self, wait: Duration) -> Duration {
         let wait = self.cap.map_or(wait, |cap| wait.min(cap));
         let rounded = (self.tick).and_then(|tick| wait.0.checked_next_multiple_of(tick.0));
         rounded.map_or(wait, Duration)
@@ -135,10 +135,10 @@ impl Backoff {
     /// Returns the range from which the wait before attempt `k` is drawn.
     #[inline]
     fn draw_range(&self, k: u32) -> (Duration, Duration) {
-        let grown = self.bound(k);
+        let grown = self.bound_for_attempt(k);
         match self.jitter {
             None => (self.low, grown),
-            Some(jitter) if self.spread == 0 || self.growth(k) > self.high => {
+            Some(jitter) if self.spread == 0 || self.grown_base(k) > self.high => {
                 (grown, grown + jitter)
             }
             Some(jitter) => {
@@ -154,9 +154,9 @@ impl Backoff {
     pub fn wait(&self, k: u32, topic: &'static str, ctx: &mut Context<'_>) -> Duration {
         let (shortest, longest) = self.draw_range(k);
         if shortest == longest {
-            return self.adjust(shortest);
+            return self.apply_cap_and_tick(shortest);
         }
-        self.adjust((ctx.chooser).between(ctx.policy_stream, topic, shortest, longest))
+        self.apply_cap_and_tick((ctx.chooser).between(ctx.policy_stream, topic, shortest, longest))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The redirect, retry and refresh settings of each modelled cluster client library. A parameter
 //! that the sources do not give has the value of [`neutral`].
 
-use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};
+use super::neutral::{NO_DIAL_TIMEOUT, shared_retry_budget, retries_and_redirects, retry, warm_policy};
 use super::redirecting::{self, JEDIS_BACKOFF, JEDIS_ROUND, SLOW_BACKOFF, VALKEY_GO_RETRY};
 use super::standalone::{self, FRED_WAIT};
 use crate::policy::default_triggers;
@@ -18,7 +18,7 @@ const ALL_NODES: u32 = u32::MAX;
 
 /// The simplest client that follows `MOVED` and `ASK`: immediately, without limit, over open
 /// connections. It corrects the slot and refreshes the slot map.
-pub(super) fn neutral() -> Policy {
+pub(super) fn neutral_policy() -> Policy {
     Policy {
         capa: false,
         scope: RedirectScope::Command,
@@ -44,7 +44,7 @@ pub(super) fn neutral() -> Policy {
             refresh_cost: Duration::ZERO,
             subscriptions: SubscribeReplyPolicy::Checked,
         }),
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -67,7 +67,7 @@ pub(super) fn in_cluster(
 
 /// Returns [`neutral`] with its cluster policy changed.
 fn neutral_with(change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
-    with_cluster(neutral(), change)
+    with_cluster(neutral_policy(), change)
 }
 
 /// Returns `policy` with its cluster policy changed.
@@ -176,7 +176,7 @@ pub(super) fn redis_py() -> Policy {
     Policy {
         max_redirects: Some(15),
         ask_over: InternalQueryConnMode::NewAtStart,
-        retry_budget: retries(10),
+        retry_budget: shared_retry_budget(10),
         on_readonly: retry(10, backoff),
         on_transient: ErrorAction::Reconnect {
             attempts: 10,
@@ -211,7 +211,7 @@ pub(super) fn valkey_py() -> Policy {
         ..with_cluster(
             Policy {
                 cluster: redis_py().cluster,
-                ..neutral()
+                ..neutral_policy()
             },
             |cluster| {
                 cluster.ask = SlotMapRefreshTarget::First;
@@ -277,7 +277,7 @@ pub(super) fn glide() -> Policy {
 }
 
 /// `valkey-cli` has one connection and replaces it on each redirect; the model keeps them all.
-pub(super) fn cli() -> Policy {
+pub(super) fn valkey_cli_policy() -> Policy {
     Policy {
         keepalive: Some(KeepalivePolicy::from_secs(15, 5, 3)),
         ..in_cluster(standalone::bare_connection(), |cluster| {
@@ -322,7 +322,7 @@ pub(super) fn redis_rs_async() -> Policy {
         on_readonly: retry(16, Backoff::constant(Duration::millis(10))),
         resubscribe: true,
         notices_close: true,
-        dial_backoff: neutral().dial_backoff,
+        dial_backoff: neutral_policy().dial_backoff,
         ..redis_rs()
     }
 }

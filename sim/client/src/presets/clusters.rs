@@ -2,7 +2,7 @@
 
 use super::ClientLibraryPreset;
 use super::cluster_policies::{
-    cli, fred, glide, ioredis, jedis, lettuce, lettuce_6, libvalkey, neutral, node_redis_cluster,
+    valkey_cli_policy, fred, glide, ioredis, jedis, lettuce, lettuce_6, libvalkey, neutral_policy, node_redis_cluster,
     redis_py, redis_rs, redis_rs_async, redisson, stackexchange, valkey_go, valkey_py,
     valkey_swift,
 };
@@ -17,7 +17,7 @@ pub(super) const WARM_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     source: "none: the simplest client of a cluster",
     release: None,
     read: &[],
-    build: neutral,
+    build: neutral_policy,
 };
 
 pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -346,7 +346,7 @@ pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey-cli.c:3053-3080: follow_pipelines redirect_deadline unsent_timeout",
         "valkey-cli.c:3053-3080: cluster.own_address",
     ],
-    build: cli,
+    build: valkey_cli_policy,
 };
 
 pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {

@@ -32,7 +32,7 @@ pub(super) const STANDALONE: ClientLibraryPreset = ClientLibraryPreset {
         "pubsub.go:122, 758-769: resubscribe subscriber_redial",
         "options.go:608-613: keepalive",
     ],
-    build: current,
+    build: current_policy,
 };
 
 pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
@@ -57,7 +57,7 @@ pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
         "pubsub.go:122, 758-769: resubscribe subscriber_redial",
         "options.go:608-613: keepalive",
     ],
-    build: || with_sentinel(current()),
+    build: || with_sentinel(current_policy()),
     ..STANDALONE
 };
 
@@ -88,8 +88,8 @@ pub(super) const CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "options.go:608-613: keepalive",
     ],
     build: || {
-        cluster(
-            current(),
+        cluster_policy(
+            current_policy(),
             Duration::secs(60),
             SubscribeReplyPolicy::Unchecked,
         )
@@ -167,7 +167,7 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
     ],
     build: || {
         let subscriptions = SubscribeReplyPolicy::UncheckedAnyNode;
-        let mut policy = cluster(release_9_17(), Duration::secs(10), subscriptions);
+        let mut policy = cluster_policy(release_9_17(), Duration::secs(10), subscriptions);
         if let Some(cluster) = &mut policy.cluster {
             // This release sends `COMMAND` only if it reads from replicas.
             cluster.ask_at_start = 0;
@@ -181,7 +181,7 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
 /// cluster, and its breaker opens after as many failed rounds.
 const PROCESSORS: u32 = 2;
 
-const fn breaker(failures: u32) -> ConnectCircuitBreaker {
+const fn circuit_breaker(failures: u32) -> ConnectCircuitBreaker {
     ConnectCircuitBreaker {
         failures,
         probe_every: Duration::secs(1),
@@ -191,7 +191,7 @@ const fn breaker(failures: u32) -> ConnectCircuitBreaker {
 /// Returns the client whose retry n, counted from 1, waits `low` plus up to `low` × 2^n, at most
 /// `cap`. The model's waits have nearly the same mean. Each of the four attempts is a round of
 /// five dials, `pause` apart.
-fn standalone(low: Duration, cap: Duration, pause: Duration) -> Policy {
+fn standalone_policy(low: Duration, cap: Duration, pause: Duration) -> Policy {
     let backoff = Backoff {
         low,
         ..Backoff::capped(Duration(low.as_nanos() * 5 / 2), cap)
@@ -201,7 +201,7 @@ fn standalone(low: Duration, cap: Duration, pause: Duration) -> Policy {
         dial_backoff: backoff,
         dial_attempts: Some(20),
         dial_round: Some(ConnectAttemptPolicy { dials: 5, pause }),
-        dial_breaker: Some(breaker(10 * PROCESSORS)),
+        dial_breaker: Some(circuit_breaker(10 * PROCESSORS)),
         resend_delay: backoff,
         on_readonly: ErrorAction::Reconnect {
             attempts: 3,
@@ -216,11 +216,11 @@ fn standalone(low: Duration, cap: Duration, pause: Duration) -> Policy {
     }
 }
 
-fn current() -> Policy {
+fn current_policy() -> Policy {
     let millis = Duration::millis;
     Policy {
         keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
-        ..standalone(millis(10), millis(1_000), millis(100))
+        ..standalone_policy(millis(10), millis(1_000), millis(100))
     }
 }
 
@@ -233,7 +233,7 @@ fn release_9_17() -> Policy {
         keepalive: Some(KeepalivePolicy::from_secs(300, 15, 9)),
         command_timeout: Some(Duration::secs(3)),
         on_noreplicas: ErrorAction::Surface,
-        ..standalone(millis(8), millis(512), millis(125))
+        ..standalone_policy(millis(8), millis(512), millis(125))
     }
 }
 
@@ -250,7 +250,7 @@ fn with_sentinel(standalone_policy: Policy) -> Policy {
 /// Redirects and errors share the library's three retries; the model counts them separately. The
 /// library refreshes a slot map that is used when older than `max_age`; the model refreshes at that
 /// interval.
-fn cluster(
+fn cluster_policy(
     standalone_policy: Policy,
     max_age: Duration,
     subscriptions: SubscribeReplyPolicy,
@@ -259,7 +259,7 @@ fn cluster(
     let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
     Policy {
         max_redirects: Some(3),
-        dial_breaker: Some(breaker(5 * PROCESSORS)),
+        dial_breaker: Some(circuit_breaker(5 * PROCESSORS)),
         ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = lazily;

@@ -17,7 +17,7 @@ pub(super) const WARM: ClientLibraryPreset = ClientLibraryPreset {
     source: "none: the simplest client that follows redirects",
     release: None,
     read: &[],
-    build: warm,
+    build: warm_policy,
 };
 
 pub(super) const CAP_1: ClientLibraryPreset = ClientLibraryPreset {
@@ -25,7 +25,7 @@ pub(super) const CAP_1: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["stackexchange-redis-moved"],
     represents: "what StackExchange.Redis would do if its MOVED code served REDIRECT",
     source: "StackExchange/StackExchange.Redis 90bbf1f: ServerSelectionStrategy.cs:211-215",
-    build: || capped(1),
+    build: || hop_capped_policy(1),
     ..WARM
 };
 
@@ -34,7 +34,7 @@ pub(super) const CAP_3: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["go-redis-moved", "valkey-glide-moved"],
     represents: "what go-redis and valkey-glide would do if their MOVED code served REDIRECT",
     source: "redis/go-redis 216593c: osscluster.go:213-217; valkey-io/valkey-glide 7d61630: glide-core client/mod.rs:53-56",
-    build: || capped(3),
+    build: || hop_capped_policy(3),
     ..WARM
 };
 
@@ -43,7 +43,7 @@ pub(super) const CAP_4: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["jedis-moved"],
     represents: "what jedis would do if its MOVED code served REDIRECT: five attempts",
     source: "redis/jedis v7.5.3: ClusterCommandExecutor.java:103, JedisCluster.java:42",
-    build: || capped(4),
+    build: || hop_capped_policy(4),
     ..WARM
 };
 
@@ -53,7 +53,7 @@ pub(super) const CAP_5: ClientLibraryPreset = ClientLibraryPreset {
     represents: "what lettuce, libvalkey and fred would do if their MOVED code served REDIRECT",
     source: "redis/lettuce 7.7.0: ClusterClientOptions.java:48; valkey-io/libvalkey 0.5.0: \
                  cluster.c:70; fred 10.1.0: types/config.rs:480",
-    build: || capped(5),
+    build: || hop_capped_policy(5),
     ..WARM
 };
 
@@ -62,7 +62,7 @@ pub(super) const CAP_15: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["redis-py-moved"],
     represents: "what redis-py would do if its MOVED code served REDIRECT: sixteen attempts",
     source: "redis/redis-py 8.2.1: cluster.py:903, 2836",
-    build: || capped(15),
+    build: || hop_capped_policy(15),
     ..WARM
 };
 
@@ -73,7 +73,7 @@ pub(super) const CAP_16: ClientLibraryPreset = ClientLibraryPreset {
                  REDIRECT",
     source: "ioredis 6.2.0: built/cluster/ClusterOptions.js:13; node-redis 6.4.0: \
                  cluster/index.js:382; redis-rs 1.8.5: cluster_handling/client.rs:170",
-    build: || capped(16),
+    build: || hop_capped_policy(16),
     ..WARM
 };
 
@@ -134,11 +134,11 @@ pub(super) const BOUNCE_GUARD: ClientLibraryPreset = ClientLibraryPreset {
     read: &[],
     build: || Policy {
         bounce_guard: Some(Backoff::GUARD),
-        ..warm()
+        ..warm_policy()
     },
 };
 
-pub(super) fn warm() -> Policy {
+pub(super) fn warm_policy() -> Policy {
     Policy {
         capa: true,
         readonly: false,
@@ -190,10 +190,10 @@ pub(super) fn warm() -> Policy {
     }
 }
 
-fn capped(hops: u32) -> Policy {
+fn hop_capped_policy(hops: u32) -> Policy {
     Policy {
         max_redirects: Some(hops),
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -203,7 +203,7 @@ pub(super) fn no_capa() -> Policy {
         redirect: RedirectAction::Surface,
         warm_up: false,
         on_transient: ErrorAction::Surface,
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -216,7 +216,7 @@ pub(super) const fn retry(attempts: u32, backoff: Backoff) -> ErrorAction {
 }
 
 /// Returns a limit that all failures of a command share.
-pub(super) const fn retries(retries: u32) -> Option<RetryBudget> {
+pub(super) const fn shared_retry_budget(retries: u32) -> Option<RetryBudget> {
     Some(RetryBudget {
         retries,
         counts_redirects: false,

@@ -59,7 +59,7 @@ impl ClientLibraryPreset {
             })
             .collect();
         let parameter = |(name, value): (String, Value)| PresetParameter {
-            origin: self.origin(&policy, &name),
+            origin: self.parameter_origin(&policy, &name),
             name,
             value,
         };
@@ -81,7 +81,7 @@ impl ClientLibraryPreset {
         lines.flat_map(|(place, names)| names.split(' ').map(move |name| (place, name)))
     }
 
-    fn origin(&self, policy: &Policy, name: &str) -> ParameterOrigin {
+    fn parameter_origin(&self, policy: &Policy, name: &str) -> ParameterOrigin {
         let mut readings = self.citations();
         if let Some((place, _)) = readings.find(|(_, parameter)| *parameter == name) {
             return ParameterOrigin::Read(place);

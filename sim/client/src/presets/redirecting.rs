@@ -1,7 +1,7 @@
 //! Settings that model the client libraries that declare `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
-use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};
+use super::neutral::{NO_DIAL_TIMEOUT, shared_retry_budget, retries_and_redirects, retry, warm_policy};
 use crate::policy::{
     Backoff, ConnectAttemptPolicy, ConnectBackoffScope, ErrorAction, KeepalivePolicy,
     PipelineResendScope, Policy, RedirectAction, RedirectConnectionMode, RedirectScope,
@@ -302,7 +302,7 @@ pub(super) fn valkey_go() -> Policy {
         on_transient: ErrorAction::Surface,
         on_loading: Some(VALKEY_GO_RETRY),
         batch: PipelineResendScope::Whole,
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -338,7 +338,7 @@ fn valkey_java(attempts: u32, deadline: Duration, dial_backoff: Backoff) -> Poli
         command_timeout: Some(Duration::secs(2)),
         timeout_resends: Some(attempts - 1),
         on_transient: ErrorAction::Surface,
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -368,7 +368,7 @@ pub(super) fn valkey_swift() -> Policy {
         on_transient: ErrorAction::Surface,
         on_loading: Some(retry(16, backoff)),
         batch: PipelineResendScope::Whole,
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -390,14 +390,14 @@ pub(super) fn redisson() -> Policy {
         command_timeout: Some(Duration::secs(3)),
         timeout_resends: Some(4),
         resend_delay: backoff,
-        retry_budget: retries(4),
+        retry_budget: shared_retry_budget(4),
         resubscribe: true,
         on_readonly: retry,
         on_transient: ErrorAction::Surface,
         on_loading: Some(retry),
         on_masterdown: Some(retry),
         on_noreplicas: retry,
-        ..warm()
+        ..warm_policy()
     }
 }
 
@@ -410,6 +410,6 @@ fn surfacing_policy() -> Policy {
         timeout_resends: Some(0),
         dial_attempts: Some(1),
         on_transient: ErrorAction::Surface,
-        ..warm()
+        ..warm_policy()
     }
 }

@@ -116,7 +116,7 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis 6.2.0",
     release: Some("ioredis 6.2.0"),
     read: IOREDIS_CITATIONS,
-    build: || waiting(ioredis()),
+    build: || queueing_sentinel_policy(ioredis()),
 };
 
 pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
@@ -127,7 +127,7 @@ pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/iovalkey 0.4.0",
     release: Some("iovalkey 0.4.0"),
     read: IOREDIS_CITATIONS,
-    build: || waiting(iovalkey()),
+    build: || queueing_sentinel_policy(iovalkey()),
 };
 
 pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -478,7 +478,7 @@ pub(super) const QUERY_BEFORE_CONNECT: SentinelClientPolicy = SentinelClientPoli
 
 /// Adds Sentinel to ioredis or iovalkey, which queue commands while they reconnect, for up to 20
 /// attempts.
-fn waiting(standalone_policy: Policy) -> Policy {
+fn queueing_sentinel_policy(standalone_policy: Policy) -> Policy {
     let backoff = standalone_policy.dial_backoff;
     Policy {
         on_disconnect: DisconnectAction::Rediscover {

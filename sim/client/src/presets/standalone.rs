@@ -261,7 +261,7 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 /// Returns a backoff that doubles exactly from `base` up to `high`, plus `jitter`.
-pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -> Backoff {
+pub(super) const fn doubling_backoff(base: Duration, high: Duration, jitter: Duration) -> Backoff {
     Backoff {
         jitter: Some(jitter),
         ..Backoff::exponential(base, high)
@@ -271,7 +271,7 @@ pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -
 /// After every 21st failure the library drops all queued commands; the model counts for each
 /// command. The library gives up a partly answered pipeline when the connection is lost; the model
 /// resends the rest.
-fn queueing(backoff: Backoff) -> Policy {
+fn queueing_policy(backoff: Backoff) -> Policy {
     Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: backoff,
@@ -292,7 +292,7 @@ const NODE_KEEPALIVE: KeepalivePolicy = KeepalivePolicy::from_secs(30, 1, 10);
 pub(super) fn ioredis() -> Policy {
     Policy {
         keepalive: Some(NODE_KEEPALIVE),
-        ..queueing(doubling(
+        ..queueing_policy(doubling_backoff(
             Duration::millis(50),
             Duration::secs(5),
             Duration::millis(200),
@@ -301,7 +301,7 @@ pub(super) fn ioredis() -> Policy {
 }
 
 pub(super) fn iovalkey() -> Policy {
-    queueing(Backoff::linear(Duration::millis(50), Duration::secs(2)))
+    queueing_policy(Backoff::linear(Duration::millis(50), Duration::secs(2)))
 }
 
 /// The library's pool tests idle connections every 30 s; the model never does.
@@ -325,7 +325,7 @@ pub(super) fn lettuce() -> Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: Backoff {
             tick: Some(tick),
-            ..doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO)
+            ..doubling_backoff(Duration::millis(1), Duration::secs(30), Duration::ZERO)
         },
         // The first reconnect waits for the next tick.
         resend_delay: Backoff::exponential(tick, tick),
@@ -344,7 +344,7 @@ pub(super) fn node_redis() -> Policy {
     Policy {
         keepalive: Some(NODE_KEEPALIVE),
         dial_timeout: Duration::secs(5),
-        dial_backoff: doubling(
+        dial_backoff: doubling_backoff(
             Duration::millis(50),
             Duration::secs(2),
             Duration::millis(200),
@@ -412,7 +412,7 @@ pub(super) fn glide() -> Policy {
         dial_timeout: Duration::secs(2),
         dial_backoff: Backoff {
             spread: 20,
-            ..doubling(
+            ..doubling_backoff(
                 Duration::millis(200),
                 Duration::millis(3_200),
                 Duration::ZERO,

@@ -80,7 +80,7 @@ pub(crate) struct CommandBatch {
     pub issued_at: Time,
     pub redirects: u32,
     /// The number of redirects ignored since the last one that was followed.
-    pub ignored: u32,
+    pub ignored_redirects: u32,
     pub dial_failures: u32,
     pub resends: u32,
     pub error_retries: u32,
@@ -109,7 +109,7 @@ impl CommandBatch {
         self.deadline = Time::NEVER;
         self.issued_at = now;
         self.redirects = 0;
-        self.ignored = 0;
+        self.ignored_redirects = 0;
         self.dial_failures = 0;
         self.resends = 0;
         self.error_retries = 0;
@@ -169,7 +169,7 @@ impl BatchTable {
     }
 
     #[inline]
-    pub(crate) fn at(&mut self, batch: u16) -> &mut CommandBatch {
+    pub(crate) fn batch_mut(&mut self, batch: u16) -> &mut CommandBatch {
         &mut self.table[usize::from(batch)]
     }
 
@@ -199,7 +199,7 @@ impl BatchTable {
                 deadline: Time::NEVER,
                 issued_at: now,
                 redirects: 0,
-                ignored: 0,
+                ignored_redirects: 0,
                 dial_failures: 0,
                 resends: 0,
                 error_retries: 0,
@@ -209,28 +209,28 @@ impl BatchTable {
             });
             self.table.len() as u16 - 1
         });
-        let batch = self.at(index);
+        let batch = self.batch_mut(index);
         batch.begin(class, addr, now);
         batch.state = BatchState::Idle;
         index
     }
 
     pub(crate) fn release(&mut self, batch: u16) {
-        let entry = self.at(batch);
+        let entry = self.batch_mut(batch);
         entry.state = BatchState::Free;
         entry.deadline = Time::NEVER;
         self.free.push(batch);
     }
 
     pub(crate) fn set_deadline(&mut self, batch: u16, at: Time) {
-        self.at(batch).deadline = at;
+        self.batch_mut(batch).deadline = at;
         self.earliest = self.earliest.min(at);
-        self.deadlines.0.lower(usize::from(batch), at.0);
+        self.deadlines.0.lower_bound_to(usize::from(batch), at.0);
     }
 
     /// Returns the current range of indexes, as a cursor for [`next_due`](Self::next_due) and
     /// [`unpark`](Self::unpark).
-    pub(crate) fn all(&self) -> Range<usize> {
+    pub(crate) fn index_range(&self) -> Range<usize> {
         0..self.table.len()
     }
 
@@ -256,8 +256,8 @@ impl BatchTable {
 
     /// Makes a batch wait for a client-wide operation.
     pub(crate) fn park(&mut self, batch: u16, until: BatchWaitReason) {
-        self.at(batch).state = BatchState::Parked(until);
-        self.parked.0.lower(usize::from(batch), 0);
+        self.batch_mut(batch).state = BatchState::Parked(until);
+        self.parked.0.lower_bound_to(usize::from(batch), 0);
     }
 
     /// Returns the next batch in `left` that is parked for `reason`, and makes it idle.
@@ -270,7 +270,7 @@ impl BatchTable {
             let index = advance(left, &self.parked.0, 0)?;
             if self.table[index].state == BatchState::Parked(reason) {
                 self.table[index].state = BatchState::Idle;
-                self.parked.0.raise(index, TournamentTree::ABSENT);
+                self.parked.0.set_bound(index, TournamentTree::ABSENT);
                 return Some(index as u16);
             }
         }
@@ -281,9 +281,9 @@ impl BatchTable {
     pub(crate) fn load(&mut self, batch: u16, conn: &mut PooledConn) {
         conn.load += 1;
         let before = conn.latest.0.replace(batch);
-        self.at(batch).neighbours.0 = [before, None];
+        self.batch_mut(batch).neighbours.0 = [before, None];
         if let Some(before) = before {
-            self.at(before).neighbours.0[1] = Some(batch);
+            self.batch_mut(before).neighbours.0[1] = Some(batch);
         }
     }
 
@@ -291,18 +291,18 @@ impl BatchTable {
     #[inline]
     pub(crate) fn unload(&mut self, batch: u16, conn: &mut PooledConn) {
         conn.load -= 1;
-        let [before, after] = self.at(batch).neighbours.0;
+        let [before, after] = self.batch_mut(batch).neighbours.0;
         if let Some(before) = before {
-            self.at(before).neighbours.0[1] = after;
+            self.batch_mut(before).neighbours.0[1] = after;
         }
         match after {
-            Some(after) => self.at(after).neighbours.0[0] = before,
+            Some(after) => self.batch_mut(after).neighbours.0[0] = before,
             None => conn.latest.0 = before,
         }
     }
 
     /// Returns the batches that await replies on a connection, latest first.
-    pub(crate) fn on(&self, conn: &PooledConn) -> impl Iterator<Item = u16> {
+    pub(crate) fn awaiting_replies_on(&self, conn: &PooledConn) -> impl Iterator<Item = u16> {
         let before = |batch: &u16| self.table[usize::from(*batch)].neighbours.0[0];
         std::iter::successors(conn.latest.0, before)
     }
@@ -310,5 +310,5 @@ impl BatchTable {
 
 /// Advances `left` past the first index whose bound is at most `most`, and returns that index.
 fn advance(left: &mut Range<usize>, keys: &TournamentTree, most: u64) -> Option<usize> {
-    left.nth(keys.first(left.start, most)? - left.start)
+    left.nth(keys.first_at_most(left.start, most)? - left.start)
 }

@@ -34,7 +34,7 @@ impl CommandToBatchIndex {
 
     /// Adds the next command. Numbers may be skipped only while the index is empty.
     #[inline]
-    pub(crate) fn issue(&mut self, batch: u16, number: u32) {
+    pub(crate) fn add_command(&mut self, batch: u16, number: u32) {
         if self.batches.is_empty() {
             self.oldest = number;
         }
@@ -43,7 +43,7 @@ impl CommandToBatchIndex {
 
     /// Records that a command has moved to another batch.
     pub(crate) fn move_to(&mut self, batch: u16, number: u32) {
-        if let Some(place) = self.place(number) {
+        if let Some(place) = self.position_of(number) {
             self.batches[place] = batch;
         }
     }
@@ -54,7 +54,7 @@ impl CommandToBatchIndex {
     /// If the command has already been removed.
     #[inline]
     pub(crate) fn end(&mut self, number: u32) {
-        let batch = self.place(number).map(|place| &mut self.batches[place]);
+        let batch = self.position_of(number).map(|place| &mut self.batches[place]);
         let batch = batch.filter(|batch| **batch != ENDED);
         *batch.expect("a command ends once") = ENDED;
         while self.batches.front() == Some(&ENDED) {
@@ -65,13 +65,13 @@ impl CommandToBatchIndex {
 
     /// Returns the batch of an unfinished command.
     #[inline]
-    pub(crate) fn batch(&self, number: u32) -> Option<u16> {
-        let batch = self.batches[self.place(number)?];
+    pub(crate) fn batch_of(&self, number: u32) -> Option<u16> {
+        let batch = self.batches[self.position_of(number)?];
         (batch != ENDED).then_some(batch)
     }
 
     #[inline]
-    fn place(&self, number: u32) -> Option<usize> {
+    fn position_of(&self, number: u32) -> Option<usize> {
         let place = number.wrapping_sub(self.oldest) as usize;
         (place < self.batches.len()).then_some(place)
     }
@@ -85,24 +85,24 @@ mod tests {
     fn a_command_is_found_until_it_ends() {
         let mut command_index = CommandToBatchIndex::default();
         for (number, batch) in (0..).zip([4, 4, 7]) {
-            command_index.issue(batch, number);
+            command_index.add_command(batch, number);
         }
         command_index.move_to(9, 1);
         command_index.end(2);
-        let batches = [0, 1, 2, 3].map(|number| command_index.batch(number));
+        let batches = [0, 1, 2, 3].map(|number| command_index.batch_of(number));
         assert_eq!(batches, [Some(4), Some(9), None, None]);
         command_index.end(0);
         command_index.end(1);
         assert!(command_index.batches.is_empty());
-        command_index.issue(5, 3);
+        command_index.add_command(5, 3);
         assert_eq!(
-            [command_index.batch(0), command_index.batch(3)],
+            [command_index.batch_of(0), command_index.batch_of(3)],
             [None, Some(5)]
         );
         command_index.end(3);
-        command_index.issue(5, 8);
+        command_index.add_command(5, 8);
         assert_eq!(
-            [command_index.batch(3), command_index.batch(8)],
+            [command_index.batch_of(3), command_index.batch_of(8)],
             [None, Some(5)]
         );
     }

@@ -71,7 +71,7 @@ pub(crate) struct PooledConn {
     /// The position in the order of dialling.
     number: ExcludedFromHash<u32>,
     /// True during a transaction, when no other command may be sent.
-    pub held: bool,
+    pub in_transaction: bool,
     /// The server may still be in MULTI.
     pub dirty: bool,
     /// The connection has left the pool, and closes once it is idle or has lingered.
@@ -85,7 +85,7 @@ pub(crate) struct PooledConn {
     /// The dial timeout, which includes the handshake.
     pub deadline: Time,
     /// The batches queued for this connection.
-    pub waiting: VecDeque<u16>,
+    pub waiting_batches: VecDeque<u16>,
 }
 
 impl PooledConn {
@@ -95,7 +95,7 @@ impl PooledConn {
         self.node = addr;
         self.load = 0;
         self.latest.0 = None;
-        self.held = false;
+        self.in_transaction = false;
         self.dirty = false;
         self.abandoned = false;
         self.probe = false;
@@ -107,7 +107,7 @@ impl PooledConn {
     /// Returns true if no batch is in progress or queued.
     #[inline]
     pub(crate) fn is_idle(&self) -> bool {
-        self.load == 0 && self.waiting.is_empty()
+        self.load == 0 && self.waiting_batches.is_empty()
     }
 
     #[inline]
@@ -118,8 +118,8 @@ impl PooledConn {
     /// Returns the sort key for selection. The lowest wins: the least busy connection, then the
     /// oldest.
     #[inline]
-    fn rank(&self) -> u64 {
-        (u64::from(self.load) + self.waiting.len() as u64) << 32 | u64::from(self.number.0)
+    fn selection_key(&self) -> u64 {
+        (u64::from(self.load) + self.waiting_batches.len() as u64) << 32 | u64::from(self.number.0)
     }
 
     /// Resets the entry to its canonical free form.
@@ -152,21 +152,21 @@ struct ConnectionPoolIndex {
 
 impl ConnectionPoolIndex {
     #[inline]
-    fn ranking(&mut self, purpose: PoolKey) -> Option<&mut ConnectionLoadRanking> {
+    fn ranking_mut(&mut self, purpose: PoolKey) -> Option<&mut ConnectionLoadRanking> {
         self.rankings.iter_mut().find(|one| one.purpose == purpose)
     }
 
     fn enter(&mut self, slot: u32, conn: &PooledConn) {
-        if let Some(ranking) = self.ranking(conn.purpose()) {
+        if let Some(ranking) = self.ranking_mut(conn.purpose()) {
             ranking.count += 1;
-            ranking.ranks.lower(slot as usize, conn.rank());
+            ranking.ranks.lower_bound_to(slot as usize, conn.selection_key());
         }
     }
 
     fn withdraw(&mut self, slot: u32, conn: &PooledConn) {
-        if let Some(ranking) = self.ranking(conn.purpose()) {
+        if let Some(ranking) = self.ranking_mut(conn.purpose()) {
             ranking.count -= 1;
-            ranking.ranks.raise(slot as usize, TournamentTree::ABSENT);
+            ranking.ranks.set_bound(slot as usize, TournamentTree::ABSENT);
         }
     }
 }
@@ -231,14 +231,14 @@ impl ConnPool {
         self.earliest = Time::NEVER;
         for (slot, conn) in self.table.iter_mut().enumerate().rev() {
             conn.state = ConnState::Free;
-            conn.waiting.clear();
+            conn.waiting_batches.clear();
             conn.generation = 0;
             self.free.push(slot as u32);
         }
     }
 
     #[inline]
-    pub(crate) fn at(&mut self, slot: u32) -> &mut PooledConn {
+    pub(crate) fn conn_mut(&mut self, slot: u32) -> &mut PooledConn {
         &mut self.table[slot as usize]
     }
 
@@ -266,14 +266,14 @@ impl ConnPool {
                 load: 0,
                 latest: ExcludedFromHash(None),
                 number: ExcludedFromHash(0),
-                held: false,
+                in_transaction: false,
                 dirty: false,
                 abandoned: false,
                 probe: false,
                 asks_topology: false,
                 asks_also: false,
                 deadline,
-                waiting: VecDeque::new(),
+                waiting_batches: VecDeque::new(),
             });
             self.table.len() as u32 - 1
         });
@@ -290,12 +290,12 @@ impl ConnPool {
 
     /// Returns the pooled connections with their slots, oldest first.
     #[inline]
-    pub(crate) fn pooled(&self) -> impl Iterator<Item = (u32, &PooledConn)> {
+    pub(crate) fn pooled_conns(&self) -> impl Iterator<Item = (u32, &PooledConn)> {
         (self.pool.iter()).map(|slot| (*slot, &self.table[*slot as usize]))
     }
 
     /// Returns the position in `pool` at which connection `number` is or would be.
-    fn place(&self, number: u32) -> usize {
+    fn position_in_pool(&self, number: u32) -> usize {
         (self.pool).partition_point(|slot| self.table[*slot as usize].number.0 < number)
     }
 
@@ -307,7 +307,7 @@ impl ConnPool {
     /// Returns the first pooled connection whose number is at least `passed`, and advances `passed`
     /// beyond it. The pool may change between calls.
     pub(crate) fn next_pooled(&self, passed: &mut u32) -> Option<u32> {
-        let slot = *self.pool.get(self.place(*passed))?;
+        let slot = *self.pool.get(self.position_in_pool(*passed))?;
         *passed = self.table[slot as usize].number.0 + 1;
         Some(slot)
     }
@@ -318,7 +318,7 @@ impl ConnPool {
         let mut passed = self.index.0.first_unready;
         loop {
             let slot = self.next_pooled(&mut passed)?;
-            if self.at(slot).state != ConnState::Ready {
+            if self.conn_mut(slot).state != ConnState::Ready {
                 return Some(slot);
             }
             self.index.0.first_unready = passed;
@@ -339,7 +339,7 @@ impl ConnPool {
     #[inline]
     fn choose_by_scan(&self, purpose: PoolKey, most: u32) -> Option<u32> {
         let (mut count, mut least) = (0, (TournamentTree::ABSENT, None));
-        for (slot, conn) in self.pooled() {
+        for (slot, conn) in self.pooled_conns() {
             if conn.purpose() != purpose {
                 continue;
             }
@@ -347,18 +347,18 @@ impl ConnPool {
                 return Some(slot);
             }
             count += 1;
-            least = least.min((conn.rank(), Some(slot)));
+            least = least.min((conn.selection_key(), Some(slot)));
         }
         least.1.filter(|_| count >= most)
     }
 
     #[cold]
     fn choose_by_ranking(&mut self, purpose: PoolKey, most: u32) -> Option<u32> {
-        if self.index.0.ranking(purpose).is_none() {
+        if self.index.0.ranking_mut(purpose).is_none() {
             let (mut count, mut ranks) = (0, TournamentTree::default());
-            for (slot, conn) in self.pooled().filter(|(_, conn)| conn.purpose() == purpose) {
+            for (slot, conn) in self.pooled_conns().filter(|(_, conn)| conn.purpose() == purpose) {
                 count += 1;
-                ranks.lower(slot as usize, conn.rank());
+                ranks.lower_bound_to(slot as usize, conn.selection_key());
             }
             self.index.0.rankings.push(ConnectionLoadRanking {
                 purpose,
@@ -366,14 +366,14 @@ impl ConnPool {
                 ranks,
             });
         }
-        let ranking = self.index.0.ranking(purpose)?;
-        let slot = ranking.ranks.winner(|slot| self.table[slot].rank())?;
+        let ranking = self.index.0.ranking_mut(purpose)?;
+        let slot = ranking.ranks.winner(|slot| self.table[slot].selection_key())?;
         (ranking.count >= most || self.table[slot].is_idle()).then_some(slot as u32)
     }
 
     /// Schedules the closing of an abandoned connection.
-    pub(crate) fn linger(&mut self, slot: u32, until: Time) {
-        let generation = self.at(slot).generation;
+    pub(crate) fn schedule_close(&mut self, slot: u32, until: Time) {
+        let generation = self.conn_mut(slot).generation;
         self.lingering.push_back(LingeringConn {
             until,
             slot,
@@ -385,16 +385,16 @@ impl ConnPool {
     #[inline(always)]
     pub(crate) fn update_rank(&mut self, slot: u32) {
         let conn = &self.table[slot as usize];
-        if let Some(ranking) = self.index.0.ranking(conn.purpose())
+        if let Some(ranking) = self.index.0.ranking_mut(conn.purpose())
             && !conn.abandoned
         {
-            ranking.ranks.lower(slot as usize, conn.rank());
+            ranking.ranks.lower_bound_to(slot as usize, conn.selection_key());
         }
     }
 
     /// Removes a batch from a connection's queue. It is usually at the front.
     pub(crate) fn stop_waiting(&mut self, slot: u32, batch: u16) {
-        let waiting = &mut self.at(slot).waiting;
+        let waiting = &mut self.conn_mut(slot).waiting_batches;
         if let Some(place) = waiting.iter().position(|other| *other == batch) {
             waiting.remove(place);
             self.update_rank(slot);
@@ -402,7 +402,7 @@ impl ConnPool {
     }
 
     /// Changes the class of a pooled connection to `Shared`.
-    pub(crate) fn share(&mut self, slot: u32) {
+    pub(crate) fn mark_shared(&mut self, slot: u32) {
         let conn = &mut self.table[slot as usize];
         self.index.0.withdraw(slot, conn);
         conn.class = ConnectionPurpose::Shared;
@@ -411,7 +411,7 @@ impl ConnPool {
 
     pub(crate) fn leave_pool(&mut self, slot: u32) {
         let conn = &self.table[slot as usize];
-        let place = self.place(conn.number.0);
+        let place = self.position_in_pool(conn.number.0);
         if self.pool.get(place) == Some(&slot) {
             self.pool.remove(place);
             self.index.0.withdraw(slot, conn);
@@ -426,7 +426,7 @@ impl ConnPool {
     pub(crate) fn release(&mut self, slot: u32) {
         self.has_lost = true;
         self.leave_pool(slot);
-        let conn = self.at(slot);
+        let conn = self.conn_mut(slot);
         conn.state = ConnState::Free;
         conn.generation += 1;
         self.free.push(slot);
@@ -453,12 +453,12 @@ mod tests {
                     continue;
                 }
                 let slot = *which.get(&used);
-                let conn = conns.at(slot);
+                let conn = conns.conn_mut(slot);
                 match step {
-                    20..50 => conn.waiting.push_back(0),
+                    20..50 => conn.waiting_batches.push_back(0),
                     50..70 => conns.stop_waiting(slot, 0),
                     70..80 => conn.state = ConnState::Ready,
-                    80..85 if !conn.abandoned => conns.share(slot),
+                    80..85 if !conn.abandoned => conns.mark_shared(slot),
                     85..90 => {
                         conn.abandoned = true;
                         conns.leave_pool(slot);
@@ -470,7 +470,7 @@ mod tests {
                     let looked = conns.choose_by_scan((class, addr), most);
                     prop_assert_eq!(conns.choose_by_ranking((class, addr), most), looked);
                 }
-                let unready = conns.pooled().find(|(_, conn)| conn.state != ConnState::Ready);
+                let unready = conns.pooled_conns().find(|(_, conn)| conn.state != ConnState::Ready);
                 let unready = unready.map(|(slot, _)| slot);
                 prop_assert_eq!(conns.oldest_unready(), unready);
             }

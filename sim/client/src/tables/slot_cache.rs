@@ -12,21 +12,21 @@ use rebound_server::valkey::{
 pub(crate) struct SlotCache {
     table: Option<ClusterSlotsReplyId>,
     /// Slots that `MOVED` has corrected since the last refresh, sorted.
-    corrected: Vec<(HashSlot, Addr)>,
+    corrected_slots: Vec<(HashSlot, Addr)>,
     /// Shards that have failed over since the last refresh: the old primary and the new one.
-    promoted: Vec<(Addr, Addr)>,
+    promotions: Vec<(Addr, Addr)>,
     /// The addresses of the known nodes, sorted.
-    known: Vec<Addr>,
+    known_nodes: Vec<Addr>,
 }
 
 impl SlotCache {
     /// Forgets everything except the seed node.
     pub(crate) fn clear(&mut self, seed: Addr) {
         self.table = None;
-        self.corrected.clear();
-        self.promoted.clear();
-        self.known.clear();
-        self.known.push(seed);
+        self.corrected_slots.clear();
+        self.promotions.clear();
+        self.known_nodes.clear();
+        self.known_nodes.push(seed);
     }
 
     /// Returns true once a slot map has arrived.
@@ -35,33 +35,33 @@ impl SlotCache {
     }
 
     /// Replaces the map with a reply to `CLUSTER SLOTS`.
-    pub(crate) fn fill(&mut self, table: ClusterSlotsReplyId, topologies: &ClusterSlotsReplies) {
+    pub(crate) fn replace_map(&mut self, table: ClusterSlotsReplyId, topologies: &ClusterSlotsReplies) {
         if self.table != Some(table) {
             for range in topologies.get(table) {
-                self.learn(range.primary);
-                range.replicas.iter().for_each(|addr| self.learn(*addr));
+                self.add_known_node(range.primary);
+                range.replicas.iter().for_each(|addr| self.add_known_node(*addr));
             }
         }
         self.table = Some(table);
-        self.corrected.clear();
-        self.promoted.clear();
+        self.corrected_slots.clear();
+        self.promotions.clear();
     }
 
     /// Assigns one slot to the target of a `MOVED`.
-    pub(crate) fn correct(&mut self, slot: HashSlot, to: Addr) {
+    pub(crate) fn apply_moved(&mut self, slot: HashSlot, to: Addr) {
         match self
-            .corrected
+            .corrected_slots
             .binary_search_by_key(&slot, |(slot, _)| *slot)
         {
-            Ok(index) => self.corrected[index].1 = to,
-            Err(index) => self.corrected.insert(index, (slot, to)),
+            Ok(index) => self.corrected_slots[index].1 = to,
+            Err(index) => self.corrected_slots.insert(index, (slot, to)),
         }
-        self.learn(to);
+        self.add_known_node(to);
     }
 
-    fn learn(&mut self, addr: Addr) {
-        if let Err(index) = self.known.binary_search(&addr) {
-            self.known.insert(index, addr);
+    fn add_known_node(&mut self, addr: Addr) {
+        if let Err(index) = self.known_nodes.binary_search(&addr) {
+            self.known_nodes.insert(index, addr);
         }
     }
 
@@ -75,12 +75,12 @@ impl SlotCache {
     ) -> bool {
         let has_node =
             |range: &&ClusterSlotsEntry| range.primary == to || range.replicas.contains(&to);
-        let Some(range) = self.range(slot, topologies).filter(has_node) else {
+        let Some(range) = self.range_of_slot(slot, topologies).filter(has_node) else {
             return false;
         };
-        self.corrected.retain(|(other, _)| *other != slot);
-        self.promoted.retain(|(old, _)| *old != range.primary);
-        self.promoted.push((range.primary, to));
+        self.corrected_slots.retain(|(other, _)| *other != slot);
+        self.promotions.retain(|(old, _)| *old != range.primary);
+        self.promotions.push((range.primary, to));
         true
     }
 
@@ -88,13 +88,13 @@ impl SlotCache {
     #[inline]
     pub(crate) fn owner(&self, slot: HashSlot, topologies: &ClusterSlotsReplies) -> Option<Addr> {
         let corrected = self
-            .corrected
+            .corrected_slots
             .binary_search_by_key(&slot, |(slot, _)| *slot);
         match corrected {
-            Ok(index) => Some(self.corrected[index].1),
+            Ok(index) => Some(self.corrected_slots[index].1),
             Err(_) => {
-                let primary = self.range(slot, topologies)?.primary;
-                let promoted = self.promoted.iter().find(|(old, _)| *old == primary);
+                let primary = self.range_of_slot(slot, topologies)?.primary;
+                let promoted = self.promotions.iter().find(|(old, _)| *old == primary);
                 Some(promoted.map_or(primary, |(_, new)| *new))
             }
         }
@@ -102,14 +102,14 @@ impl SlotCache {
 
     /// Returns a replica of the slot's owner, round-robin by `turn`. Returns the owner if it has no
     /// replicas or `MOVED` has corrected the slot.
-    pub(crate) fn reader(
+    pub(crate) fn read_target(
         &self,
         slot: HashSlot,
         turn: u32,
         topologies: &ClusterSlotsReplies,
     ) -> Option<Addr> {
         let owner = self.owner(slot, topologies)?;
-        let range = self.range(slot, topologies);
+        let range = self.range_of_slot(slot, topologies);
         let replicas = range
             .filter(|range| range.primary == owner && !range.replicas.is_empty())
             .map(|range| range.replicas[turn as usize % range.replicas.len()]);
@@ -124,7 +124,7 @@ impl SlotCache {
         self.table.map_or(&[], |table| topologies.get(table))
     }
 
-    fn range<'t>(
+    fn range_of_slot<'t>(
         &self,
         slot: HashSlot,
         topologies: &'t ClusterSlotsReplies,
@@ -136,18 +136,18 @@ impl SlotCache {
 
     /// Returns the number of known nodes.
     pub(crate) fn count(&self) -> u32 {
-        self.known.len() as u32
+        self.known_nodes.len() as u32
     }
 
     /// Returns the `n`th known node in address order.
-    pub(crate) fn nth(&self, n: u32) -> Addr {
-        self.known[n as usize]
+    pub(crate) fn nth_known_node(&self, n: u32) -> Addr {
+        self.known_nodes[n as usize]
     }
 
     /// Returns the next known node, wrapping around.
-    pub(crate) fn after(&self, addr: Addr) -> Addr {
-        let next = self.known.partition_point(|known| *known <= addr);
-        self.known[next % self.known.len()]
+    pub(crate) fn next_known_node(&self, addr: Addr) -> Addr {
+        let next = self.known_nodes.partition_point(|known| *known <= addr);
+        self.known_nodes[next % self.known_nodes.len()]
     }
 }
 
@@ -175,7 +175,7 @@ mod tests {
         cache.clear(Addr(4));
         assert!(!cache.is_filled());
         assert_eq!(cache.owner(HashSlot(7), &topologies), None);
-        cache.fill(id, &topologies);
+        cache.replace_map(id, &topologies);
         (topologies, cache)
     }
 
@@ -210,9 +210,9 @@ mod tests {
     #[test]
     fn moved_corrects_one_slot_until_the_next_answer() {
         let (mut topologies, mut cache) = three();
-        cache.correct(HashSlot(50), Addr(2));
-        cache.correct(HashSlot(20), Addr(1));
-        cache.correct(HashSlot(50), Addr(3));
+        cache.apply_moved(HashSlot(50), Addr(2));
+        cache.apply_moved(HashSlot(20), Addr(1));
+        cache.apply_moved(HashSlot(50), Addr(3));
         let owners = |cache: &SlotCache, topologies: &ClusterSlotsReplies| {
             [19, 20, 21, 50].map(|slot| cache.owner(HashSlot(slot), topologies).map(|addr| addr.0))
         };
@@ -221,9 +221,9 @@ mod tests {
             [Some(0), Some(1), Some(0), Some(3)]
         );
         // The replicas of a corrected slot are unknown, so reads go to its owner.
-        assert_eq!(cache.reader(HashSlot(50), 1, &topologies), Some(Addr(3)));
+        assert_eq!(cache.read_target(HashSlot(50), 1, &topologies), Some(Addr(3)));
         let id = topologies.intern(vec![range(0, 16_383, 5, &[])]);
-        cache.fill(id, &topologies);
+        cache.replace_map(id, &topologies);
         assert_eq!(owners(&cache, &topologies), [Some(5); 4]);
     }
 
@@ -231,28 +231,28 @@ mod tests {
     fn replicas_take_turns_at_reads() {
         let (topologies, cache) = three();
         let readers: Vec<_> = (0..4)
-            .filter_map(|turn| cache.reader(HashSlot(5), turn, &topologies))
+            .filter_map(|turn| cache.read_target(HashSlot(5), turn, &topologies))
             .collect();
         assert_eq!(readers, [3, 5, 3, 5].map(Addr));
-        assert_eq!(cache.reader(HashSlot(100), 9, &topologies), Some(Addr(1)));
-        assert_eq!(cache.reader(HashSlot(150), 9, &topologies), None);
+        assert_eq!(cache.read_target(HashSlot(100), 9, &topologies), Some(Addr(1)));
+        assert_eq!(cache.read_target(HashSlot(150), 9, &topologies), None);
     }
 
     #[test]
     fn known_nodes_wrap_around() {
         let (_, mut cache) = three();
         assert_eq!(cache.count(), 6);
-        assert_eq!(cache.nth(0), Addr(0));
-        assert_eq!(cache.nth(5), Addr(5));
-        assert_eq!(cache.after(Addr(0)), Addr(1));
-        assert_eq!(cache.after(Addr(5)), Addr(0));
-        cache.correct(HashSlot(0), Addr(1_999));
+        assert_eq!(cache.nth_known_node(0), Addr(0));
+        assert_eq!(cache.nth_known_node(5), Addr(5));
+        assert_eq!(cache.next_known_node(Addr(0)), Addr(1));
+        assert_eq!(cache.next_known_node(Addr(5)), Addr(0));
+        cache.apply_moved(HashSlot(0), Addr(1_999));
         assert_eq!(
-            (cache.after(Addr(5)), cache.nth(6)),
+            (cache.next_known_node(Addr(5)), cache.nth_known_node(6)),
             (Addr(1_999), Addr(1_999))
         );
         let mut alone = SlotCache::default();
         alone.clear(Addr(4));
-        assert_eq!((alone.nth(0), alone.after(Addr(4))), (Addr(4), Addr(4)));
+        assert_eq!((alone.nth_known_node(0), alone.next_known_node(Addr(4))), (Addr(4), Addr(4)));
     }
 }

@@ -23,7 +23,7 @@ impl TournamentTree {
         rebound_engine::prefetch::element(&self.0, ROOT);
     }
 
-    fn leaves(&self) -> usize {
+    fn leaf_count(&self) -> usize {
         self.0.len() / 2
     }
 
@@ -31,18 +31,18 @@ impl TournamentTree {
     fn widen(&mut self, entrants: usize) {
         let wider = TournamentTree(vec![Self::ABSENT; 2 * entrants.next_power_of_two()]);
         let old = std::mem::replace(self, wider);
-        for (entrant, key) in old.0[old.leaves()..].iter().enumerate() {
-            self.lower(entrant, *key);
+        for (entrant, key) in old.0[old.leaf_count()..].iter().enumerate() {
+            self.lower_bound_to(entrant, *key);
         }
     }
 
     /// Lowers an entrant's bound to `key`, if it is higher.
     #[inline]
-    pub(super) fn lower(&mut self, entrant: usize, key: u64) {
-        if entrant >= self.leaves() {
+    pub(super) fn lower_bound_to(&mut self, entrant: usize, key: u64) {
+        if entrant >= self.leaf_count() {
             self.widen(entrant + 1);
         }
-        let mut node = self.leaves() + entrant;
+        let mut node = self.leaf_count() + entrant;
         while node >= ROOT && key < self.0[node] {
             self.0[node] = key;
             node /= 2;
@@ -50,8 +50,8 @@ impl TournamentTree {
     }
 
     /// Sets the bound of an entrant that is already in the tree.
-    pub(super) fn raise(&mut self, entrant: usize, key: u64) {
-        let mut node = self.leaves() + entrant;
+    pub(super) fn set_bound(&mut self, entrant: usize, key: u64) {
+        let mut node = self.leaf_count() + entrant;
         self.0[node] = key;
         while node > ROOT {
             node /= 2;
@@ -60,8 +60,8 @@ impl TournamentTree {
     }
 
     /// Returns the first entrant at or after `from` whose bound is at most `most`.
-    pub(super) fn first(&self, from: usize, most: u64) -> Option<usize> {
-        let mut node = self.leaves() + from;
+    pub(super) fn first_at_most(&self, from: usize, most: u64) -> Option<usize> {
+        let mut node = self.leaf_count() + from;
         while *self.0.get(node)? > most {
             // Skip to the subtree that begins where this one ends.
             node = (node + 1) >> node.trailing_ones();
@@ -69,19 +69,19 @@ impl TournamentTree {
                 return None;
             }
         }
-        while node < self.leaves() {
+        while node < self.leaf_count() {
             node = 2 * node + usize::from(self.0[2 * node] > most);
         }
-        Some(node - self.leaves())
+        Some(node - self.leaf_count())
     }
 
     /// Returns the first entrant with the smallest true key, correcting stale bounds on the way.
     pub(super) fn winner(&mut self, key_of: impl Fn(usize) -> u64) -> Option<usize> {
         loop {
             let least = *self.0.get(ROOT).filter(|key| **key != Self::ABSENT)?;
-            let entrant = self.first(0, least)?;
+            let entrant = self.first_at_most(0, least)?;
             match key_of(entrant) {
-                key if key > least => self.raise(entrant, key),
+                key if key > least => self.set_bound(entrant, key),
                 _ => return Some(entrant),
             }
         }
@@ -102,8 +102,8 @@ mod tests {
             let mut keys = [TournamentTree::ABSENT; 20];
             for (entrant, key, most) in steps {
                 keys[entrant] = key.unwrap_or(TournamentTree::ABSENT);
-                tree.lower(entrant, keys[entrant]);
-                let found = std::iter::successors(tree.first(0, most), |one| tree.first(one + 1, most));
+                tree.lower_bound_to(entrant, keys[entrant]);
+                let found = std::iter::successors(tree.first_at_most(0, most), |one| tree.first_at_most(one + 1, most));
                 let is_low = |one: &usize| keys[*one] <= most;
                 prop_assert!(found.filter(is_low).eq((0..keys.len()).filter(is_low)));
                 let all = (0..keys.len()).filter(|one| keys[*one] != TournamentTree::ABSENT);

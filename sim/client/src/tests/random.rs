@@ -128,7 +128,7 @@ proptest! {
         }
         prop_assert!(open.is_empty(), "{:?}", rig.client.oldest_open());
         prop_assert_eq!(rig.client.open_commands(), 0);
-        prop_assert_eq!(rig.client.issued - rig.client.renewed, 200);
+        prop_assert_eq!(rig.client.issued_commands - rig.client.renewal_commands, 200);
         prop_assert_eq!(rig.client.oldest_open(), None);
     }
 

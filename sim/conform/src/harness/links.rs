@@ -32,7 +32,7 @@ pub(super) struct HarnessServerLink {
 }
 
 impl HarnessServerLink {
-    fn queue(&mut self, forward: bool) -> &mut VecDeque<(Time, InFlightLinkMessage)> {
+    fn queue_mut(&mut self, forward: bool) -> &mut VecDeque<(Time, InFlightLinkMessage)> {
         if forward {
             &mut self.forward
         } else {
@@ -129,7 +129,7 @@ impl Harness {
             self.delay_of(index, forward)
         };
         let at = self.now + delay;
-        self.links[index].queue(forward).push_back((at, what));
+        self.links[index].queue_mut(forward).push_back((at, what));
     }
 
     pub(super) fn dial(&mut self, node: NodeId, number: PrimaryLinkId, to: Addr) {
@@ -137,7 +137,7 @@ impl Harness {
         let Some(to) = self.addresses.node(to) else {
             return self.server_mut(node).deliver(refused);
         };
-        let reachable = self.nodes[usize::from(to.0)].running && !self.refused.contains(&to);
+        let reachable = self.nodes[usize::from(to.0)].running && !self.refusing_nodes.contains(&to);
         self.wire.push(TimedServerLinkEvent {
             at: self.now,
             from: node,
@@ -152,7 +152,7 @@ impl Harness {
         if !reachable {
             return self.server_mut(node).deliver(refused);
         }
-        if self.rejected.contains(&to) {
+        if self.resetting_nodes.contains(&to) {
             let server = self.server_mut(node);
             server.deliver(Input::LinkConnected(number));
             server.deliver(Input::LinkClosed(number));
@@ -256,7 +256,7 @@ impl Harness {
     }
 
     pub(super) fn is_held(&self, from: NodeId, to: NodeId, forward: bool) -> bool {
-        self.held.contains(&(from, to, forward))
+        self.held_directions.contains(&(from, to, forward))
     }
 
     /// Delivers the due items in one direction of a link, and returns whether there were any.
@@ -268,7 +268,7 @@ impl Harness {
     fn deliver_until(&mut self, index: usize, forward: bool, until: Time) -> bool {
         let link = &mut self.links[index];
         let (from, to, slot, number) = (link.from, link.to, link.slot, link.number);
-        let in_flight = link.queue(forward);
+        let in_flight = link.queue_mut(forward);
         let due = in_flight.iter().take_while(|(at, _)| *at <= until).count();
         let arrived: Vec<InFlightLinkMessage> =
             in_flight.drain(..due).map(|(_, what)| what).collect();
@@ -317,12 +317,12 @@ impl Harness {
 
     /// Holds one direction of the connections that `from` opens to `to`.
     pub fn hold(&mut self, from: NodeId, to: NodeId, forward: bool) {
-        self.held.push((from, to, forward));
+        self.held_directions.push((from, to, forward));
     }
 
     /// Releases a held direction.
     pub fn release(&mut self, from: NodeId, to: NodeId, forward: bool) {
-        self.held.retain(|held| *held != (from, to, forward));
+        self.held_directions.retain(|held| *held != (from, to, forward));
         self.settle();
     }
 

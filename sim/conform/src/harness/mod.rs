@@ -69,12 +69,12 @@ pub struct Harness {
     random: FixedSeedRng,
     bus: bus::HarnessClusterBus,
     /// Held directions, as (opener, accepter, forward).
-    held: Vec<(NodeId, NodeId, bool)>,
+    held_directions: Vec<(NodeId, NodeId, bool)>,
     /// Latency of each direction that has one, keyed like `held`.
     delays: BTreeMap<(NodeId, NodeId, bool), Duration>,
-    refused: Vec<NodeId>,
+    refusing_nodes: Vec<NodeId>,
     /// Nodes whose incoming server connections are reset as soon as they are established.
-    rejected: Vec<NodeId>,
+    resetting_nodes: Vec<NodeId>,
     /// (opener, accepter) pairs whose handshake is acknowledged early
     /// ([`Harness::acknowledge_early`]).
     early: Vec<(NodeId, NodeId)>,
@@ -169,10 +169,10 @@ impl Harness {
             topologies: ClusterSlotsReplies::default(),
             random: FixedSeedRng(1),
             bus: bus::HarnessClusterBus::default(),
-            held: Vec::new(),
+            held_directions: Vec::new(),
             delays: BTreeMap::new(),
-            refused: Vec::new(),
-            rejected: Vec::new(),
+            refusing_nodes: Vec::new(),
+            resetting_nodes: Vec::new(),
             early: Vec::new(),
             writes: 0,
             handshake: Vec::new(),
@@ -361,18 +361,18 @@ impl Harness {
 
     /// Sets whether other servers' connections to `node` are refused.
     pub fn refuse(&mut self, node: NodeId, yes: bool) {
-        self.refused.retain(|refused| *refused != node);
+        self.refusing_nodes.retain(|refused| *refused != node);
         if yes {
-            self.refused.push(node);
+            self.refusing_nodes.push(node);
         }
     }
 
     /// Sets whether other servers' connections to `node` are reset as soon as they are established,
     /// as by a proxy in front of it. The node never sees them.
     pub(crate) fn reject(&mut self, node: NodeId, yes: bool) {
-        self.rejected.retain(|rejected| *rejected != node);
+        self.resetting_nodes.retain(|rejected| *rejected != node);
         if yes {
-            self.rejected.push(node);
+            self.resetting_nodes.push(node);
         }
     }
 

@@ -38,7 +38,7 @@ struct LiveConnection {
     out: UnboundedSender<Vec<u8>>,
     task: AbortHandle,
     /// Requests without a reply yet, oldest first.
-    open: std::collections::VecDeque<Request>,
+    open_requests: std::collections::VecDeque<Request>,
 }
 
 /// A model client with its connections and random streams.
@@ -57,7 +57,7 @@ struct LiveClientsState {
     topologies: ClusterSlotsReplies,
     connections: u32,
     ops: InFlightCommandTable,
-    written: LostWriteDetector,
+    lost_writes: LostWriteDetector,
     open: u64,
 }
 
@@ -102,7 +102,7 @@ impl LiveClients {
                 topologies: ClusterSlotsReplies::default(),
                 connections: 0,
                 ops: InFlightCommandTable::new(&context.plan),
-                written: LostWriteDetector::default(),
+                lost_writes: LostWriteDetector::default(),
                 open: 0,
             }),
             context,
@@ -125,7 +125,7 @@ impl LiveClients {
     /// Tells every client to issue no new commands.
     pub fn drain(self: &Rc<LiveClients>) {
         for number in 0..self.context.plan.clients() {
-            self.input(ClientId(number), Input::Drain, None);
+            self.pass_input(ClientId(number), Input::Drain, None);
         }
     }
 
@@ -136,7 +136,7 @@ impl LiveClients {
 
     /// Reads which of the clients' writes each node still has.
     pub async fn surviving_writes(&self) -> Vec<FinalNodeData> {
-        let written = std::mem::take(&mut self.shared.borrow_mut().written);
+        let written = std::mem::take(&mut self.shared.borrow_mut().lost_writes);
         written.read(&self.context).await
     }
 
@@ -155,13 +155,13 @@ impl LiveClients {
         let clients = self.clone();
         tokio::task::spawn_local(async move {
             tokio::time::sleep_until(due.into()).await;
-            clients.input(id, input, None);
+            clients.pass_input(id, input, None);
         });
     }
 
     /// Passes an input to a client and applies its effects. `last` is the real reply that the input
     /// was decoded from.
-    fn input(self: &Rc<LiveClients>, id: ClientId, input: Input, last: Option<&Resp>) {
+    fn pass_input(self: &Rc<LiveClients>, id: ClientId, input: Input, last: Option<&Resp>) {
         let now = self.context.now();
         let mut effects = Vec::new();
         {
@@ -190,12 +190,12 @@ impl LiveClients {
                     }
                 }
                 Effect::WakeAt(at) => self.wake_at(id, at, Input::Wake),
-                Effect::Note(event) => self.trace(id, now, Event::Client(id, event), last),
+                Effect::Note(event) => self.trace_event(id, now, Event::Client(id, event), last),
             }
         }
     }
 
-    fn trace(&self, id: ClientId, now: Time, event: Event, last: Option<&Resp>) {
+    fn trace_event(&self, id: ClientId, now: Time, event: Event, last: Option<&Resp>) {
         let shared = &mut *self.shared.borrow_mut();
         if let Event::Client(_, ClientEvent::Issued { .. }) = event {
             shared.open += 1;
@@ -208,7 +208,7 @@ impl LiveClients {
         {
             shared.open -= 1;
             if outcome == CommandOutcome::Served {
-                shared.written.served(now, writes);
+                shared.lost_writes.served(now, writes);
             }
         }
         let policy = &self.context.plan.groups[shared.ports[id.0 as usize].group].policy;
@@ -217,12 +217,12 @@ impl LiveClients {
     }
 
     fn dial(self: &Rc<LiveClients>, id: ClientId, slot: ConnSlot, addr: Addr) {
-        let Some(listener) = self.context.listener(addr) else {
+        let Some(listener) = self.context.resolve_listener(addr) else {
             // As in the model, an unresolvable name fails at once, but after the current input.
             let clients = self.clone();
             tokio::task::spawn_local(async move {
                 let failed = Input::ConnectFailed(slot, ConnectFailure::TimedOut);
-                clients.input(id, failed, None);
+                clients.pass_input(id, failed, None);
             });
             return;
         };
@@ -247,7 +247,7 @@ impl LiveClients {
             to: self.context.plan.addresses.node(addr),
             out,
             task,
-            open: std::collections::VecDeque::new(),
+            open_requests: std::collections::VecDeque::new(),
         };
         self.shared.borrow_mut().ports[id.0 as usize]
             .slots
@@ -267,8 +267,8 @@ impl LiveClients {
                 if let Some(to) = connection.to {
                     shared.ops.sent(id, to, &words);
                 }
-                shared.written.sent(self.context.now(), asked.command);
-                connection.open.push_back(asked);
+                shared.lost_writes.sent(self.context.now(), asked.command);
+                connection.open_requests.push_back(asked);
                 // A closed connection is reported separately.
                 let _ = connection.out.send(encode(&words));
             }
@@ -300,7 +300,7 @@ impl LiveClients {
     fn report_closed(self: &Rc<LiveClients>, key: LiveClientConnectionId, input: Input) {
         if self.is_current(key) {
             self.forget(key.id, key.slot);
-            self.input(key.id, input, None);
+            self.pass_input(key.id, input, None);
         }
     }
 
@@ -342,12 +342,12 @@ impl LiveClients {
                     command: Command::Ping,
                 })
             } else {
-                connection.open.pop_front()
+                connection.open_requests.pop_front()
             };
             (asked, connection.to)
         };
         let Some(asked) = asked else {
-            return self.unknown(id, format!("received {} without a request", reply.json()));
+            return self.report_unknown(id, format!("received {} without a request", reply.json()));
         };
         let status = to.map_or_else(ReplicationStatus::default, |to| {
             self.context.node(to).status.get()
@@ -363,19 +363,19 @@ impl LiveClients {
             None => answer(asked.command.kind(), reply, status, address),
         };
         match known {
-            Ok(known) => self.input(id, Input::Reply(slot, asked.tag, known), Some(reply)),
+            Ok(known) => self.pass_input(id, Input::Reply(slot, asked.tag, known), Some(reply)),
             // Real Sentinels publish more kinds of event than the model's.
             Err(_) if pushed && to.is_none() => {}
             Err(unknown) => {
                 let name = asked.command.kind().name();
-                self.unknown(id, format!("{name} got the reply {}", unknown.0));
+                self.report_unknown(id, format!("{name} got the reply {}", unknown.0));
                 // The client needs some reply, or it would wait forever.
-                self.input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
+                self.pass_input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
             }
         }
     }
 
-    fn unknown(&self, id: ClientId, what: String) {
+    fn report_unknown(&self, id: ClientId, what: String) {
         let name = self.context.plan.client_name(id);
         let entry = (self.context.now(), format!("{name}: {what}"));
         self.context.unknown.borrow_mut().push(entry);
@@ -408,10 +408,10 @@ async fn connect(
     let context = &clients.context;
     let LiveClientConnectionId { id, slot, number } = key;
     let from = context.plan.client_host(id);
-    let route = context.route((from, to));
+    let route = context.path_between((from, to));
     let [forward, backward] = route.lanes();
     route.handshake().await;
-    let stream = if context.paths.refuses(to) {
+    let stream = if context.paths.refuses_connections(to) {
         None
     } else {
         TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.ok()
@@ -430,7 +430,7 @@ async fn connect(
     let event = Event::Net(TcpEvent::Connected { conn, from, to });
     context.record(context.now(), event);
     if clients.is_current(key) {
-        clients.input(id, Input::Connected(slot), None);
+        clients.pass_input(id, Input::Connected(slot), None);
     }
     let (outwards, sent) = unbounded_channel();
     let (inwards, received) = unbounded_channel();

@@ -31,7 +31,7 @@ const FIELDS: [&str; 7] = [
 ];
 
 /// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
-pub(super) fn nodes(context: &LiveRunState, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
+pub(super) fn parse_cluster_nodes(context: &LiveRunState, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
     let ids: BTreeMap<String, String> = context
         .ids()
         .map(|node| (cluster_id(node), node_letter(node)))
@@ -57,13 +57,13 @@ fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, ClusterN
 }
 
 /// Parses the recorded fields of `CLUSTER INFO`.
-pub(super) fn info(text: &str) -> Map<String, Value> {
+pub(super) fn parse_cluster_info(text: &str) -> Map<String, Value> {
     let fields = rebound_host::info::fields(text).into_iter();
     let known = fields.filter(|(name, _)| FIELDS.contains(name));
     Map::from_iter(known.map(|(name, value)| (name.to_owned(), value.into())))
 }
 
-fn health(info: &Map<String, Value>) -> ClusterHealth {
+fn cluster_health(info: &Map<String, Value>) -> ClusterHealth {
     let field = |name: &str| info.get(name).and_then(Value::as_str);
     match (field("cluster_state"), field("cluster_slots_ok")) {
         (Some("ok"), _) => ClusterHealth::Ok,
@@ -155,20 +155,20 @@ fn record_changes(
     [nodes_text, info_text]: [String; 2],
 ) {
     let who = node_letter(node);
-    let now = nodes(context, &nodes_text);
+    let now = parse_cluster_nodes(context, &nodes_text);
     let mut changed = now.clone();
     changed.retain(|name, view| last.nodes.get(name) != Some(&*view));
     if !changed.is_empty() {
         context.record_line(&who, RecordedEvent::Nodes { d: changed });
         last.nodes = now;
     }
-    let now = info(&info_text);
+    let now = parse_cluster_info(&info_text);
     let mut changed = now.clone();
     changed.retain(|name, value| last.info.get(name) != Some(&*value));
     if !changed.is_empty() {
         context.record_line(&who, RecordedEvent::ClusterInfo { d: changed });
     }
-    let state = health(&now);
+    let state = cluster_health(&now);
     if (state == ClusterHealth::Ok) != (last.health == ClusterHealth::Ok) {
         let event = Event::Node(node, ServerEvent::Cluster(ClusterEvent::State { state }));
         context.record(context.now(), event);
@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn a_cluster_that_is_down_says_why() {
         let health = |state: &str, served: &str| {
-            health(&info(&format!(
+            cluster_health(&parse_cluster_info(&format!(
                 "cluster_enabled:1\r\ncluster_state:{state}\r\ncluster_slots_ok:{served}\r\n"
             )))
         };

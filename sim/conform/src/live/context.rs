@@ -122,7 +122,7 @@ pub struct LiveRunState {
     began: Cell<Option<Instant>>,
     lines: RefCell<Vec<RecordingFileLine>>,
     records: RefCell<Vec<Record>>,
-    waiting: RefCell<Vec<ArmedTimelineStep>>,
+    armed_steps: RefCell<Vec<ArmedTimelineStep>>,
     /// The queue of triggered items that still have a delay.
     pub due: UnboundedSender<usize>,
     /// True once all faults have healed.
@@ -158,7 +158,7 @@ impl LiveRunState {
             began: Cell::new(None),
             lines: RefCell::new(Vec::new()),
             records: RefCell::new(Vec::new()),
-            waiting: RefCell::new(Vec::new()),
+            armed_steps: RefCell::new(Vec::new()),
             due,
             healed: Cell::new(false),
             unknown: RefCell::new(Vec::new()),
@@ -204,7 +204,7 @@ impl LiveRunState {
 
     /// Returns the host and the process's own port for an address of the plan, or `None` if nothing
     /// listens there.
-    pub(crate) fn listener(&self, addr: Addr) -> Option<(HostId, u16)> {
+    pub(crate) fn resolve_listener(&self, addr: Addr) -> Option<(HostId, u16)> {
         if let Some(node) = self.plan.addresses.node(addr) {
             return Some((self.host(node), self.node(node).ports.own));
         }
@@ -279,7 +279,7 @@ impl LiveRunState {
                 not_before,
             }),
         });
-        self.waiting.borrow_mut().extend(waiting);
+        self.armed_steps.borrow_mut().extend(waiting);
     }
 
     /// Returns the scenario time, or `None` before the timeline starts.
@@ -356,13 +356,13 @@ impl LiveRunState {
         };
         let comes =
             |step: &mut ArmedTimelineStep| step.trigger == trigger && step.not_before <= now;
-        let due = Vec::from_iter(self.waiting.borrow_mut().extract_if(.., comes));
+        let due = Vec::from_iter(self.armed_steps.borrow_mut().extract_if(.., comes));
         due.into_iter().map(|step| step.item).for_each(&mut act);
     }
 
     /// Returns the indices of the items whose trigger has not fired.
-    pub(crate) fn missed(&self) -> Vec<usize> {
-        let waiting = self.waiting.borrow();
+    pub(crate) fn untriggered_items(&self) -> Vec<usize> {
+        let waiting = self.armed_steps.borrow();
         waiting.iter().map(|waiting| waiting.item).collect()
     }
 
@@ -404,7 +404,7 @@ impl LiveRunState {
     }
 
     /// Returns the emulated path between two hosts.
-    pub(crate) fn route(&self, ends: (HostId, HostId)) -> EmulatedNetworkPath<'_> {
+    pub(crate) fn path_between(&self, ends: (HostId, HostId)) -> EmulatedNetworkPath<'_> {
         EmulatedNetworkPath {
             plan: &self.plan,
             paths: &self.paths,

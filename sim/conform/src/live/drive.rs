@@ -54,13 +54,13 @@ pub struct LiveRunResult {
     /// The trace in the model's format, in time order.
     pub records: Vec<Record>,
     /// The largest lag of the clients, the proxies and the timeline.
-    late: rebound_engine::Duration,
+    max_lag: rebound_engine::Duration,
 }
 
 impl LiveRunResult {
     /// Returns whether the driver's lag stayed within the jitter that the model's runs allow for.
     pub fn is_punctual(&self) -> bool {
-        self.late <= STEP_JITTER
+        self.max_lag <= STEP_JITTER
     }
 
     /// Returns the run's Sentinel history, if the plan has Sentinels.
@@ -69,13 +69,13 @@ impl LiveRunResult {
         Some(crate::observe::sentinels::live_history(
             plan,
             &self.records,
-            self.late,
+            self.max_lag,
         ))
     }
 
     /// Returns the measurements for comparing the distributions of several runs.
     pub fn measured(&self, plan: &Plan) -> PhaseTimesAndCounts {
-        PhaseTimesAndCounts::of(plan, &self.seen, self.late)
+        PhaseTimesAndCounts::of(plan, &self.seen, self.max_lag)
     }
 }
 
@@ -136,10 +136,10 @@ async fn attempt(
     let folder = ServerTempDir::new()?;
     let origin = Instant::now();
     let (due, dues) = unbounded_channel();
-    let (ports, listeners) = listeners(plan, binary)?;
+    let (ports, listeners) = allocate_listeners(plan, binary)?;
     let (sentinel_ports, sentinel_listeners) = sentinel_listeners(plan)?;
     let root = folder.path();
-    let (nodes, orders) = nodes(plan, binary, &root, &ports)?;
+    let (nodes, orders) = prepare_nodes(plan, binary, &root, &ports)?;
     let sentinels = (0..sentinel_ports.len() as u8).map(|id| {
         let all = (&ports[..], &sentinel_ports[..]);
         LiveSentinel::new(binary, (&**plan, SentinelId(id)), &root, all)
@@ -167,10 +167,10 @@ async fn attempt(
             spawn_local(bus::serve(context.clone(), node, bus));
         }
     }
-    startup::wait_until_synced(&context, time_limit, stagger.rest).await?;
+    startup::wait_until_synced(&context, time_limit, stagger.wait_after_sync).await?;
     if !context.sentinels.is_empty() {
         sentinels::start_all(&timeline, sentinel_listeners, time_limit).await?;
-        tokio::time::sleep(stagger.rest).await;
+        tokio::time::sleep(stagger.wait_after_sync).await;
     }
     startup::record_topology(&context);
     context.record_line("lab", RecordedEvent::Paired);
@@ -193,11 +193,11 @@ async fn attempt(
         () = phases(&context, &timeline, &clients) => {}
         () = lag.measure() => {}
     }
-    finish(&context, &clients, lag.most()).await
+    finish(&context, &clients, lag.max_lag()).await
 }
 
 /// Prepares the nodes without starting them, and returns each one's queue of operator commands.
-fn nodes(
+fn prepare_nodes(
     plan: &Plan,
     binary: &ServerBinary,
     root: &Path,
@@ -241,7 +241,7 @@ fn nodes(
 type NodeListeners = (ProxyListener, Option<ProxyListener>);
 
 /// Allocates the ports of all nodes and their proxies.
-fn listeners(
+fn allocate_listeners(
     plan: &Plan,
     binary: &ServerBinary,
 ) -> Result<(Vec<ServerPorts>, Vec<NodeListeners>), LiveAttemptError> {
@@ -336,7 +336,7 @@ async fn phases(
             tokio::time::sleep(Duration::from_millis(5)).await;
             for node in context.ids() {
                 let own = context.node(node);
-                if !own.server.borrow_mut().died() {
+                if !own.server.borrow_mut().take_unexpected_exit() {
                     continue;
                 }
                 if !own.shutting_down.take() {
@@ -344,7 +344,7 @@ async fn phases(
                     context.fail(format!("server {name} ended unexpectedly"));
                     return;
                 }
-                timeline.ended(node, FaultKind::Shutdown, ran);
+                timeline.on_process_ended(node, FaultKind::Shutdown, ran);
             }
         }
     };
@@ -387,8 +387,8 @@ async fn finish(
         seen,
         judged,
         unknown: context.unknown.take(),
-        missed: context.missed(),
+        missed: context.untriggered_items(),
         records,
-        late: rebound_engine::Duration::nanos(late.as_nanos() as u64),
+        max_lag: rebound_engine::Duration::nanos(late.as_nanos() as u64),
     })
 }

@@ -21,7 +21,7 @@ impl EventLoopLagMonitor {
         }
     }
 
-    pub(crate) fn most(&self) -> Duration {
+    pub(crate) fn max_lag(&self) -> Duration {
         self.0.get()
     }
 }
@@ -42,6 +42,6 @@ mod tests {
             () = lag.measure() => {}
             () = busy => {}
         }
-        assert!(lag.most() >= Duration::from_millis(50), "{lag:?}");
+        assert!(lag.max_lag() >= Duration::from_millis(50), "{lag:?}");
     }
 }

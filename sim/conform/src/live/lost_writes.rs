@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Copy, Clone, Debug)]
 struct SentWrite {
     key: u32,
-    sent: Time,
+    sent_at: Time,
     /// True if it was sent again. The retry may be executed long after the reply.
     repeated: bool,
 }
@@ -31,9 +31,9 @@ struct SentWrite {
 pub struct LostWriteDetector {
     sets: BTreeMap<WriteId, SentWrite>,
     /// The acknowledgement time of each successful write.
-    served: BTreeMap<WriteId, Time>,
+    acknowledged_at: BTreeMap<WriteId, Time>,
     /// Keys that commands other than `SET` modify.
-    changed: BTreeSet<u32>,
+    otherwise_modified_keys: BTreeSet<u32>,
 }
 
 /// The values that a node returned for its keys.
@@ -48,7 +48,7 @@ impl LostWriteDetector {
         if let Command::Set(key, write) = command {
             let set = SentWrite {
                 key,
-                sent: at,
+                sent_at: at,
                 repeated: false,
             };
             let known = self.sets.entry(write);
@@ -59,7 +59,7 @@ impl LostWriteDetector {
         | Command::BlPop { key, .. }
         | Command::Script(_, key) = command
         {
-            self.changed.insert(key);
+            self.otherwise_modified_keys.insert(key);
         }
     }
 
@@ -67,7 +67,7 @@ impl LostWriteDetector {
     pub fn served(&mut self, at: Time, writes: WriteRange) {
         let first = writes.first.0;
         let all = first..first + u32::from(writes.count);
-        self.served.extend(all.map(|write| (WriteId(write), at)));
+        self.acknowledged_at.extend(all.map(|write| (WriteId(write), at)));
     }
 
     /// Returns whether a node whose key holds `value` has certainly lost `set`.
@@ -77,8 +77,8 @@ impl LostWriteDetector {
             Resp::Bulk(bytes) => {
                 let last = write_of(bytes);
                 let known = self.sets.get(&last).filter(|last| !last.repeated);
-                let served = known.and(self.served.get(&last));
-                served.is_some_and(|served| *served < set.sent)
+                let served = known.and(self.acknowledged_at.get(&last));
+                served.is_some_and(|served| *served < set.sent_at)
             }
             // The key is on another cluster node, if it exists at all.
             Resp::Error(text) if text.starts_with("MOVED ") => true,
@@ -90,9 +90,9 @@ impl LostWriteDetector {
     /// Returns the acknowledged writes that a node with these values has not certainly lost.
     fn surviving_writes(&self, values: &KeyValues) -> Dataset {
         let mut data = Dataset::default();
-        for write in self.served.keys() {
+        for write in self.acknowledged_at.keys() {
             let set = self.sets.get(write);
-            let set = set.filter(|set| !self.changed.contains(&set.key));
+            let set = set.filter(|set| !self.otherwise_modified_keys.contains(&set.key));
             let lost = set.is_some_and(|set| {
                 let value = values.get(&set.key);
                 value.is_some_and(|value| self.is_lost(*set, value))

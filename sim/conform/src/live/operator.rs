@@ -74,7 +74,7 @@ struct LiveOperatorClient {
     timeline: Rc<LiveTimelineExecutor>,
     node: NodeId,
     conn: Option<LiveAdminConnection>,
-    open: VecDeque<PendingOperatorCommand>,
+    open_commands: VecDeque<PendingOperatorCommand>,
     transaction: MultiCommandQueue,
 }
 
@@ -88,7 +88,7 @@ pub async fn run(
         timeline,
         node,
         conn: None,
-        open: VecDeque::new(),
+        open_commands: VecDeque::new(),
         transaction: MultiCommandQueue::default(),
     };
     loop {
@@ -144,7 +144,7 @@ impl LiveOperatorClient {
             None => false,
         };
         if !sent {
-            self.closed();
+            self.on_closed();
             return;
         }
         for command in commands {
@@ -157,14 +157,14 @@ impl LiveOperatorClient {
             if matches!(command, Command::Shutdown(_)) {
                 context.node(self.node).shutting_down.set(true);
             }
-            self.open.push_back(PendingOperatorCommand {
+            self.open_commands.push_back(PendingOperatorCommand {
                 command,
                 at: context.now(),
                 runs,
                 answered: None,
             });
         }
-        if let Some(last) = self.open.back_mut() {
+        if let Some(last) = self.open_commands.back_mut() {
             last.answered = Some(answered);
         }
     }
@@ -197,11 +197,11 @@ impl LiveOperatorClient {
 
     fn forget(&mut self) {
         self.conn = None;
-        self.open.clear();
+        self.open_commands.clear();
         self.transaction = MultiCommandQueue::default();
     }
 
-    fn closed(&mut self) {
+    fn on_closed(&mut self) {
         let node = node_letter(self.node);
         let event = RecordedEvent::ClosedByServer { node };
         self.timeline.context.record_line("admin", event);
@@ -210,7 +210,7 @@ impl LiveOperatorClient {
 
     fn handle_reply(&mut self, reply: std::io::Result<Resp>) {
         let Ok(reply) = reply else {
-            self.closed();
+            self.on_closed();
             return;
         };
         // Pub/Sub messages are not replies.
@@ -219,7 +219,7 @@ impl LiveOperatorClient {
         if pushed {
             return;
         }
-        if let Some(asked) = self.open.pop_front() {
+        if let Some(asked) = self.open_commands.pop_front() {
             self.record_reply(asked.command.kind(), &reply);
             self.update_state(&asked, &reply);
         }

@@ -38,8 +38,8 @@ impl LiveSentinel {
         (nodes, sentinels): (&[ServerPorts], &[ServerPorts]),
     ) -> Result<LiveSentinel, LiveError> {
         let ports = sentinels[usize::from(id.0)];
-        let lines = configuration(binary, (plan, id), nodes, sentinels);
-        let server = LiveProcess::sentinel(binary, sentinel_name(id), root, ports, &lines)?;
+        let lines = sentinel_config_lines(binary, (plan, id), nodes, sentinels);
+        let server = LiveProcess::prepare_sentinel(binary, sentinel_name(id), root, ports, &lines)?;
         Ok(LiveSentinel {
             server: RefCell::new(server),
             ports,
@@ -49,7 +49,7 @@ impl LiveSentinel {
 }
 
 /// Returns the lines of a Sentinel's configuration file.
-fn configuration(
+fn sentinel_config_lines(
     binary: &ServerBinary,
     (plan, id): (&Plan, SentinelId),
     nodes: &[ServerPorts],

@@ -20,7 +20,7 @@ pub(crate) struct StartupDelays {
     /// Each node's start delay, in ascending order.
     pub starts: Vec<(Duration, NodeId)>,
     /// The wait between the initial sync and the start of the timeline.
-    pub rest: Duration,
+    pub wait_after_sync: Duration,
 }
 
 impl StartupDelays {
@@ -38,7 +38,7 @@ impl StartupDelays {
         let shortest = timeouts.min().unwrap_or_default().as_nanos() / 1_000_000;
         StartupDelays {
             starts,
-            rest: drawn(CRON_CYCLE_MS.min(shortest / TIMEOUT_DIVISOR).max(1)),
+            wait_after_sync: drawn(CRON_CYCLE_MS.min(shortest / TIMEOUT_DIVISOR).max(1)),
         }
     }
 }
@@ -67,7 +67,7 @@ mod tests {
         let text = r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
             "config": {"repl-timeout": "2s"}}"#;
         let plan = rebound_sim::scenario::parse(text, "two.json").expect("a scenario");
-        let rests = (0..20).map(|number| StartupDelays::of(&plan, "9.1.2", number).rest);
+        let rests = (0..20).map(|number| StartupDelays::of(&plan, "9.1.2", number).wait_after_sync);
         assert!(rests.max() < Some(Duration::from_millis(200)));
     }
 }

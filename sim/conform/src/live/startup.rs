@@ -95,11 +95,11 @@ async fn ready(
         return Some(false);
     }
     if plan[usize::from(node.0)].replica_of.is_some() {
-        return Some(field(&info, "master_link_status") == Some("up"));
+        return Some(info_field(&info, "master_link_status") == Some("up"));
     }
     let replicas = plan.iter().filter(|other| other.replica_of == Some(node));
     let replicas = replicas.count();
-    if replicas > 0 && field(&info, "master_repl_offset") == Some("0") {
+    if replicas > 0 && info_field(&info, "master_repl_offset") == Some("0") {
         // The model's nodes start with a nonzero offset. With an empty stream, 9.1 would send a
         // PING of its own, possibly in the middle of the run.
         let written = if in_cluster {
@@ -111,7 +111,7 @@ async fn ready(
         conn.as_mut()?.request(written).await.ok()?;
         return Some(false);
     }
-    acknowledged(&info, replicas, wanted)
+    all_replicas_acknowledged(&info, replicas, wanted)
 }
 
 /// Returns whether a node considers the cluster healthy, is connected to every node that it should
@@ -123,7 +123,7 @@ async fn sees_cluster(
 ) -> Option<bool> {
     let info = conn.request_text("CLUSTER INFO").await.ok()??;
     let nodes = conn.request_text("CLUSTER NODES").await.ok()??;
-    let seen = cluster_poll::nodes(context, &nodes);
+    let seen = cluster_poll::parse_cluster_nodes(context, &nodes);
     let cluster = context.plan.cluster.as_ref()?;
     let mut known = context
         .ids()
@@ -143,22 +143,22 @@ async fn sees_cluster(
             is_well && *its_primary == primary && (link == "connected" || other == node)
         })
     });
-    let is_up = cluster.is_alone(node) || field(&info, "cluster_state") == Some("ok");
+    let is_up = cluster.is_alone(node) || info_field(&info, "cluster_state") == Some("ok");
     Some(as_planned && is_up)
 }
 
-fn field<'a>(reply: &'a str, name: &str) -> Option<&'a str> {
+fn info_field<'a>(reply: &'a str, name: &str) -> Option<&'a str> {
     info::fields(reply).remove(name)
 }
 
 /// Returns whether all replicas in a primary's `INFO` are online and have acknowledged `wanted`,
 /// the primary's offset when they were first all online. The current offset is no use: it is never
 /// acknowledged if each `PING` leaves just before the previous ACK arrives.
-fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option<bool> {
-    let written = field(info, "master_repl_offset")?.parse().ok()?;
+fn all_replicas_acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option<bool> {
+    let written = info_field(info, "master_repl_offset")?.parse().ok()?;
     let offsets: Option<Vec<u64>> = (0..replicas)
         .map(|number| {
-            let replica = field(info, &format!("slave{number}"))?;
+            let replica = info_field(info, &format!("slave{number}"))?;
             let is_online = info::member(replica, "state") == Some("online");
             info::member(replica, "offset")
                 .filter(|_| is_online)?
@@ -300,7 +300,7 @@ mod tests {
             )
         };
         let mut wanted = None;
-        let mut ready = |info: &str| acknowledged(info, 1, &mut wanted);
+        let mut ready = |info: &str| all_replicas_acknowledged(info, 1, &mut wanted);
         assert_eq!(
             ready("role:master\r\nmaster_repl_offset:0\r\n"),
             Some(false)

@@ -18,7 +18,7 @@ use super::context::{
     sentinel_name,
 };
 use super::net::admin_connection::LiveAdminConnection;
-use super::net::faults::duration;
+use super::net::faults::to_wall_duration;
 use crate::answer::Resp;
 use crate::recording::{ProxyDirection, RecordedEvent};
 
@@ -29,7 +29,7 @@ pub type ReplySignal = oneshot::Receiver<()>;
 pub struct LiveTimelineExecutor {
     pub context: Rc<LiveRunState>,
     /// The stopped nodes, with one entry for each active pause.
-    stopped: RefCell<Vec<NodeId>>,
+    stopped_nodes: RefCell<Vec<NodeId>>,
     me: Weak<LiveTimelineExecutor>,
 }
 
@@ -37,7 +37,7 @@ impl LiveTimelineExecutor {
     pub fn new(context: Rc<LiveRunState>) -> Rc<LiveTimelineExecutor> {
         Rc::new_cyclic(|me| LiveTimelineExecutor {
             context,
-            stopped: RefCell::default(),
+            stopped_nodes: RefCell::default(),
             me: me.clone(),
         })
     }
@@ -111,7 +111,7 @@ impl LiveTimelineExecutor {
         mut items: mpsc::UnboundedReceiver<usize>,
     ) {
         while let Some(item) = items.recv().await {
-            self.after(self.context.plan.timeline[item].after, move |timeline| {
+            self.schedule_undo(self.context.plan.timeline[item].after, move |timeline| {
                 timeline.perform(item);
             });
         }
@@ -146,7 +146,7 @@ impl LiveTimelineExecutor {
         } else if let TimelineAction::Pause(node, lasts) = *action {
             self.pause(node, lasts);
         } else if let TimelineAction::Refuse(node, lasts) = *action {
-            self.refuse(node, lasts);
+            self.refuse_connections(node, lasts);
         } else if let TimelineAction::Crash(node, restart_after) = *action {
             self.crash(node, restart_after);
         } else if let TimelineAction::Restart(node) = *action {
@@ -161,7 +161,7 @@ impl LiveTimelineExecutor {
     fn impair_paths(&self, pairs: Vec<(HostId, HostId)>, fault: PathFault, lasts: Duration) {
         let number = self.context.paths.add_fault(pairs.clone(), fault);
         self.record_path_fault(&pairs, fault, true);
-        self.after(lasts, move |timeline| {
+        self.schedule_undo(lasts, move |timeline| {
             timeline.context.paths.remove_fault(number);
             timeline.record_path_fault(&pairs, fault, false);
         });
@@ -172,16 +172,16 @@ impl LiveTimelineExecutor {
         if !self.context.is_running(node) {
             return;
         }
-        self.stopped.borrow_mut().push(node);
+        self.stopped_nodes.borrow_mut().push(node);
         self.context.record_signal(node_letter(node), "SIGSTOP");
         self.context.node(node).server.borrow_mut().stop(true);
-        self.after(lasts, move |timeline| timeline.resume(node));
+        self.schedule_undo(lasts, move |timeline| timeline.resume(node));
     }
 
-    fn refuse(&self, node: NodeId, lasts: Duration) {
+    fn refuse_connections(&self, node: NodeId, lasts: Duration) {
         let host = self.context.host(node);
         self.context.paths.refuse(host, true);
-        self.after(lasts, move |timeline| {
+        self.schedule_undo(lasts, move |timeline| {
             timeline.context.paths.refuse(host, false)
         });
     }
@@ -190,16 +190,16 @@ impl LiveTimelineExecutor {
         let context = &self.context;
         context.record_signal(node_letter(node), "SIGKILL");
         context.node(node).server.borrow_mut().kill();
-        self.ended(node, FaultKind::Crash, context.now());
+        self.on_process_ended(node, FaultKind::Crash, context.now());
         if let Some(after) = restart_after {
             let boot = context.plan.nodes[usize::from(node.0)].config.boot;
-            self.after(after + boot, move |timeline| timeline.restart(node));
+            self.schedule_undo(after + boot, move |timeline| timeline.restart(node));
         }
     }
 
     /// Records that a process was killed or shut down. `at` is the earliest possible time of its
     /// end, so that the trace never shows two primaries that did not coexist.
-    pub(super) fn ended(&self, node: NodeId, of: FaultKind, at: Time) {
+    pub(super) fn on_process_ended(&self, node: NodeId, of: FaultKind, at: Time) {
         let (context, now) = (&self.context, self.context.now());
         context.paths.notify_change();
         let own = context.node(node);
@@ -215,11 +215,11 @@ impl LiveTimelineExecutor {
             to: host,
         };
         context.record(at, event);
-        self.stopped.borrow_mut().retain(|stopped| *stopped != node);
+        self.stopped_nodes.borrow_mut().retain(|stopped| *stopped != node);
     }
 
     /// Runs `undo` after `lasts`.
-    pub(super) fn after(
+    pub(super) fn schedule_undo(
         &self,
         lasts: Duration,
         undo: impl FnOnce(&LiveTimelineExecutor) + 'static,
@@ -228,13 +228,13 @@ impl LiveTimelineExecutor {
             return;
         };
         tokio::task::spawn_local(async move {
-            tokio::time::sleep(duration(lasts)).await;
+            tokio::time::sleep(to_wall_duration(lasts)).await;
             undo(&timeline);
         });
     }
 
     fn resume(&self, node: NodeId) {
-        let mut stopped = self.stopped.borrow_mut();
+        let mut stopped = self.stopped_nodes.borrow_mut();
         let Some(index) = stopped.iter().position(|known| *known == node) else {
             return;
         };
@@ -254,7 +254,7 @@ impl LiveTimelineExecutor {
     /// Ends all active faults and prevents new ones.
     pub fn heal(&self) {
         self.context.paths.heal();
-        let stopped = std::mem::take(&mut *self.stopped.borrow_mut());
+        let stopped = std::mem::take(&mut *self.stopped_nodes.borrow_mut());
         for node in stopped {
             self.context.node(node).resumed_at.set(self.context.now());
             self.context.node(node).server.borrow_mut().stop(false);
@@ -349,7 +349,7 @@ fn act_on_sentinel(
                 signal("SIGSTOP");
                 sentinel.stopped.set(sentinel.stopped.get() + 1);
                 sentinel.server.borrow_mut().stop(true);
-                timeline.after(lasts, move |timeline| {
+                timeline.schedule_undo(lasts, move |timeline| {
                     let sentinel = timeline.context.sentinel(id);
                     sentinel
                         .stopped
@@ -366,7 +366,7 @@ fn act_on_sentinel(
             sentinel.stopped.set(0);
             context.paths.notify_change();
             if let Some(after) = restart {
-                timeline.after(after, move |timeline| {
+                timeline.schedule_undo(after, move |timeline| {
                     restart_sentinel(&timeline.context, id)
                 });
             }

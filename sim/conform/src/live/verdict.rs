@@ -9,9 +9,9 @@ use serde::Serialize;
 
 use super::drive::LiveRunResult;
 use super::error::LiveError;
-use crate::agreement::{ComparedAspect, difference, observation};
+use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
 use crate::observe::findings::{LiveFindings, check_live_support};
-use crate::recording::ms;
+use crate::recording::to_millis;
 use crate::virtual_time::ComparedRunMetrics;
 
 #[doc(hidden)]
@@ -119,13 +119,13 @@ fn verdict(check: CheckId, live: &LiveFindings) -> (FindingConfirmation, String)
 /// Checks that the model has an equivalent for every reply of the real servers.
 pub fn check_replies(run: &LiveRunResult) -> Vec<ComparedAspect> {
     let unknown = run.unknown.iter();
-    let unknown = unknown.map(|(at, what)| difference(ms(*at), what, "has no such reply"));
-    vec![observation("replies known to the model", 1, unknown)]
+    let unknown = unknown.map(|(at, what)| mismatch_at(to_millis(*at), what, "has no such reply"));
+    vec![compared_aspect("replies known to the model", 1, unknown)]
 }
 
 /// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
 /// neither.
 pub fn aborted_run(error: &LiveError) -> ComparedAspect {
-    let differences = [difference(0.0, error.to_string(), "they do")];
-    observation("whether the servers run to the end", 1, differences)
+    let differences = [mismatch_at(0.0, error.to_string(), "they do")];
+    compared_aspect("whether the servers run to the end", 1, differences)
 }

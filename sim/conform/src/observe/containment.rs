@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::statistics::Millis;
-use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, mismatch_at};
 use crate::recording::error::RecordingError;
 
 /// The initial number of model runs.
@@ -85,31 +85,31 @@ impl<F: Ord, V> ModelValuesByFact<F, V> {
     }
 
     /// Returns whether some run has `fact`.
-    pub(super) fn allows(&self, fact: &F) -> bool {
+    pub(super) fn some_run_has(&self, fact: &F) -> bool {
         self.facts.contains_key(fact)
     }
 
     /// Returns whether every run has `fact`.
-    pub(super) fn requires(&self, fact: &F) -> bool {
+    pub(super) fn every_run_has(&self, fact: &F) -> bool {
         self.runs_with(fact) == self.runs
     }
 
     /// Returns the facts that some run has.
-    pub(super) fn allowed(&self) -> impl Iterator<Item = &F> {
+    pub(super) fn facts_of_some_run(&self) -> impl Iterator<Item = &F> {
         self.facts.keys()
     }
 
     /// Returns the facts that every run has, with their values.
-    pub(super) fn required(&self) -> impl Iterator<Item = (&F, &[V])> {
-        let facts = self.facts.iter().filter(|(fact, _)| self.requires(fact));
+    pub(super) fn facts_of_every_run(&self) -> impl Iterator<Item = (&F, &[V])> {
+        let facts = self.facts.iter().filter(|(fact, _)| self.every_run_has(fact));
         facts.map(|(fact, values)| (fact, values.as_slice()))
     }
 }
 
 impl ModelValuesByFact<String> {
     /// Lists the first three facts and counts the rest.
-    pub(super) fn alternatives(&self) -> String {
-        let mut listed: Vec<String> = self.allowed().take(3).cloned().collect();
+    pub(super) fn describe_alternatives(&self) -> String {
+        let mut listed: Vec<String> = self.facts_of_some_run().take(3).cloned().collect();
         if self.facts.len() > 3 {
             listed.push(format!("{} more", self.facts.len() - 3));
         }
@@ -125,7 +125,7 @@ impl ModelValuesByFact<String> {
         at: Millis,
         real: String,
     ) -> Option<ModelVsRecordingMismatch> {
-        (!self.allows(&real)).then(|| difference(at, real, self.alternatives()))
+        (!self.some_run_has(&real)).then(|| mismatch_at(at, real, self.describe_alternatives()))
     }
 }
 
@@ -137,14 +137,14 @@ impl ModelValuesByFact<String, Millis> {
         recorded: &[(String, Millis)],
         is_due: impl Fn(Millis) -> bool,
     ) -> Vec<ModelVsRecordingMismatch> {
-        let unknown = recorded.iter().filter(|(key, _)| !self.allows(key));
+        let unknown = recorded.iter().filter(|(key, _)| !self.some_run_has(key));
         let mut differences =
-            Vec::from_iter(unknown.map(|(key, at)| difference(*at, key, "never")));
-        for (key, times) in self.required() {
+            Vec::from_iter(unknown.map(|(key, at)| mismatch_at(*at, key, "never")));
+        for (key, times) in self.facts_of_every_run() {
             let latest = times.iter().copied().fold(0.0, Millis::max);
             if is_due(latest) && recorded.iter().all(|(real, _)| real != key) {
                 let real = format!("missing: {key}");
-                differences.push(difference(latest, real, "in every run, by this time"));
+                differences.push(mismatch_at(latest, real, "in every run, by this time"));
             }
         }
         differences
@@ -153,7 +153,7 @@ impl ModelValuesByFact<String, Millis> {
 
 /// The time that a real run took to reach a milestone.
 pub(super) struct TimeToMilestone {
-    pub what: String,
+    pub description: String,
     pub at: Millis,
     pub took: Millis,
     /// Measurement error of `took` on a machine without lag.
@@ -162,7 +162,7 @@ pub(super) struct TimeToMilestone {
 
 impl TimeToMilestone {
     /// Returns a difference if the step lies outside the model's range, given the lag `late`.
-    pub(super) fn outside(
+    pub(super) fn mismatch_if_out_of_range(
         &self,
         (least, most): (Millis, Millis),
         late: Millis,
@@ -173,8 +173,8 @@ impl TimeToMilestone {
     }
 
     pub(super) fn differs_from(&self, model: &str) -> ModelVsRecordingMismatch {
-        let real = format!("{} after {:.0} ms", self.what, self.took);
-        difference(self.at, real, model)
+        let real = format!("{} after {:.0} ms", self.description, self.took);
+        mismatch_at(self.at, real, model)
     }
 }
 

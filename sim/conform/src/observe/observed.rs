@@ -44,7 +44,7 @@ pub struct ObservedHandshake {
 pub struct ObservedRun {
     plan: Arc<Plan>,
     /// The end of the warm-up, which differs between runs and is not compared.
-    pub(crate) begins: Time,
+    pub(crate) begins_at: Time,
     /// Each node's operator commands, with their replies.
     pub operator: BTreeMap<NodeId, Vec<(Time, String)>>,
     /// Each node's states, with their start times.
@@ -62,7 +62,7 @@ impl ObservedRun {
     /// Starts an empty observation. The nodes' warm-up before `begins` is ignored.
     pub fn new(plan: &Arc<Plan>, begins: Time) -> ObservedRun {
         ObservedRun {
-            begins,
+            begins_at: begins,
             operator: BTreeMap::new(),
             states: vec![Vec::new(); plan.nodes.len()],
             exchanges: BTreeMap::new(),
@@ -75,7 +75,7 @@ impl ObservedRun {
 
     /// Records a handshake request on connection `link`.
     pub fn record_request(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
-        if let Some(exchange) = self.exchange(at, ends, link) {
+        if let Some(exchange) = self.handshake_mut(at, ends, link) {
             exchange.asks.push(what.to_owned());
             // Real servers send the port and the address as two commands, and the model as one.
             exchange.asks.dedup();
@@ -84,20 +84,20 @@ impl ObservedRun {
 
     /// Records a handshake reply on connection `link`.
     pub fn record_reply(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
-        if let Some(exchange) = self.exchange(at, ends, link) {
+        if let Some(exchange) = self.handshake_mut(at, ends, link) {
             exchange.answers.push(what);
             exchange.answers.dedup();
         }
     }
 
-    fn exchange(
+    fn handshake_mut(
         &mut self,
         at: Time,
         ends: (NodeId, NodeId),
         link: u64,
     ) -> Option<&mut ObservedHandshake> {
         let key = (ends.0, ends.1, link);
-        if at < self.begins {
+        if at < self.begins_at {
             self.early.insert(key);
         }
         if self.early.contains(&key) {
@@ -133,7 +133,7 @@ impl ObservedRun {
             .collect()
     }
 
-    fn node(&self, addr: Addr) -> String {
+    fn node_name(&self, addr: Addr) -> String {
         match self.plan.addresses.node(addr) {
             Some(node) => self.plan.node_name(node).to_owned(),
             None => self.plan.addresses.text(addr),
@@ -187,7 +187,7 @@ impl ObservedRun {
         let index = usize::from(node.0);
         let state = describe_state(self.run.node(node));
         let states = &mut self.states[index];
-        if at < self.begins {
+        if at < self.begins_at {
             states.clear();
         }
         // A state of zero duration is invisible, except `waiting-for-sync`: another client's
@@ -214,7 +214,7 @@ impl ObservedRun {
         }
         let text = match incomparable_type(command, reply) {
             Some(kind) => kind.to_owned(),
-            None => reply.summary(|addr| self.node(addr)),
+            None => reply.summary(|addr| self.node_name(addr)),
         };
         let said = format!("{} {text}", command.name());
         self.operator.entry(node).or_default().push((at, said));
@@ -229,7 +229,7 @@ impl ObservedRun {
             }
             Message::Reply { reply, .. } => {
                 if reply != Reply::NewLine {
-                    let text = reply.summary(|addr| self.node(addr));
+                    let text = reply.summary(|addr| self.node_name(addr));
                     self.record_reply(at, (ends.1, ends.0), link, text);
                 }
             }

@@ -46,7 +46,7 @@ impl RecordingFileLine {
         clippy::wildcard_enum_match_arm,
         reason = "most lines have no other timestamp"
     )]
-    pub(crate) fn timestamps(&mut self) -> Vec<&mut f64> {
+    pub(crate) fn timestamps_mut(&mut self) -> Vec<&mut f64> {
         let mut instants = vec![&mut self.t];
         match &mut self.event {
             RecordedEvent::Probe { t0, .. } => instants.push(t0),
@@ -477,18 +477,18 @@ pub enum RecordedEvent {
 }
 
 /// Converts a recording's milliseconds to a time, rounded to nanoseconds.
-pub(crate) fn instant(ms: f64) -> Time {
+pub(crate) fn time_from_millis(ms: f64) -> Time {
     // The cast saturates, so any float is safe.
     Time((ms.max(0.0) * 1e6).round() as u64)
 }
 
 /// Converts a recording's milliseconds to a duration.
 pub(crate) fn length(ms: f64) -> Duration {
-    Duration(instant(ms).0)
+    Duration(time_from_millis(ms).0)
 }
 
 /// Converts a time to milliseconds.
-pub(crate) fn ms(at: Time) -> f64 {
+pub(crate) fn to_millis(at: Time) -> f64 {
     at.0 as f64 / 1e6
 }
 

@@ -97,7 +97,7 @@ impl NodeTable {
     }
 
     /// Returns all servers except `node`.
-    pub(crate) fn others(&self, node: NodeId) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn other_nodes(&self, node: NodeId) -> impl Iterator<Item = NodeId> + use<> {
         let all = (0..self.servers.len() as u16).map(NodeId);
         all.filter(move |other| *other != node)
     }
@@ -142,7 +142,7 @@ impl NodeTable {
 
     /// Returns the node that connects to the proxy of `of`: the `named` one, or else the only other
     /// server.
-    pub(crate) fn opener(&self, named: Option<&str>, of: NodeId) -> Option<NodeId> {
+    pub(crate) fn connecting_node(&self, named: Option<&str>, of: NodeId) -> Option<NodeId> {
         let only = (self.servers.len() == 2).then(|| self.next_node(of));
         named.and_then(|name| self.node(name)).or(only)
     }

@@ -7,7 +7,7 @@ use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
 
 use super::node_table::NodeTable;
-use super::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
+use super::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis};
 
 /// Placeholder for a byte that the recording omits.
 const HIDDEN: char = '\u{fffd}';
@@ -48,7 +48,7 @@ impl std::fmt::Display for HandshakeLog {
 }
 
 /// Returns the start time and handshake of each connection through a server's proxy.
-pub(crate) fn handshakes(
+pub(crate) fn recorded_handshakes(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     to: NodeId,
@@ -56,14 +56,14 @@ pub(crate) fn handshakes(
     let mut links: BTreeMap<u32, (Time, String, String)> = BTreeMap::new();
     for line in servers.proxy_lines(recording, to) {
         if let RecordedEvent::PxAccept { link, .. } = &line.event {
-            links.insert(*link, (instant(line.t), String::new(), String::new()));
+            links.insert(*link, (time_from_millis(line.t), String::new(), String::new()));
         }
     }
     for chunk in proxy_chunks(recording, servers, to) {
         if let Some((_, requests, replies)) = links.get_mut(&chunk.link)
             && chunk.incoming
         {
-            let all = match chunk.way {
+            let all = match chunk.direction {
                 ProxyDirection::C2s => requests,
                 ProxyDirection::S2c => replies,
             };
@@ -172,7 +172,7 @@ fn scan_header(data: &[char], sign: char) -> Option<(usize, &[char])> {
 pub(crate) struct ProxyChunk<'a> {
     pub(crate) at: Time,
     pub(crate) link: u32,
-    pub(crate) way: ProxyDirection,
+    pub(crate) direction: ProxyDirection,
     /// True when the bytes arrive at the proxy, false when it forwards them after a delay.
     pub(crate) incoming: bool,
     /// The chunk's length. `data` may hold only its beginning.
@@ -194,9 +194,9 @@ pub(crate) fn proxy_chunks<'a>(
             _ => return None,
         };
         Some(ProxyChunk {
-            at: instant(line.t),
+            at: time_from_millis(line.t),
             link: *link,
-            way: *dir,
+            direction: *dir,
             incoming,
             bytes: *bytes,
             data,
@@ -206,7 +206,7 @@ pub(crate) fn proxy_chunks<'a>(
 
 /// Returns the node that opened each connection through a server's proxy. The source is the
 /// `px_accept` line, or the only other server, or else the port in the replica's handshake.
-pub(crate) fn openers(
+pub(crate) fn connection_openers(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
@@ -214,13 +214,13 @@ pub(crate) fn openers(
     let mut openers = BTreeMap::new();
     for line in servers.proxy_lines(recording, of) {
         if let RecordedEvent::PxAccept { link, from } = &line.event
-            && let Some(from) = servers.opener(from.as_deref(), of)
+            && let Some(from) = servers.connecting_node(from.as_deref(), of)
         {
             openers.insert(*link, from);
         }
     }
     for chunk in proxy_chunks(recording, servers, of) {
-        if chunk.way == ProxyDirection::C2s
+        if chunk.direction == ProxyDirection::C2s
             && let Some(from) = announced_node(chunk.data, servers)
         {
             openers.entry(chunk.link).or_insert(from);

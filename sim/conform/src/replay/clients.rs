@@ -10,7 +10,7 @@ use super::command_parser::RecordedCommandParser;
 use super::replies;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, instant, length};
+use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, time_from_millis, length};
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -215,19 +215,19 @@ impl RecordedClientTraffic {
                     open.insert(who, clients.probes.len());
                     clients
                         .probes
-                        .push(RecordedRawClient::new(who, node, instant(line.t)));
+                        .push(RecordedRawClient::new(who, node, time_from_millis(line.t)));
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
                 RecordedEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
                     let node = servers.require(node, index)?;
-                    let mut probe = RecordedRawClient::new(who, node, instant(line.t));
+                    let mut probe = RecordedRawClient::new(who, node, time_from_millis(line.t));
                     read_probe(&mut probe, line, index, servers, reader)?;
                     clients.probes.push(probe);
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].read_line(event, instant(line.t), servers, reader);
+                        clients.probes[*probe].read_line(event, time_from_millis(line.t), servers, reader);
                     }
                 }
             }
@@ -265,7 +265,7 @@ fn read_command(
     };
     let redirect = |hop: &RecordedRedirect| {
         Ok(RedirectReply {
-            at: instant(hop.1),
+            at: time_from_millis(hop.1),
             by: servers.require(&hop.0, index)?,
             text: servers.with_names(&hop.2),
         })
@@ -276,14 +276,14 @@ fn read_command(
         kind: ClientSetupCommands::of(kind, index)?,
         text: cmd.clone(),
         command: reader.command(cmd),
-        issued: instant(*t0),
+        issued: time_from_millis(*t0),
         start: servers.require(start, index)?,
         redirects: hops.iter().map(redirect).collect::<Result<_, _>>()?,
         count: *red,
         failures: *nerr,
         by: servers.require(node, index)?,
         last: replies::recorded(last, cmd, servers),
-        ended: instant(*t0) + length(*lat),
+        ended: time_from_millis(*t0) + length(*lat),
     })
 }
 
@@ -305,7 +305,7 @@ fn read_probe(
     else {
         unreachable!("the caller passes only `probe` lines");
     };
-    let at = instant(*t0);
+    let at = time_from_millis(*t0);
     probe.opened_at = at;
     let kind = ClientSetupCommands::of(kind, index)?;
     for command in kind.preamble() {

@@ -16,7 +16,7 @@ use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Role, ServerEvent};
 
 use crate::recording::node_table::NodeTable;
-use crate::recording::{RecordedEvent, RecordingFileLine, instant};
+use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
 
 /// The kinds of milestone in a standalone failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub fn recorded(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<Fai
             | FailoverMilestoneKind::Demoted => {}
         }
         found.push(FailoverMilestone {
-            at: instant(line.t) + ROUNDING,
+            at: time_from_millis(line.t) + ROUNDING,
             node,
             what,
         });
@@ -124,23 +124,23 @@ fn logged_milestone(text: &str, in_progress: bool) -> Option<FailoverMilestoneKi
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FailoverMilestoneTracker {
     states: Vec<(Option<Role>, FailoverState)>,
-    pub passed: Vec<FailoverMilestone>,
+    pub passed_milestones: Vec<FailoverMilestone>,
 }
 
 impl FailoverMilestoneTracker {
     pub fn observe(&mut self, at: Time, node: NodeId, event: &ServerEvent) {
         match *event {
             ServerEvent::Failover { state, how, .. } => {
-                self.of(node).1 = state;
+                self.node_state_mut(node).1 = state;
                 let what = match state {
                     FailoverState::NoFailover => FailoverMilestoneKind::Over(how),
                     FailoverState::WaitForSync => FailoverMilestoneKind::Requested,
                     FailoverState::InProgress => FailoverMilestoneKind::InProgress,
                 };
-                self.passed.push(FailoverMilestone { at, node, what });
+                self.passed_milestones.push(FailoverMilestone { at, node, what });
             }
             ServerEvent::Role { role, .. } => {
-                let state = self.of(node);
+                let state = self.node_state_mut(node);
                 let before = state.0.replace(role);
                 let outside = state.1 == FailoverState::NoFailover;
                 let what = match (before, role) {
@@ -152,7 +152,7 @@ impl FailoverMilestoneTracker {
                     }
                     (_, Role::Primary | Role::Replica) => return,
                 };
-                self.passed.push(FailoverMilestone { at, node, what });
+                self.passed_milestones.push(FailoverMilestone { at, node, what });
             }
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }
@@ -165,7 +165,7 @@ impl FailoverMilestoneTracker {
         }
     }
 
-    fn of(&mut self, node: NodeId) -> &mut (Option<Role>, FailoverState) {
+    fn node_state_mut(&mut self, node: NodeId) -> &mut (Option<Role>, FailoverState) {
         let index = usize::from(node.0);
         if index >= self.states.len() {
             self.states
@@ -176,7 +176,7 @@ impl FailoverMilestoneTracker {
 
     /// Forgets a dead node's state, so that its role after a restart does not count as a change.
     pub fn forget(&mut self, node: NodeId) {
-        *self.of(node) = (None, FailoverState::NoFailover);
+        *self.node_state_mut(node) = (None, FailoverState::NoFailover);
     }
 }
 

@@ -22,12 +22,12 @@ pub fn recorded(reply: &Value, cmd: &str, servers: &NodeTable) -> String {
             _ if text == "*-1" => "$-1".to_owned(),
             _ => text.clone(),
         },
-        Value::Array(parts) => array(parts, cmd, servers),
+        Value::Array(parts) => format_array(parts, cmd, servers),
         Value::Bool(_) | Value::Number(_) | Value::Object(_) => reply.to_string(),
     }
 }
 
-fn array(parts: &[Value], cmd: &str, servers: &NodeTable) -> String {
+fn format_array(parts: &[Value], cmd: &str, servers: &NodeTable) -> String {
     let text = |index: usize| parts.get(index).and_then(Value::as_str).unwrap_or("");
     match (text(0), cmd) {
         ("$subscribe", _) => "subscribed".to_owned(),
@@ -57,7 +57,7 @@ pub fn answer(
 ) -> String {
     match (reply, command) {
         (Reply::Int(_), CommandKind::DbSize) => "a number".to_owned(),
-        _ => modelled(reply, reader, servers),
+        _ => format_model_reply(reply, reader, servers),
     }
 }
 
@@ -66,7 +66,7 @@ pub fn answer(
     clippy::wildcard_enum_match_arm,
     reason = "other replies compare by their summary"
 )]
-pub(crate) fn modelled(
+pub(crate) fn format_model_reply(
     reply: &Reply,
     reader: &RecordedCommandParser,
     servers: &NodeTable,

@@ -13,8 +13,8 @@ use super::calibration::{InferredProxyDelay, ProxyResetModeChange, SigstopInterv
 use super::command_parser::RecordedCommandParser;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::traffic::{handshakes, openers};
-use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant, length};
+use crate::recording::traffic::{recorded_handshakes, connection_openers};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis, length};
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -158,7 +158,7 @@ impl ReplayScript {
                 }
             }
         }
-        let end = recording.iter().map(|line| instant(line.t)).max();
+        let end = recording.iter().map(|line| time_from_millis(line.t)).max();
         script.steps.push(ScriptStep {
             at: end.unwrap_or_default(),
             line: recording.len().saturating_sub(1),
@@ -169,7 +169,7 @@ impl ReplayScript {
 
     fn push(&mut self, line: &RecordingFileLine, index: usize, what: ScriptStepKind) {
         self.steps.push(ScriptStep {
-            at: instant(line.t),
+            at: time_from_millis(line.t),
             line: index,
             what,
         });
@@ -265,11 +265,11 @@ impl ReplayScript {
                     last_handshake_message(&recording[..index], servers, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
                 let withheld = message.filter(|_| why == "cutbefore");
-                let hold = withheld.map(|held| ScriptAction::Hold(node, vec![held.way]));
+                let hold = withheld.map(|held| ScriptAction::Hold(node, vec![held.direction]));
                 self.wait_for_message(message, recording, hold);
-                let from = openers(recording, servers, node).get(link).copied();
+                let from = connection_openers(recording, servers, node).get(link).copied();
                 let mut actions = vec![ScriptAction::Cut { node, from }];
-                actions.extend(withheld.map(|held| ScriptAction::Release(node, vec![held.way])));
+                actions.extend(withheld.map(|held| ScriptAction::Release(node, vec![held.direction])));
                 actions
             }
             RecordedEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],
@@ -294,7 +294,7 @@ impl ReplayScript {
         let Some(message) = message else { return };
         let after = self.steps.partition_point(|step| step.line <= message.line);
         let step = |what| ScriptStep {
-            at: instant(recording[message.line].t),
+            at: time_from_millis(recording[message.line].t),
             line: message.line,
             what,
         };
@@ -315,7 +315,7 @@ impl ReplayScript {
     }
 
     /// Returns the periods in which processes were stopped.
-    pub(crate) fn stops(&self) -> Vec<SigstopInterval> {
+    pub(crate) fn sigstop_intervals(&self) -> Vec<SigstopInterval> {
         let mut stops: Vec<SigstopInterval> = Vec::new();
         for step in &self.steps {
             if let ScriptStepKind::Do(ScriptAction::Stop(node, stopped)) = step.what {
@@ -394,7 +394,7 @@ impl ReplayScript {
 struct RecordedHandshakeStep {
     /// Zero-based index of its line in the recording.
     line: usize,
-    way: ProxyDirection,
+    direction: ProxyDirection,
     /// The condition that this message and all before it were sent.
     condition: ScriptWaitCondition,
 }
@@ -416,11 +416,11 @@ fn last_handshake_message(
         mine.then_some((index, *link, *dir))
     });
     let (line, link, way) = message?;
-    let handshake = |lines| Some(handshakes(lines, servers, to).remove(&link)?.1);
+    let handshake = |lines| Some(recorded_handshakes(lines, servers, to).remove(&link)?.1);
     if handshake(&before[..line])?.is_over() {
         return None;
     }
-    let from = *openers(before, servers, to).get(&link)?;
+    let from = *connection_openers(before, servers, to).get(&link)?;
     let handshake = handshake(&before[..=line])?;
     let condition = ScriptWaitCondition::Handshake {
         from,
@@ -430,7 +430,7 @@ fn last_handshake_message(
     };
     Some(RecordedHandshakeStep {
         line,
-        way,
+        direction: way,
         condition,
     })
 }

@@ -11,7 +11,7 @@ pub struct RecordedToModelTimeMap {
 
 impl RecordedToModelTimeMap {
     /// Builds the map through these pairs, raising any modelled time that would run backwards.
-    pub(crate) fn through(mut knots: Vec<(Time, Time)>) -> RecordedToModelTimeMap {
+    pub(crate) fn from_knots(mut knots: Vec<(Time, Time)>) -> RecordedToModelTimeMap {
         knots.sort_unstable();
         let mut latest = Time::ZERO;
         for (_, modelled) in &mut knots {
@@ -26,7 +26,7 @@ impl RecordedToModelTimeMap {
     }
 
     /// Converts a recorded time to the model's.
-    pub(crate) fn modelled(&self, recorded: Time) -> Time {
+    pub(crate) fn to_model_time(&self, recorded: Time) -> Time {
         let after = self.knots.partition_point(|(at, _)| *at <= recorded);
         let before = after.checked_sub(1).map(|index| self.knots[index]);
         match (before, self.knots.get(after)) {
@@ -56,7 +56,7 @@ impl RecordedToModelTimeMap {
     /// Returns the largest difference from `other` at this map's knots.
     pub(crate) fn max_distance(&self, other: &RecordedToModelTimeMap) -> Duration {
         let apart = self.knots.iter().map(|(recorded, modelled)| {
-            let other = other.modelled(*recorded);
+            let other = other.to_model_time(*recorded);
             other.since(*modelled).max(modelled.since(other))
         });
         apart.max().unwrap_or_default()
@@ -70,14 +70,14 @@ mod tests {
     #[test]
     fn the_map_is_linear_between_knots_and_has_slope_one_beyond() {
         let time_map =
-            RecordedToModelTimeMap::through(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
-        let modelled = |at| time_map.modelled(Time(at)).0;
+            RecordedToModelTimeMap::from_knots(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
+        let modelled = |at| time_map.to_model_time(Time(at)).0;
         assert_eq!(modelled(90), 190);
         assert_eq!(modelled(100), 200);
         assert_eq!(modelled(150), 225);
         assert_eq!(modelled(200), 250);
         assert_eq!(modelled(230), 280);
-        assert_eq!(RecordedToModelTimeMap::default().modelled(Time(7)), Time(7));
+        assert_eq!(RecordedToModelTimeMap::default().to_model_time(Time(7)), Time(7));
         assert_eq!(time_map.recorded_segment(Time(150)), 1);
         assert_eq!(time_map.modelled_segment(Time(250)), 2);
     }
@@ -90,9 +90,9 @@ mod tests {
             (Time(20), Time(60)),
             (Time(30), Time(55)),
         ];
-        let time_map = RecordedToModelTimeMap::through(knots);
-        let all: Vec<Time> = (0..50).map(|at| time_map.modelled(Time(at))).collect();
+        let time_map = RecordedToModelTimeMap::from_knots(knots);
+        let all: Vec<Time> = (0..50).map(|at| time_map.to_model_time(Time(at))).collect();
         assert!(all.is_sorted(), "{all:?}");
-        assert_eq!(time_map.modelled(Time(20)), Time(60));
+        assert_eq!(time_map.to_model_time(Time(20)), Time(60));
     }
 }

@@ -7,9 +7,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, RunMetricKey};
-use crate::agreement::{ComparedAspect, difference, observation, sanitize};
+use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect, sanitize};
 use crate::observe::statistics::kuiper::MeasurementWithBounds;
-use crate::observe::statistics::{exceedance, holm, min_median_max};
+use crate::observe::statistics::{exceedance, holm_threshold, min_median_max};
 
 /// An event in at least one of this many model runs should occur in some real run.
 const COMMON: usize = 4;
@@ -87,20 +87,20 @@ impl DistributionComparison {
         let keys = real.iter().chain(model).flat_map(|run| run.values.keys());
         let mut tested = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
-            let (real, model) = (values(key, real), values(key, model));
+            let (real, model) = (metric_sample(key, real), metric_sample(key, model));
             let bounds = real.iter().map(|&measured| {
-                let (least, most) = key.unit.tolerated(measured);
+                let (least, most) = key.unit.tolerated_range(measured);
                 MeasurementWithBounds {
-                    least,
+                    lower_bound: least,
                     measured,
-                    most,
+                    upper_bound: most,
                 }
             });
             let bounds: Vec<_> = bounds.collect();
             comparison.is_typical &= bounds.iter().all(|value| is_typical(value, &model));
-            let result = exceedance::test(&bounds, &model);
+            let result = exceedance::exceedance_test(&bounds, &model);
             tested.extend(result.map(|result| result.p_value));
-            let uncorrected = result.map_or(1.0, |result| result.uncorrected);
+            let uncorrected = result.map_or(1.0, |result| result.uncorrected_p_value);
             comparison.uncorrected = comparison.uncorrected.min(uncorrected);
             comparison.lacks_common_event |= key.unit != ComparedMetricUnit::Nanoseconds
                 && nonzero_counts(&real).is_empty()
@@ -115,7 +115,7 @@ impl DistributionComparison {
                 has_outlier: result.is_some_and(|result| result.has_outlier),
             });
         }
-        let limit = holm(tested, stage_level);
+        let limit = holm_threshold(tested, stage_level);
         for row in &mut comparison.rows {
             row.differs = row.p_value <= limit;
         }
@@ -135,8 +135,8 @@ impl DistributionComparison {
     /// Returns the rows in the form that all comparators share.
     pub fn observations(&self) -> Vec<ComparedAspect> {
         let rows = self.rows.iter().map(|row| {
-            let differences = row.differs.then(|| difference(0.0, &row.real, &row.model));
-            observation(row.what(), 1, differences)
+            let differences = row.differs.then(|| mismatch_at(0.0, &row.real, &row.model));
+            compared_aspect(row.what(), 1, differences)
         });
         rows.collect()
     }
@@ -175,7 +175,7 @@ impl DistributionComparison {
 }
 
 /// Returns the sample of a metric.
-fn values(key: &RunMetricKey, runs: &[ComparedRunMetrics]) -> Vec<u64> {
+fn metric_sample(key: &RunMetricKey, runs: &[ComparedRunMetrics]) -> Vec<u64> {
     let absent = (key.unit != ComparedMetricUnit::Nanoseconds).then_some(0);
     let value = |run: &ComparedRunMetrics| run.values.get(key).copied().or(absent);
     runs.iter().filter_map(value).collect()
@@ -183,8 +183,8 @@ fn values(key: &RunMetricKey, runs: &[ComparedRunMetrics]) -> Vec<u64> {
 
 /// Returns whether `model` has two values that are as large as `real`, and two that are as small.
 fn is_typical(real: &MeasurementWithBounds, model: &[u64]) -> bool {
-    let as_large = model.iter().filter(|value| **value >= real.least);
-    let as_small = model.iter().filter(|value| **value <= real.most);
+    let as_large = model.iter().filter(|value| **value >= real.lower_bound);
+    let as_small = model.iter().filter(|value| **value <= real.upper_bound);
     as_large.count().min(as_small.count()) >= 2
 }
 

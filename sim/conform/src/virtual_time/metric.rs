@@ -43,7 +43,7 @@ pub(super) enum ComparedMetricUnit {
 impl ComparedMetricUnit {
     /// Returns the inclusive range of the model's values that count as equal to a real `value`.
     /// Whether something happens at all has no tolerance.
-    pub(super) fn tolerated(self, value: u64) -> (u64, u64) {
+    pub(super) fn tolerated_range(self, value: u64) -> (u64, u64) {
         let (by, floor) = match self {
             ComparedMetricUnit::Events | ComparedMetricUnit::Commands if value == 0 => (0, 0),
             ComparedMetricUnit::Events => (value / COUNT_TOLERANCE_PARTS, 1),
@@ -84,7 +84,7 @@ impl ComparedRunMetrics {
     }
 
     /// Returns the metrics of `subject`, for recording.
-    pub(super) fn of(
+    pub(super) fn writer_for(
         &mut self,
         topic: MetricSubsystem,
         subject: &str,
@@ -105,7 +105,7 @@ pub(super) struct NodeOrClientMetricWriter<'a> {
 }
 
 impl NodeOrClientMetricWriter<'_> {
-    fn value(&mut self, kind: &str, unit: ComparedMetricUnit, initial: u64) -> &mut u64 {
+    fn value_mut(&mut self, kind: &str, unit: ComparedMetricUnit, initial: u64) -> &mut u64 {
         let key = RunMetricKey {
             topic: self.topic,
             subject: self.subject.clone(),
@@ -117,22 +117,22 @@ impl NodeOrClientMetricWriter<'_> {
 
     /// Adds to a count or to a total duration.
     pub(super) fn add(&mut self, kind: &str, unit: ComparedMetricUnit, amount: u64) {
-        *self.value(kind, unit, 0) += amount;
+        *self.value_mut(kind, unit, 0) += amount;
     }
 
     /// Records that something holds in this run, however often.
-    pub(super) fn flag(&mut self, kind: &str) {
-        self.value(kind, ComparedMetricUnit::Events, 1);
+    pub(super) fn set_flag(&mut self, kind: &str) {
+        self.value_mut(kind, ComparedMetricUnit::Events, 1);
     }
 
     /// Records a duration, unless the run has one of this kind.
-    pub(super) fn first(&mut self, kind: &str, duration: Duration) {
-        self.value(kind, ComparedMetricUnit::Nanoseconds, duration.0);
+    pub(super) fn record_first_duration(&mut self, kind: &str, duration: Duration) {
+        self.value_mut(kind, ComparedMetricUnit::Nanoseconds, duration.0);
     }
 
     /// Counts an event, and records the time of the first of its kind.
-    pub(super) fn event(&mut self, kind: &str, at: Duration) {
+    pub(super) fn count_event(&mut self, kind: &str, at: Duration) {
         self.add(kind, ComparedMetricUnit::Events, 1);
-        self.first(&format!("{kind}, first at"), at);
+        self.record_first_duration(&format!("{kind}, first at"), at);
     }
 }

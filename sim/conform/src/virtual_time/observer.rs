@@ -50,7 +50,7 @@ type CommandClass = (usize, bool, &'static str, Option<NodeId>);
 /// A sink that measures one run.
 pub(super) struct RunMetricsTraceSink<'a> {
     plan: &'a Plan,
-    begins: Time,
+    begins_at: Time,
     metrics: ComparedRunMetrics,
     nodes: Vec<ObservedNodeState>,
     /// Each node's states, with their start times.
@@ -58,12 +58,12 @@ pub(super) struct RunMetricsTraceSink<'a> {
     /// Counted by class, because a run has too many commands to describe each.
     commands: BTreeMap<CommandClass, u64>,
     /// Pairs of a node and a peer that it has marked `FAIL`.
-    failed: BTreeSet<(NodeId, NodeId)>,
+    fail_marks: BTreeSet<(NodeId, NodeId)>,
     /// The nodes that consider the cluster down.
-    down: BTreeSet<NodeId>,
+    cluster_down_nodes: BTreeSet<NodeId>,
     /// The servers' events of the latest instant, which count unless their server crashes at it. A
     /// triggered crash interrupts a turn of the model, but a real server logs all of its turn.
-    held: Vec<(Time, NodeId, ServerEvent)>,
+    held_events: Vec<(Time, NodeId, ServerEvent)>,
     /// For each node that is loading, its last change of each peer's `FAIL` flag. A real server
     /// shows its node table only after the load.
     loading: BTreeMap<NodeId, BTreeMap<NodeId, ClusterEvent>>,
@@ -73,14 +73,14 @@ impl<'a> RunMetricsTraceSink<'a> {
     pub(super) fn new(plan: &'a Plan, begins: Time) -> RunMetricsTraceSink<'a> {
         RunMetricsTraceSink {
             plan,
-            begins,
+            begins_at: begins,
             metrics: ComparedRunMetrics::default(),
             nodes: vec![ObservedNodeState::default(); plan.nodes.len()],
             states: vec![Vec::new(); plan.nodes.len()],
             commands: BTreeMap::new(),
-            failed: BTreeSet::new(),
-            down: BTreeSet::new(),
-            held: Vec::new(),
+            fail_marks: BTreeSet::new(),
+            cluster_down_nodes: BTreeSet::new(),
+            held_events: Vec::new(),
             loading: BTreeMap::new(),
         }
     }
@@ -88,13 +88,13 @@ impl<'a> RunMetricsTraceSink<'a> {
     /// Returns the time since the scenario's start, if `at` is measured. After the load a run lasts
     /// only while commands are open, so later events would depend on that.
     fn measured_time(&self, at: Time) -> Option<Duration> {
-        let window = self.begins..=self.plan.limits.load_until;
-        window.contains(&at).then(|| at.since(self.begins))
+        let window = self.begins_at..=self.plan.limits.load_until;
+        window.contains(&at).then(|| at.since(self.begins_at))
     }
 
-    fn event(&mut self, at: Time, topic: MetricSubsystem, subject: &str, kind: &str) {
+    fn count_event(&mut self, at: Time, topic: MetricSubsystem, subject: &str, kind: &str) {
         if let Some(at) = self.measured_time(at) {
-            self.metrics.of(topic, subject).event(kind, at);
+            self.metrics.writer_for(topic, subject).count_event(kind, at);
         }
     }
 
@@ -105,7 +105,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         }
     }
 
-    fn pair(&self, node: NodeId, peer: NodeId) -> String {
+    fn pair_name(&self, node: NodeId, peer: NodeId) -> String {
         let (node, peer) = (self.plan.node_name(node), self.plan.node_name(peer));
         format!("{node} > {peer}")
     }
@@ -122,7 +122,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         let index = usize::from(node.0);
         change(&mut self.nodes[index]);
         let (name, states) = (self.nodes[index].name(), &mut self.states[index]);
-        let at = at.max(self.begins);
+        let at = at.max(self.begins_at);
         // A real server is observed only between two iterations of its event loop. It always shows
         // the role in which it restarts, because it accepts the waiting bus connections in one
         // iteration and reads them in the next. The model does both in the turn that ends the load.
@@ -136,7 +136,7 @@ impl<'a> RunMetricsTraceSink<'a> {
     }
 
     fn count_held_events(&mut self) {
-        for (at, node, event) in std::mem::take(&mut self.held) {
+        for (at, node, event) in std::mem::take(&mut self.held_events) {
             self.server_event(at, node, event);
         }
     }
@@ -164,13 +164,13 @@ impl<'a> RunMetricsTraceSink<'a> {
         } else if let ServerEvent::Failover { state, how, .. } = event {
             self.change_state(at, node, |node| node.failover = state);
             if let Some(kind) = describe_failover_end(how) {
-                self.event(at, MetricSubsystem::State, name, kind);
+                self.count_event(at, MetricSubsystem::State, name, kind);
             }
         } else if let ServerEvent::Resync { peer, how } = event
             && let Some(replica) = self.plan.node_at(peer)
         {
-            let pair = self.pair(replica, node);
-            self.event(
+            let pair = self.pair_name(replica, node);
+            self.count_event(
                 at,
                 MetricSubsystem::Replication,
                 &pair,
@@ -189,7 +189,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             None => reply.summary(|_| "to a node".to_owned()),
         };
         let kind = format!("{} replies {text}", command.name());
-        self.event(
+        self.count_event(
             at,
             MetricSubsystem::Operator,
             self.plan.node_name(node),
@@ -209,24 +209,24 @@ impl<'a> RunMetricsTraceSink<'a> {
             reason = "some versions do not log the other events"
         )]
         let (peer, kind) = match event {
-            ClusterEvent::Failed { peer } if self.failed.insert((node, peer)) => {
+            ClusterEvent::Failed { peer } if self.fail_marks.insert((node, peer)) => {
                 (Some(peer), "marks FAIL")
             }
-            ClusterEvent::Reachable { peer } if self.failed.remove(&(node, peer)) => {
+            ClusterEvent::Reachable { peer } if self.fail_marks.remove(&(node, peer)) => {
                 (Some(peer), "clears FAIL")
             }
             ClusterEvent::State {
                 state: ClusterHealth::Ok,
-            } if self.down.remove(&node) => (None, "cluster_state becomes ok"),
+            } if self.cluster_down_nodes.remove(&node) => (None, "cluster_state becomes ok"),
             // A node's initial state is not a state change.
             ClusterEvent::State {
                 state: ClusterHealth::NotCovered | ClusterHealth::InMinority,
-            } if self.down.insert(node) => (None, "cluster_state becomes fail"),
+            } if self.cluster_down_nodes.insert(node) => (None, "cluster_state becomes fail"),
             ClusterEvent::ElectionPlanned { delay, rank, .. } => {
                 let kind = format!("plans an election at rank {rank}");
                 if self.measured_time(at).is_some() {
-                    let mut any = self.metrics.of(MetricSubsystem::Cluster, ANY_NODE);
-                    any.first(&format!("{kind}, first delay"), delay);
+                    let mut any = self.metrics.writer_for(MetricSubsystem::Cluster, ANY_NODE);
+                    any.record_first_duration(&format!("{kind}, first delay"), delay);
                 }
                 return self.cluster_milestone(at, node, None, &kind);
             }
@@ -249,11 +249,11 @@ impl<'a> RunMetricsTraceSink<'a> {
     /// Records an event for its node, and for the whole cluster, where it varies less.
     fn cluster_milestone(&mut self, at: Time, node: NodeId, peer: Option<NodeId>, kind: &str) {
         let subject = match peer.filter(|peer| *peer != node) {
-            Some(peer) => self.pair(node, peer),
+            Some(peer) => self.pair_name(node, peer),
             None => self.plan.node_name(node).to_owned(),
         };
-        self.event(at, MetricSubsystem::Cluster, &subject, kind);
-        self.event(at, MetricSubsystem::Cluster, ANY_NODE, kind);
+        self.count_event(at, MetricSubsystem::Cluster, &subject, kind);
+        self.count_event(at, MetricSubsystem::Cluster, ANY_NODE, kind);
     }
 
     /// Records an event for all Sentinels together, because their leader is random.
@@ -268,7 +268,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             }
             InstanceId::Node(_) | InstanceId::Sentinel(_) => "Sentinels".to_owned(),
         };
-        self.event(at, MetricSubsystem::Sentinel, &subject, what.name());
+        self.count_event(at, MetricSubsystem::Sentinel, &subject, what.name());
     }
 
     fn client_event(&mut self, client: ClientId, event: ClientEvent) {
@@ -300,18 +300,18 @@ impl<'a> RunMetricsTraceSink<'a> {
             let last = self.nodes[index];
             let primary = last.primary.filter(|_| last.role.is_some());
             if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
-                let mut link = self.metrics.of(MetricSubsystem::State, &subject);
-                link.flag("replicates it at the end");
+                let mut link = self.metrics.writer_for(MetricSubsystem::State, &subject);
+                link.set_flag("replicates it at the end");
             }
-            let mut node = self.metrics.of(MetricSubsystem::State, name);
-            node.flag(&format!("ends as {}", last.name()));
+            let mut node = self.metrics.writer_for(MetricSubsystem::State, name);
+            node.set_flag(&format!("ends as {}", last.name()));
             for (visit, (since, state)) in states.iter().enumerate() {
                 let next = states.get(visit + 1);
                 let lasts = next.map_or(end, |(at, _)| *at).since(*since);
                 let total = format!("time as {state}");
                 node.add(&total, ComparedMetricUnit::Nanoseconds, lasts.0);
                 if let Some((at, next)) = next {
-                    node.event(&format!("{state} > {next}"), at.since(self.begins));
+                    node.count_event(&format!("{state} > {next}"), at.since(self.begins_at));
                 }
             }
         }
@@ -324,20 +324,20 @@ impl<'a> RunMetricsTraceSink<'a> {
                 subject = format!("{subject} > {}", self.plan.node_name(node));
             }
             let kind = format!("{} {outcome}", if writes { "writes" } else { "reads" });
-            let mut clients = self.metrics.of(MetricSubsystem::Clients, &subject);
+            let mut clients = self.metrics.writer_for(MetricSubsystem::Clients, &subject);
             clients.add(&kind, ComparedMetricUnit::Commands, count);
         }
         for group in &report.groups {
-            let mut clients = self.metrics.of(MetricSubsystem::Clients, &group.group);
+            let mut clients = self.metrics.writer_for(MetricSubsystem::Clients, &group.group);
             for (kind, service) in [("reads", group.reads), ("writes", group.writes)] {
                 if service.latency.count > 0 || service.longest_outage_ns > 0 {
                     let longest = Duration(service.longest_outage_ns);
-                    clients.first(&format!("longest outage of {kind}"), longest);
+                    clients.record_first_duration(&format!("longest outage of {kind}"), longest);
                 }
             }
         }
         if !report.groups.is_empty() {
-            let mut all = self.metrics.of(MetricSubsystem::Clients, "all clients");
+            let mut all = self.metrics.writer_for(MetricSubsystem::Clients, "all clients");
             let longest = report.hops.max_chain;
             all.add(
                 "longest redirect chain",
@@ -362,7 +362,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             let first = report.findings.iter().find(|found| found.check == check);
             let why = first.map(|found| found.why.clone()).unwrap_or_default();
             self.metrics.findings.insert(check, (total, why));
-            let mut checks = self.metrics.of(MetricSubsystem::Check, "findings");
+            let mut checks = self.metrics.writer_for(MetricSubsystem::Check, "findings");
             checks.add(check.name(), ComparedMetricUnit::Commands, total);
         }
     }
@@ -377,7 +377,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             let subject = format!("timeline[{}]", step.index);
             let outcome = serde_json::to_value(step.outcome).unwrap_or_default();
             let kind = format!("outcome {}", outcome.as_str().unwrap_or_default());
-            self.metrics.of(MetricSubsystem::Step, &subject).flag(&kind);
+            self.metrics.writer_for(MetricSubsystem::Step, &subject).set_flag(&kind);
         }
         self.metrics
     }
@@ -422,11 +422,11 @@ fn describe_outcome(outcome: CommandOutcome) -> &'static str {
 impl Sink for RunMetricsTraceSink<'_> {
     fn record(&mut self, record: &Record) {
         let at = record.at;
-        if self.held.first().is_some_and(|(held_at, ..)| *held_at < at) {
+        if self.held_events.first().is_some_and(|(held_at, ..)| *held_at < at) {
             self.count_held_events();
         }
         match record.event {
-            Event::Node(node, event) => self.held.push((at, node, event)),
+            Event::Node(node, event) => self.held_events.push((at, node, event)),
             Event::Client(client, event) => self.client_event(client, event),
             Event::Sentinel { what, about, .. } => self.sentinel_event(at, what, about),
             Event::Fault {
@@ -435,10 +435,10 @@ impl Sink for RunMetricsTraceSink<'_> {
                 ..
             } => {
                 if let Some(node) = self.plan.node_at(from) {
-                    self.held.retain(|(_, by, _)| *by != node);
+                    self.held_events.retain(|(_, by, _)| *by != node);
                     self.change_state(at, node, |state| *state = ObservedNodeState::default());
-                    self.failed.retain(|(by, _)| *by != node);
-                    self.down.remove(&node);
+                    self.fail_marks.retain(|(by, _)| *by != node);
+                    self.cluster_down_nodes.remove(&node);
                     self.loading.remove(&node);
                 }
             }
@@ -451,8 +451,8 @@ impl Sink for RunMetricsTraceSink<'_> {
                 if let Command::Psync { failover: true, .. } = request.command
                     && let (Some(from), Some(to)) = (self.plan.node_at(from), self.plan.node_at(to))
                 {
-                    let pair = self.pair(from, to);
-                    self.event(at, MetricSubsystem::Replication, &pair, "PSYNC FAILOVER");
+                    let pair = self.pair_name(from, to);
+                    self.count_event(at, MetricSubsystem::Replication, &pair, "PSYNC FAILOVER");
                 }
             }
             Event::Net(_) | Event::Fault { .. } => {}

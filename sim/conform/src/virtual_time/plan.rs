@@ -21,7 +21,7 @@ const CONNECT: Duration = Duration::millis(300);
 #[derive(Clone, Debug)]
 pub struct ModelVsRealPlan {
     plan: Arc<Plan>,
-    begins: Time,
+    begins_at: Time,
 }
 
 impl ModelVsRealPlan {
@@ -50,7 +50,7 @@ impl ModelVsRealPlan {
             sentinel.config.release = SentinelRelease::of_server(version);
         }
         let plan = Arc::new(plan);
-        Ok(ModelVsRealPlan { plan, begins })
+        Ok(ModelVsRealPlan { plan, begins_at: begins })
     }
 
     /// Returns the adjusted plan.
@@ -60,12 +60,12 @@ impl ModelVsRealPlan {
 
     /// Returns the time in the adjusted plan at which the scenario starts.
     pub fn begins(&self) -> Time {
-        self.begins
+        self.begins_at
     }
 
     /// Runs `seed` and measures it. `runner` must have been built for [`Self::plan`].
     pub fn measure(&self, runner: &mut ScenarioRunner, seed: u64) -> ComparedRunMetrics {
-        let mut observer = RunMetricsTraceSink::new(&self.plan, self.begins);
+        let mut observer = RunMetricsTraceSink::new(&self.plan, self.begins_at);
         let report = runner.run(seed, &mut observer);
         observer.finish(&report)
     }

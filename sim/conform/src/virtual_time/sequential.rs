@@ -43,8 +43,8 @@ pub trait RunMetricsSource {
 pub struct GroupSequentialTest {
     /// `true` if the test stops after one real run that lies within the model's range.
     screens: bool,
-    least: usize,
-    most: usize,
+    min_runs: usize,
+    max_runs: usize,
 }
 
 impl GroupSequentialTest {
@@ -56,8 +56,8 @@ impl GroupSequentialTest {
         let least = real_runs.max(MIN_REAL_RUNS);
         GroupSequentialTest {
             screens: false,
-            least,
-            most: least.max(MAX_REAL_RUNS),
+            min_runs: least,
+            max_runs: least.max(MAX_REAL_RUNS),
         }
     }
 
@@ -74,7 +74,7 @@ impl GroupSequentialTest {
     #[must_use]
     pub fn at_most(self, real_runs: usize) -> GroupSequentialTest {
         GroupSequentialTest {
-            most: real_runs.clamp(self.least, self.most),
+            max_runs: real_runs.clamp(self.min_runs, self.max_runs),
             ..self
         }
     }
@@ -102,9 +102,9 @@ impl GroupSequentialTest {
                 }
             }
         }
-        let next = |runs: &usize| (*runs < self.most).then(|| (2 * runs).min(self.most));
-        let stage_level = LEVEL / successors(Some(self.least), next).count() as f64;
-        let mut runs = self.least;
+        let next = |runs: &usize| (*runs < self.max_runs).then(|| (2 * runs).min(self.max_runs));
+        let stage_level = LEVEL / successors(Some(self.min_runs), next).count() as f64;
+        let mut runs = self.min_runs;
         loop {
             let model_runs = (runs * MODEL_RUNS_PER_REAL).min(MAX_MODEL_RUNS);
             let compared = stage(runs, model_runs.max(runs), stage_level)?;

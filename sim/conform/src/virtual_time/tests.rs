@@ -38,7 +38,7 @@ fn compare<'a>(
 
 fn with(unit: ComparedMetricUnit, value: u64) -> ComparedRunMetrics {
     let mut run = ComparedRunMetrics::default();
-    run.of(MetricSubsystem::State, "a")
+    run.writer_for(MetricSubsystem::State, "a")
         .add("metric", unit, value);
     run
 }
@@ -151,7 +151,7 @@ fn many_random_metrics_do_not_cause_a_difference() {
         chooser.reset(seed);
         let mut run = ComparedRunMetrics::default();
         for metric in 0..20 {
-            let mut node = run.of(MetricSubsystem::State, "a");
+            let mut node = run.writer_for(MetricSubsystem::State, "a");
             let value = chooser.below(stream, "value", 4).pow(3);
             node.add(&metric.to_string(), ComparedMetricUnit::Events, value);
         }

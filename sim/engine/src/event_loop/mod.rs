@@ -148,7 +148,7 @@ pub struct Scheduler<E> {
     /// Before this event count, only the work budget can stop the run.
     next_check: u64,
     /// The reason that was given to [`stop`](Self::stop).
-    stopping: Option<StopReason>,
+    stop_reason: Option<StopReason>,
 }
 
 impl<E: Copy> Scheduler<E> {
@@ -164,7 +164,7 @@ impl<E: Copy> Scheduler<E> {
             tie_stream,
             reseed: None,
             next_check: 0,
-            stopping: None,
+            stop_reason: None,
         }
     }
 
@@ -174,13 +174,13 @@ impl<E: Copy> Scheduler<E> {
         self.queue.clear();
         self.events = 0;
         self.reseed = None;
-        self.stopping = None;
+        self.stop_reason = None;
     }
 
     /// Ends the run after the current event. A world calls this if that one event would exceed a
     /// budget, which is otherwise checked only periodically.
     pub fn stop(&mut self, reason: StopReason) {
-        self.stopping.get_or_insert(reason);
+        self.stop_reason.get_or_insert(reason);
         self.next_check = 0;
     }
 
@@ -266,7 +266,7 @@ impl<E: Copy> Scheduler<E> {
             self.chooser.reseed(future);
         }
         while world.is_open() {
-            let next = self.queue.earliest().min(end);
+            let next = self.queue.earliest_time().min(end);
             if let Some(at) = world.next_input(self.now(), next) {
                 assert!(self.now() <= at && at < next, "time runs forward");
                 self.chooser.now = at;
@@ -324,8 +324,8 @@ impl<E: Copy> Scheduler<E> {
         limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
-        if self.stopping.is_some() {
-            return self.stopping;
+        if self.stop_reason.is_some() {
+            return self.stop_reason;
         }
         if draining && world.settled() {
             return Some(StopReason::Settled);

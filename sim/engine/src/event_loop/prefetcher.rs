@@ -20,7 +20,7 @@ const BURST_SPAN: Duration = Duration(SAMPLE as u64 * 1_500);
 /// The state of the prefetch pipeline.
 pub(crate) struct EventCachePrefetcher<E> {
     /// The latest guesses, newest first.
-    guessed: Option<[E; 3]>,
+    recent_guesses: Option<[E; 3]>,
     in_burst: bool,
     /// The start time and the event count of the current sample.
     sample: (Time, u32),
@@ -29,7 +29,7 @@ pub(crate) struct EventCachePrefetcher<E> {
 impl<E> Default for EventCachePrefetcher<E> {
     fn default() -> Self {
         EventCachePrefetcher {
-            guessed: None,
+            recent_guesses: None,
             in_burst: false,
             sample: (Time::ZERO, 0),
         }
@@ -50,12 +50,12 @@ impl<E: Copy> EventCachePrefetcher<E> {
             queue.fill_lookahead();
             // Stages are two events apart, which is about one memory latency.
             let lookahead = |stage| queue.lookahead(AHEAD - 1 - 2 * stage as usize);
-            pass(world, lookahead, chooser);
+            prefetch_stages(world, lookahead, chooser);
         } else if let Some(new) = queue.guess_upcoming_event() {
-            let [second, third, fourth] = self.guessed.unwrap_or([new; 3]);
-            self.guessed = Some([new, second, third]);
+            let [second, third, fourth] = self.recent_guesses.unwrap_or([new; 3]);
+            self.recent_guesses = Some([new, second, third]);
             let guessed = [new, second, third, fourth];
-            pass(world, |stage| guessed.get(stage as usize).copied(), chooser);
+            prefetch_stages(world, |stage| guessed.get(stage as usize).copied(), chooser);
         }
     }
 
@@ -72,7 +72,7 @@ impl<E: Copy> EventCachePrefetcher<E> {
 
 /// Prefetches for the event at each stage. It is unrolled so that each stage is specialized.
 #[inline]
-fn pass<W: SimulatedSystem>(
+fn prefetch_stages<W: SimulatedSystem>(
     world: &W,
     event_at: impl Fn(Stage) -> Option<W::Event>,
     chooser: &RandomChooser,

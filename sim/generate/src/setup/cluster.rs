@@ -10,7 +10,7 @@ use crate::draw::Draw;
 pub(super) const SCRIPTS: &[NamedScript] = &[
     ("manual-failover", manual_failover),
     ("crash", crash),
-    ("partition", partition),
+    ("partition", add_partition),
     ("slot-migration", slot_migration),
     ("two-elections", two_elections),
     ("stale-replica", stale_replica),
@@ -18,8 +18,8 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("forced-failover", forced_failover),
     ("replica-migration", replica_migration),
     ("shutdown", shutdown),
-    ("membership", membership),
-    ("administration", administration),
+    ("membership", add_membership_changes),
+    ("administration", add_admin_commands),
     ("new-address", new_address),
     ("abandoned-migration", abandoned_migration),
 ];
@@ -27,7 +27,7 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
 /// The slot of the hash tag `{b}`, which shard `a` owns.
 const SLOT: u16 = 3_300;
 
-pub(super) fn deployment(draw: &mut Draw) -> SetupDeployment {
+pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
     let timeout = draw.one_of(&["1s", "1500ms", "2s"]);
     let mut config = json!({"cluster-node-timeout": timeout});
     for (setting, value) in [
@@ -72,12 +72,12 @@ fn crash(script: &mut SetupScript<'_>) {
     script.kill("a", 3_200, 4_500);
 }
 
-fn partition(script: &mut SetupScript<'_>) {
+fn add_partition(script: &mut SetupScript<'_>) {
     let others = ["b", "c", "a2", "b2"];
     if script.draw.once_in(2) {
-        script.cut(&["a", "a3"], &others, 3_500, 5_000);
+        script.add_partition(&["a", "a3"], &others, 3_500, 5_000);
     } else {
-        script.cut(&["a"], &[&others[..], &["a3"]].concat(), 3_500, 5_000);
+        script.add_partition(&["a"], &[&others[..], &["a3"]].concat(), 3_500, 5_000);
     }
 }
 
@@ -108,10 +108,10 @@ fn stale_replica(script: &mut SetupScript<'_>) {
     if script.draw.once_in(2) {
         script.set("cluster-replica-validity-factor", json!(1));
         script.set("repl-ping-replica-period", json!(1));
-        script.act(json!({"refuse": {"node": "a", "lasts": "2s"}}));
+        script.add_action(json!({"refuse": {"node": "a", "lasts": "2s"}}));
         script.reset_link(stale, "a");
     } else {
-        script.cut(&[stale], &["a"], 2_000, 2_000);
+        script.add_partition(&[stale], &["a"], 2_000, 2_000);
     }
     script.wait(700, 1_500);
     script.kill("a", 3_500, 4_000);
@@ -141,8 +141,8 @@ fn key_migration(script: &mut SetupScript<'_>) {
 }
 
 fn forced_failover(script: &mut SetupScript<'_>) {
-    let lasts = script.draw.span(300, 2_500);
-    script.act(json!({"pause": {"node": "a", "lasts": lasts}}));
+    let lasts = script.draw.duration_text(300, 2_500);
+    script.add_action(json!({"pause": {"node": "a", "lasts": lasts}}));
     script.wait(10, 200);
     // The plain failover times out, or ends late.
     let how = script.draw.one_of(&["", " FORCE", " TAKEOVER"]);
@@ -153,7 +153,7 @@ fn forced_failover(script: &mut SetupScript<'_>) {
 
 /// Shard `b` loses its replica, so one of shard `a` moves there after five seconds.
 fn replica_migration(script: &mut SetupScript<'_>) {
-    script.act(json!({"crash": {"node": "b2"}}));
+    script.add_action(json!({"crash": {"node": "b2"}}));
 }
 
 fn shutdown(script: &mut SetupScript<'_>) {
@@ -167,7 +167,7 @@ fn shutdown(script: &mut SetupScript<'_>) {
 }
 
 /// A node joins, a replica changes its shard, and another one is removed.
-fn membership(script: &mut SetupScript<'_>) {
+fn add_membership_changes(script: &mut SetupScript<'_>) {
     script.add_node(json!({"name": "d", "alone": true}));
     script.run("d", "CLUSTER MEET a 6379");
     script.run("a3", "CLUSTER REPLICATE c");
@@ -182,7 +182,7 @@ fn membership(script: &mut SetupScript<'_>) {
 }
 
 /// An operator inspects the cluster, prepares a new node and changes the replicas before a crash.
-fn administration(script: &mut SetupScript<'_>) {
+fn add_admin_commands(script: &mut SetupScript<'_>) {
     script.add_node(json!({"name": "d", "alone": true}));
     let alone = [
         "CLUSTER SET-CONFIG-EPOCH 1",
@@ -221,9 +221,9 @@ fn administration(script: &mut SetupScript<'_>) {
 
 /// A primary returns at another address, before or after it has been replaced.
 fn new_address(script: &mut SetupScript<'_>) {
-    script.act(json!({"crash": {"node": "a"}}));
+    script.add_action(json!({"crash": {"node": "a"}}));
     script.wait(200, 4_000);
-    script.act(json!({"restart": {"node": "a", "address": "a-new"}}));
+    script.add_action(json!({"restart": {"node": "a", "address": "a-new"}}));
 }
 
 /// A slot stays open while the replicas of both shards resynchronize and one of them takes over.

@@ -47,18 +47,18 @@ pub fn generated(number: u64, release: ValkeyRelease) -> Value {
     let draw = |part| Draw::of(number, part);
     let topology = &mut draw("topology");
     let (kind, deployment) = match number % 3 {
-        0 => ("standalone", standalone::deployment(topology)),
-        1 => ("cluster", cluster::deployment(topology)),
-        _ => ("sentinel", sentinel::deployment(topology, release)),
+        0 => ("standalone", standalone::random_deployment(topology)),
+        1 => ("cluster", cluster::random_deployment(topology)),
+        _ => ("sentinel", sentinel::random_deployment(topology, release)),
     };
     let mut scenario = deployment.fields;
     let (name, write) = deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
     scenario["name"] = json!(format!("{kind}-{name}"));
     scenario["behaviour"] = json!("9.1");
     scenario["budget"] = json!({"max_events": MAX_EVENTS});
-    scenario["clients"] = clients(deployment.policy);
+    scenario["clients"] = client_groups(deployment.policy);
     let steps = (draw("workload").once_in(deployment.workload_once_in))
-        .then(|| workload(deployment.faults_until, deployment.workload_period));
+        .then(|| workload_step(deployment.faults_until, deployment.workload_period));
     scenario["timeline"] = json!(steps.as_slice());
     scenario["checks"] = json!({
         "bounce": {"max_hops": 2},
@@ -90,7 +90,7 @@ fn rewrite_aof(scenario: &mut Value, millis: u64) {
     }
 }
 
-fn clients(policy: &str) -> Value {
+fn client_groups(policy: &str) -> Value {
     let workload = json!({
         "mix": {"get": 1, "set": 3, "incr": 1, "multi": 1},
         "keys": 12,
@@ -101,14 +101,14 @@ fn clients(policy: &str) -> Value {
 }
 
 /// Returns the step that sends every kind of command for `millis`.
-fn workload(millis: u64, period: &str) -> Value {
+fn workload_step(millis: u64, period: &str) -> Value {
     json!({"at": "0s", "do": {"exercise": {"every": period, "lasts": format!("{millis}ms")}}})
 }
 
 /// Returns `plan` with the workload of all commands, until its faults heal.
 pub fn with_workload(plan: &Plan) -> Value {
     let mut scenario = Value::Object(plan.runnable_fields());
-    let step = workload((plan.limits.heal_at.nanos() / 1_000_000).max(1), "50ms");
+    let step = workload_step((plan.limits.heal_at.nanos() / 1_000_000).max(1), "50ms");
     match scenario["timeline"].as_array_mut() {
         Some(timeline) => timeline.push(step),
         None => scenario["timeline"] = json!([step]),

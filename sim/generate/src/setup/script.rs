@@ -42,18 +42,18 @@ impl<'a> SetupScript<'a> {
         }
     }
 
-    pub(super) fn act(&mut self, action: Value) {
+    pub(super) fn add_action(&mut self, action: Value) {
         self.push(json!({"at": format!("{}ms", self.now), "do": action}));
     }
 
     /// Runs a command that the model knows, and whose outcome Rebound therefore follows.
     pub(super) fn run(&mut self, node: &str, command: &str) {
-        self.act(json!({"command": {"node": node, "run": [command]}}));
+        self.add_action(json!({"command": {"node": node, "run": [command]}}));
     }
 
     /// Sends raw commands.
     pub(super) fn send(&mut self, node: &str, commands: Value) {
-        self.act(json!({"send": {"node": node, "run": commands}}));
+        self.add_action(json!({"send": {"node": node, "run": commands}}));
     }
 
     /// Sends raw commands that not every release has, each as a step with an outcome of its own.
@@ -66,24 +66,24 @@ impl<'a> SetupScript<'a> {
 
     /// Kills a process or its machine, for a time between `least` and `most`.
     pub(super) fn kill(&mut self, node: &str, least: u64, most: u64) {
-        let span = self.draw.span(least, most);
+        let span = self.draw.duration_text(least, most);
         let action = if self.draw.once_in(3) {
             json!({"host_down": {"node": node, "lasts": span}})
         } else {
             json!({"crash": {"node": node, "restart_after": span}})
         };
-        self.act(action);
+        self.add_action(action);
     }
 
     /// Drops the packets between two sets of hosts, for a time between `least` and `most`.
-    pub(super) fn cut(&mut self, one: &[&str], other: &[&str], least: u64, most: u64) {
-        let lasts = self.draw.span(least, most);
-        self.act(json!({"cut": {"from": one, "to": other, "both_ways": true, "lasts": lasts}}));
+    pub(super) fn add_partition(&mut self, one: &[&str], other: &[&str], least: u64, most: u64) {
+        let lasts = self.draw.duration_text(least, most);
+        self.add_action(json!({"cut": {"from": one, "to": other, "both_ways": true, "lasts": lasts}}));
     }
 
     /// Resets the replication link of `replica`.
     pub(super) fn reset_link(&mut self, replica: &str, primary: &str) {
-        self.act(json!({"reset": {"from": replica, "to": primary}}));
+        self.add_action(json!({"reset": {"from": replica, "to": primary}}));
     }
 
     /// Starts `node` again once its shutdown has ended.
@@ -101,7 +101,7 @@ impl<'a> SetupScript<'a> {
     }
 
     /// Gives a setting of all nodes its default.
-    pub(super) fn unset(&mut self, name: &str) {
+    pub(super) fn reset_setting(&mut self, name: &str) {
         if let Some(config) = self.scenario["config"].as_object_mut() {
             config.remove(name);
         }

@@ -8,18 +8,18 @@ use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
     ("crash", crash),
-    ("partition", partition),
+    ("partition", add_partition),
     ("requested-failover", requested_failover),
     ("voter-restart", voter_restart),
-    ("minority", minority),
+    ("minority", add_minority_partition),
     ("two-outages", two_outages),
     ("stale-replica", stale_replica),
-    ("reconfiguration", reconfiguration),
-    ("administration", administration),
+    ("reconfiguration", add_reconfiguration),
+    ("administration", add_admin_commands),
     ("reset", reset),
 ];
 
-pub(super) fn deployment(draw: &mut Draw, release: ValkeyRelease) -> SetupDeployment {
+pub(super) fn random_deployment(draw: &mut Draw, release: ValkeyRelease) -> SetupDeployment {
     let mut replicas = ["b", "c"].map(|name| json!({"name": name, "replica_of": "a"}));
     if draw.once_in(3) {
         let priority = draw.entry(&[0, 10, 200]);
@@ -50,9 +50,9 @@ fn crash(script: &mut SetupScript<'_>) {
     script.kill("a", 3_000, 7_000);
 }
 
-fn partition(script: &mut SetupScript<'_>) {
+fn add_partition(script: &mut SetupScript<'_>) {
     let majority = ["b", "c", "sentinel/1", "sentinel/2"];
-    script.cut(&["a", "sentinel/0"], &majority, 4_000, 7_000);
+    script.add_partition(&["a", "sentinel/0"], &majority, 4_000, 7_000);
 }
 
 fn requested_failover(script: &mut SetupScript<'_>) {
@@ -63,7 +63,7 @@ fn requested_failover(script: &mut SetupScript<'_>) {
         } else {
             "classic"
         };
-        script.act(json!({"sentinel": {"failover": how}}));
+        script.add_action(json!({"sentinel": {"failover": how}}));
         script.wait(5_000, 7_000);
     }
 }
@@ -73,24 +73,24 @@ fn voter_restart(script: &mut SetupScript<'_>) {
     let voter = format!("sentinel/{}", script.draw.between(0, 2));
     let when = json!({"node": voter, "logs": "+vote-for-leader"});
     let crash = json!({"crash": {"node": voter, "restart_after": "10ms"}});
-    let after = script.draw.span(1, 500);
+    let after = script.draw.duration_text(1, 500);
     script.push(json!({"when": when, "after": after, "do": crash}));
 }
 
 /// One Sentinel alone loses the primary, and perhaps its peers.
-fn minority(script: &mut SetupScript<'_>) {
+fn add_minority_partition(script: &mut SetupScript<'_>) {
     if script.draw.once_in(2) {
         let others = ["a", "sentinel/1", "sentinel/2"];
-        script.cut(&["sentinel/0"], &others, 4_000, 7_000);
+        script.add_partition(&["sentinel/0"], &others, 4_000, 7_000);
     } else {
-        script.cut(&["sentinel/0"], &["a"], 4_000, 7_000);
+        script.add_partition(&["sentinel/0"], &["a"], 4_000, 7_000);
     }
 }
 
 /// An outage that is about as long as `down-after-milliseconds`, and then a second one.
 fn two_outages(script: &mut SetupScript<'_>) {
-    let lasts = script.draw.span(1_200, 2_800);
-    script.act(json!({"pause": {"node": "a", "lasts": lasts}}));
+    let lasts = script.draw.duration_text(1_200, 2_800);
+    script.add_action(json!({"pause": {"node": "a", "lasts": lasts}}));
     script.wait(4_000, 5_000);
     let node = script.draw.one_of(&["a", "b", "c"]);
     script.kill(node, 2_000, 2_700);
@@ -102,13 +102,13 @@ fn stale_replica(script: &mut SetupScript<'_>) {
     if script.draw.once_in(3) {
         script.kill(stale, 2_000, 6_000);
     } else {
-        script.cut(&[stale], &["a"], 3_000, 3_000);
+        script.add_partition(&[stale], &["a"], 3_000, 3_000);
     }
     script.wait(500, 1_500);
     script.kill("a", 4_000, 6_000);
 }
 
-fn reconfiguration(script: &mut SetupScript<'_>) {
+fn add_reconfiguration(script: &mut SetupScript<'_>) {
     script.run("sentinel/0", "SENTINEL SET mymaster quorum 2");
     let down_after = "SENTINEL SET mymaster down-after-milliseconds 1100";
     script.run("sentinel/1", down_after);
@@ -127,7 +127,7 @@ fn reconfiguration(script: &mut SetupScript<'_>) {
 }
 
 /// An operator inspects and tunes the Sentinels, and one restarts with its new settings.
-fn administration(script: &mut SetupScript<'_>) {
+fn add_admin_commands(script: &mut SetupScript<'_>) {
     const QUERIES: [&str; 10] = [
         "INFO",
         "ROLE",
@@ -150,7 +150,7 @@ fn administration(script: &mut SetupScript<'_>) {
         "SENTINEL CONFIG GET loglevel",
     ];
     script.send_each("sentinel/0", &settings);
-    script.act(json!({"crash": {"node": "sentinel/0", "restart_after": "10ms"}}));
+    script.add_action(json!({"crash": {"node": "sentinel/0", "restart_after": "10ms"}}));
     // These are the default values, which the other Sentinels keep too.
     let timers = [
         "SENTINEL DEBUG",

@@ -15,7 +15,7 @@ struct SettingGroup {
     settings: &'static [(&'static str, &'static str)],
 }
 
-const fn modelled(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
+const fn modelled_group(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
     SettingGroup {
         once_in,
         since: (0, 0),
@@ -24,41 +24,41 @@ const fn modelled(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGro
     }
 }
 
-const fn real(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
+const fn real_only_group(once_in: u64, settings: &'static [(&str, &str)]) -> SettingGroup {
     SettingGroup {
         field: "server_config",
-        ..modelled(once_in, settings)
+        ..modelled_group(once_in, settings)
     }
 }
 
 /// A later group overrides an earlier one.
 const GROUPS: &[SettingGroup] = &[
-    modelled(1, &[("repl-diskless-sync-delay", "0s")]),
-    modelled(8, &[("repl-diskless-sync-delay", "1s")]),
-    modelled(3, &[("repl-diskless-sync", "no")]),
-    modelled(4, &[("repl-diskless-load", "swapdb")]),
-    modelled(8, &[("repl-diskless-load", "on-empty-db")]),
+    modelled_group(1, &[("repl-diskless-sync-delay", "0s")]),
+    modelled_group(8, &[("repl-diskless-sync-delay", "1s")]),
+    modelled_group(3, &[("repl-diskless-sync", "no")]),
+    modelled_group(4, &[("repl-diskless-load", "swapdb")]),
+    modelled_group(8, &[("repl-diskless-load", "on-empty-db")]),
     SettingGroup {
         since: (8, 0),
-        ..modelled(3, &[("dual-channel-replication-enabled", "yes")])
+        ..modelled_group(3, &[("dual-channel-replication-enabled", "yes")])
     },
-    modelled(3, &[("repl-backlog-size", "16kb")]),
-    modelled(
+    modelled_group(3, &[("repl-backlog-size", "16kb")]),
+    modelled_group(
         3,
         &[("repl-timeout", "3s"), ("repl-ping-replica-period", "1")],
     ),
-    modelled(8, &[("client-output-buffer-limit", "replica 64kb 0 0")]),
-    modelled(
+    modelled_group(8, &[("client-output-buffer-limit", "replica 64kb 0 0")]),
+    modelled_group(
         10,
         &[
             ("min-replicas-to-write", "1"),
             ("min-replicas-max-lag", "2s"),
         ],
     ),
-    modelled(8, &[("requirepass", "yes"), ("primaryauth", "yes")]),
-    modelled(6, &[("save", "1 20")]),
-    real(3, &[("aof-use-rdb-preamble", "no")]),
-    real(
+    modelled_group(8, &[("requirepass", "yes"), ("primaryauth", "yes")]),
+    modelled_group(6, &[("save", "1 20")]),
+    real_only_group(3, &[("aof-use-rdb-preamble", "no")]),
+    real_only_group(
         3,
         &[
             ("auto-aof-rewrite-min-size", "16kb"),
@@ -66,7 +66,7 @@ const GROUPS: &[SettingGroup] = &[
         ],
     ),
     // With these limits, a few elements reach the general encodings.
-    real(
+    real_only_group(
         2,
         &[
             ("hash-max-ziplist-entries", "2"),
@@ -76,7 +76,7 @@ const GROUPS: &[SettingGroup] = &[
             ("stream-node-max-entries", "2"),
         ],
     ),
-    real(
+    real_only_group(
         4,
         &[
             ("lazyfree-lazy-expire", "no"),
@@ -111,7 +111,7 @@ pub(super) fn delay_replicas(scenario: &mut Value, draw: &mut Draw) {
     let nodes = scenario["nodes"].as_array().into_iter().flatten();
     let mut paths = Vec::new();
     for node in nodes.filter(|node| node.get("replica_of").is_some()) {
-        let latency = draw.span(2, 90);
+        let latency = draw.duration_text(2, 90);
         if !draw.once_in(3) {
             paths.push(json!({"from": node["name"], "to": node["replica_of"], "latency": latency}));
         }

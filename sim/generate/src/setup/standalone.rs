@@ -7,7 +7,7 @@ use super::{NamedScript, SetupDeployment};
 use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
-    ("failover", failover),
+    ("failover", add_failover),
     ("broken-links", broken_links),
     ("split-brain", split_brain),
     ("power-loss", power_loss),
@@ -20,7 +20,7 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("torn-writes", torn_writes),
 ];
 
-pub(super) fn deployment(draw: &mut Draw) -> SetupDeployment {
+pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
     let chained = if draw.once_in(4) { "b" } else { "a" };
     SetupDeployment {
         fields: json!({
@@ -39,7 +39,7 @@ pub(super) fn deployment(draw: &mut Draw) -> SetupDeployment {
     }
 }
 
-fn failover(script: &mut SetupScript<'_>) {
+fn add_failover(script: &mut SetupScript<'_>) {
     script.run("a", "FAILOVER TO b 6379");
     script.wait(2_000, 3_000);
     script.run("b", "FAILOVER TO a 6379");
@@ -67,11 +67,11 @@ fn split_brain(script: &mut SetupScript<'_>) {
 }
 
 fn power_loss(script: &mut SetupScript<'_>) {
-    script.unset("appendonly");
+    script.reset_setting("appendonly");
     script.set("persistence", json!("everything"));
     script.send("a", json!(["BGREWRITEAOF"]));
     script.wait(0, 1_000);
-    script.act(json!({"host_down": {"node": "a", "lasts": "500ms"}}));
+    script.add_action(json!({"host_down": {"node": "a", "lasts": "500ms"}}));
     script.wait(1_500, 2_500);
     script.kill("b", 100, 500);
 }
@@ -79,7 +79,7 @@ fn power_loss(script: &mut SetupScript<'_>) {
 /// A replica falls out of the backlog, and another one restarts.
 fn full_resync(script: &mut SetupScript<'_>) {
     script.set("repl-backlog-size", json!("16kb"));
-    script.act(json!({"refuse": {"node": "a", "lasts": "1500ms"}}));
+    script.add_action(json!({"refuse": {"node": "a", "lasts": "1500ms"}}));
     script.reset_link("b", "a");
     script.wait(500, 2_500);
     script.kill("c", 100, 500);
@@ -89,8 +89,8 @@ fn full_resync(script: &mut SetupScript<'_>) {
 
 /// The target stalls, so the primary's write pause is long.
 fn slow_failover(script: &mut SetupScript<'_>) {
-    let lasts = script.draw.span(400, 1_500);
-    script.act(json!({"pause": {"node": "b", "lasts": lasts}}));
+    let lasts = script.draw.duration_text(400, 1_500);
+    script.add_action(json!({"pause": {"node": "b", "lasts": lasts}}));
     script.wait(50, 200);
     let limit = script
         .draw
@@ -107,7 +107,7 @@ fn slow_failover(script: &mut SetupScript<'_>) {
 
 fn rolling_restart(script: &mut SetupScript<'_>) {
     for node in ["c", "b", "a"] {
-        script.act(json!({"terminate": {"node": node}}));
+        script.add_action(json!({"terminate": {"node": node}}));
         script.restart_once_stopped(node);
         script.wait(1_200, 1_800);
     }
@@ -140,16 +140,16 @@ fn isolated_primary(script: &mut SetupScript<'_>) {
     script.set("min-replicas-to-write", json!(1));
     script.set("min-replicas-max-lag", json!("1s"));
     script.set("repl-timeout", json!("60s"));
-    script.cut(&["a"], &["b", "c"], 4_000, 4_700);
+    script.add_partition(&["a"], &["b", "c"], 4_000, 4_700);
 }
 
 /// The primary loses power again and again, so each start loads a file that the last one repaired.
 fn torn_writes(script: &mut SetupScript<'_>) {
     script.set("appendonly", json!(true));
-    script.unset("persistence");
+    script.reset_setting("persistence");
     script.set_unmodelled("auto-aof-rewrite-percentage", "0");
     for _ in 0..8 {
-        script.act(json!({"host_down": {"node": "a", "lasts": "20ms"}}));
+        script.add_action(json!({"host_down": {"node": "a", "lasts": "20ms"}}));
         script.wait(400, 580);
     }
 }

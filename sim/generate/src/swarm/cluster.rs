@@ -4,7 +4,7 @@ use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
 use super::injection::InjectedAction;
-use super::site::{FaultTargetContext, commands};
+use super::site::{FaultTargetContext, commands_action};
 use super::start::long_duration;
 use crate::draw::Draw;
 
@@ -12,8 +12,8 @@ use crate::draw::Draw;
 const LISTINGS: [&str; 3] = ["CLUSTER NODES", "CLUSTER SHARDS", "CLUSTER SLOTS"];
 
 impl FaultTargetContext<'_> {
-    pub(super) fn takeover(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let (_, new) = self.shard(draw);
+    pub(super) fn takeover_actions(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+        let (_, new) = self.pick_primary_and_replica(draw);
         let everywhere = draw.once_in(3);
         let takes = |node: &NodeId| *node == new || everywhere && self.is_first_replica(*node);
         self.run_at(
@@ -28,12 +28,12 @@ impl FaultTargetContext<'_> {
         primary.is_some() && nodes.find(|one| self.scene.primary_of(*one) == primary) == Some(node)
     }
 
-    pub(super) fn membership(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+    pub(super) fn membership_actions(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let is_primary = |node| node != self.node && self.scene.primary_of(node).is_none();
         let command = match draw.between(0, 4 + u64::from(self.real_servers)) {
-            0 => format!("CLUSTER MEET {}", self.address(self.other)),
+            0 => format!("CLUSTER MEET {}", self.address(self.counterpart)),
             1 | 2 => {
-                let primary = self.scene.any(is_primary, draw).unwrap_or(self.other);
+                let primary = self.scene.pick_node(is_primary, draw).unwrap_or(self.counterpart);
                 format!("CLUSTER REPLICATE {}", self.name(primary))
             }
             3 | 4 if self.real_servers => return self.forget_replica(draw),
@@ -48,17 +48,17 @@ impl FaultTargetContext<'_> {
             // A tool checks its change at once, and so reads a node table that is in transition.
             run.extend(LISTINGS);
         }
-        vec![commands(self.name(self.node), &run)]
+        vec![commands_action(self.name(self.node), &run)]
     }
 
     /// Removes a replica from the cluster. `valkey-cli --cluster del-node` likewise reads the
     /// topology first, and refuses to remove a node that has slots.
     fn forget_replica(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let (primary, replica) = self.shard(draw);
+        let (primary, replica) = self.pick_primary_and_replica(draw);
         let name = self.name(replica);
         let others = self.scene.nodes().filter(|node| *node != replica);
         let forgets = self.run_at(others, &format!("CLUSTER FORGET {name}"));
-        let mut steps = vec![commands(self.name(primary), &LISTINGS)];
+        let mut steps = vec![commands_action(self.name(primary), &LISTINGS)];
         steps.extend(forgets.into_iter().map(|step| step.if_replica(name)));
         steps
     }
@@ -67,8 +67,8 @@ impl FaultTargetContext<'_> {
     /// the other, so a fault of only one connection lets newer packets overtake older ones.
     pub(super) fn bus_fault(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let is_peer = |node| node != self.node;
-        let any = self.scene.any(is_peer, draw).unwrap_or(self.other);
-        let mut ends = [self.node, *draw.entry(&[self.other, any])];
+        let any = self.scene.pick_node(is_peer, draw).unwrap_or(self.counterpart);
+        let mut ends = [self.node, *draw.entry(&[self.counterpart, any])];
         // Most faults affect the packets that the node sends.
         if draw.once_in(4) {
             ends.reverse();
@@ -85,7 +85,7 @@ impl FaultTargetContext<'_> {
             _ => vec![json!({"from": from, "to": to, "both_ways": true})],
         };
         (paths.into_iter())
-            .map(|path| InjectedAction::new(json!({kind: path})).lasting(lasts))
+            .map(|path| InjectedAction::new(json!({kind: path})).with_duration(lasts))
             .collect()
     }
 
@@ -100,7 +100,7 @@ impl FaultTargetContext<'_> {
         let restart = InjectedAction::new(restart).once_stopped(node);
         vec![
             InjectedAction::new(json!({"crash": {"node": node}})),
-            restart.after(long_duration(draw)),
+            restart.delayed_by(long_duration(draw)),
         ]
     }
 }

@@ -148,7 +148,7 @@ impl SwarmFaultKind {
     }
 
     /// Returns whether the feature applies to `plan`.
-    pub(super) fn fits(self, plan: &Plan, real_servers: bool) -> bool {
+    pub(super) fn applies_to(self, plan: &Plan, real_servers: bool) -> bool {
         let (several, in_cluster) = (plan.nodes.len() > 1, plan.cluster.is_some());
         let fits = match self {
             SwarmFaultKind::Fault(_)

@@ -25,9 +25,9 @@ pub(super) struct InjectedAction {
     /// The delay after the event that `timing` names.
     pub(super) later: u64,
     /// The action without its duration. For newcomers, their group without name and arrival.
-    pub(super) what: Value,
+    pub(super) action: Value,
     /// The duration in nanoseconds, unless the action is instantaneous.
-    pub(super) lasts: Option<u64>,
+    pub(super) duration_ns: Option<u64>,
     timing: ActionTiming,
 }
 
@@ -47,17 +47,17 @@ impl InjectedAction {
     pub(super) fn new(what: Value) -> InjectedAction {
         InjectedAction {
             later: 0,
-            what,
-            lasts: None,
+            action: what,
+            duration_ns: None,
             timing: ActionTiming::Start,
         }
     }
 
-    pub(super) fn after(self, later: u64) -> InjectedAction {
+    pub(super) fn delayed_by(self, later: u64) -> InjectedAction {
         InjectedAction { later, ..self }
     }
 
-    pub(super) fn on(self, trigger: Value) -> InjectedAction {
+    pub(super) fn triggered_by(self, trigger: Value) -> InjectedAction {
         let timing = ActionTiming::Trigger(trigger);
         InjectedAction { timing, ..self }
     }
@@ -80,9 +80,9 @@ impl InjectedAction {
         InjectedAction { timing, ..self }
     }
 
-    pub(super) fn lasting(self, nanos: u64) -> InjectedAction {
+    pub(super) fn with_duration(self, nanos: u64) -> InjectedAction {
         let lasts = Some(nanos);
-        InjectedAction { lasts, ..self }
+        InjectedAction { duration_ns: lasts, ..self }
     }
 }
 
@@ -100,11 +100,11 @@ impl FaultInjection {
     }
 
     /// Returns the timeline items. All start before `end`, unless what they wait for comes late.
-    pub(super) fn items(&self, end: u64) -> impl Iterator<Item = Value> {
+    pub(super) fn timeline_items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
             let delay = || format_duration(step.later.min((end - 1).saturating_sub(self.start.at)));
             let (mut item, at) = match &step.timing {
-                ActionTiming::Start => self.start.item(step.later, end),
+                ActionTiming::Start => self.start.timeline_item(step.later, end),
                 ActionTiming::Trigger(when) => {
                     let from = self.start.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
                     (
@@ -117,10 +117,10 @@ impl FaultInjection {
                     None,
                 ),
             };
-            item["do"] = step.what.clone();
+            item["do"] = step.action.clone();
             // A random step often cannot take effect, which must not make the run inconclusive.
             item["may_fail"] = Value::Bool(true);
-            if let Some(lasts) = step.lasts {
+            if let Some(lasts) = step.duration_ns {
                 // A timed fault must end before the healing phase.
                 let most = end - at.unwrap_or(0);
                 set_duration(&mut item["do"], format_duration(lasts.min(most)));
@@ -131,10 +131,10 @@ impl FaultInjection {
 
     /// Returns the client groups, without names. Clients cannot wait for a trigger, so they arrive
     /// when it is expected.
-    pub(super) fn groups(&self, end: u64) -> impl Iterator<Item = Value> {
+    pub(super) fn client_groups(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
             let at = (self.start.at + step.later).saturating_sub(CONNECTING);
-            let mut group = step.what.clone();
+            let mut group = step.action.clone();
             group["arrive"] = format_duration(at.min(end - 1));
             group
         })

@@ -75,7 +75,7 @@ impl FaultInjectionGenerator {
             written,
             steps: steps.collect(),
             features: SwarmFaultKind::all()
-                .filter(|one| one.fits(plan, false))
+                .filter(|one| one.applies_to(plan, false))
                 .collect(),
             budget: budget as usize,
             real_servers: false,
@@ -93,7 +93,7 @@ impl FaultInjectionGenerator {
         let mut generator = FaultInjectionGenerator::new(plan, budget);
         let more = SwarmFaultKind::all().filter(|one| one.needs_real_servers());
         generator.features.extend(more);
-        generator.features.retain(|one| one.fits(plan, true));
+        generator.features.retain(|one| one.applies_to(plan, true));
         generator.real_servers = true;
         generator
     }
@@ -211,7 +211,7 @@ impl FaultInjectionGenerator {
             && !failovers.is_empty()
             && draw.once_in(2)
         {
-            start = start.after(draw.between(0, 10) * 100_000_000);
+            start = start.delayed_by(draw.between(0, 10) * 100_000_000);
             add(*draw.entry(&failovers), &start, draw);
         }
         if !draw.once_in(3) {
@@ -230,12 +230,12 @@ impl FaultInjectionGenerator {
         start: FaultStartCondition,
         draw: &mut Draw,
     ) -> FaultInjection {
-        let (node, other) = scene.pair(side, draw);
+        let (node, other) = scene.pick_target_and_peer(side, draw);
         let site = FaultTargetContext {
             plan: &self.plan,
             scene,
             node,
-            other,
+            counterpart: other,
             until_healing: self.plan.limits.heal_at.nanos().saturating_sub(start.at),
             real_servers: self.real_servers,
         };
@@ -243,7 +243,7 @@ impl FaultInjectionGenerator {
             feature,
             start,
             nodes: [node, other],
-            steps: site.steps(feature, draw),
+            steps: site.injection_actions(feature, draw),
         }
     }
 
@@ -255,9 +255,9 @@ impl FaultInjectionGenerator {
             (added.iter()).partition(|one| one.feature == SwarmFaultKind::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
             let room = MAX_ITEMS.saturating_sub(timeline.len());
-            timeline.extend(others.iter().flat_map(|one| one.items(end(one))).take(room));
+            timeline.extend(others.iter().flat_map(|one| one.timeline_items(end(one))).take(room));
         }
-        let groups = clients.iter().flat_map(|one| one.groups(end(one)));
+        let groups = clients.iter().flat_map(|one| one.client_groups(end(one)));
         self.add_groups(&mut scenario, groups);
         scenario
     }

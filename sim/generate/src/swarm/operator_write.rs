@@ -25,14 +25,14 @@ impl FaultTargetContext<'_> {
         if self.plan.cluster.is_some() {
             run.push(json!(draw.one_of(&["READONLY", "READWRITE"])));
         }
-        run.extend(wrap(&["SET", &key, &value], &[&key], draw));
-        run.extend(wrap(&["WAIT", &replicas, &timeout], &[], draw));
+        run.extend(wrap_command(&["SET", &key, &value], &[&key], draw));
+        run.extend(wrap_command(&["WAIT", &replicas, &timeout], &[], draw));
         InjectedAction::new(json!({"send": {"node": self.name(self.node), "run": run}}))
     }
 }
 
 /// Returns a command as it is, in a transaction, or in a script with or without a shebang.
-fn wrap(words: &[&str], keys: &[&str], draw: &mut Draw) -> Vec<Value> {
+fn wrap_command(words: &[&str], keys: &[&str], draw: &mut Draw) -> Vec<Value> {
     match draw.between(0, 4) {
         0 | 1 => vec![json!(words)],
         2 => vec![json!("MULTI"), json!(words), json!("EXEC")],

@@ -46,8 +46,8 @@ impl FaultInjectionGenerator {
             first + tail + draw.between(0, aftermath)
         };
 
-        let any = scene.any(|_| true, draw).unwrap_or(NodeId(0));
-        let shard = scene.shard(any, draw);
+        let any = scene.pick_node(|_| true, draw).unwrap_or(NodeId(0));
+        let shard = scene.pick_primary_and_replica(any, draw);
         let shard = shard.map_or([None; 2], |(primary, replica)| {
             [Some(primary), Some(replica)]
         });
@@ -72,7 +72,7 @@ impl FaultInjectionGenerator {
         };
         let mut fault = inject((SwarmFaultKind::BusFault, side), shard, first - lead, draw);
         for step in &mut fault.steps {
-            step.lasts = Some((lead + tail).max(1) * MILLISECOND);
+            step.duration_ns = Some((lead + tail).max(1) * MILLISECOND);
         }
         [
             fault,

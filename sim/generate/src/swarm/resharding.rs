@@ -20,7 +20,7 @@ struct SlotMove {
 
 impl FaultTargetContext<'_> {
     /// Moves slots by `MIGRATESLOTS` or `SETSLOT`.
-    pub(super) fn resharding(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+    pub(super) fn resharding_actions(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
@@ -66,7 +66,7 @@ impl FaultTargetContext<'_> {
             let slot = self.used_slot(cluster, draw);
             return vec![self.migrate_slots(self.slot_move(cluster, slot, target, draw))];
         };
-        let others = steps.map(|step| step.once_accepted().after(short_delay(draw)));
+        let others = steps.map(|step| step.once_accepted().delayed_by(short_delay(draw)));
         std::iter::once(first).chain(others).collect()
     }
 
@@ -98,11 +98,11 @@ impl FaultTargetContext<'_> {
         let source = self.scene.primary_of(first_owner).unwrap_or(first_owner);
         let can_take = |node| node != source && self.scene.primary_of(node).is_none();
         let target = target.filter(|node| *node != source);
-        let target = target.or_else(|| self.scene.any(can_take, draw));
+        let target = target.or_else(|| self.scene.pick_node(can_take, draw));
         SlotMove {
             slot: slot.0,
             source,
-            target: target.unwrap_or(self.other),
+            target: target.unwrap_or(self.counterpart),
         }
     }
 

@@ -34,7 +34,7 @@ pub(super) struct FaultTargetContext<'a> {
     /// The target node.
     pub(super) node: NodeId,
     /// Its counterpart.
-    pub(super) other: NodeId,
+    pub(super) counterpart: NodeId,
     /// The expected time from the injection's start to the healing phase, in nanoseconds.
     pub(super) until_healing: u64,
     pub(super) real_servers: bool,
@@ -42,24 +42,24 @@ pub(super) struct FaultTargetContext<'a> {
 
 impl FaultTargetContext<'_> {
     /// Returns the actions of one injection.
-    pub(super) fn steps(&self, feature: SwarmFaultKind, draw: &mut Draw) -> Vec<InjectedAction> {
+    pub(super) fn injection_actions(&self, feature: SwarmFaultKind, draw: &mut Draw) -> Vec<InjectedAction> {
         let here = |command: &str| vec![self.run(self.node, command)];
         match feature {
-            SwarmFaultKind::Fault(kind) => vec![self.fault(kind, draw)],
-            SwarmFaultKind::Partition => vec![self.partition(draw)],
-            SwarmFaultKind::Newcomers => self.newcomers(draw),
-            SwarmFaultKind::Failover => vec![self.failover(false, draw)],
-            SwarmFaultKind::Force => vec![self.failover(true, draw)],
+            SwarmFaultKind::Fault(kind) => vec![self.fault_action(kind, draw)],
+            SwarmFaultKind::Partition => vec![self.partition_action(draw)],
+            SwarmFaultKind::Newcomers => self.new_client_actions(draw),
+            SwarmFaultKind::Failover => vec![self.failover_action(false, draw)],
+            SwarmFaultKind::Force => vec![self.failover_action(true, draw)],
             SwarmFaultKind::Abort => {
-                let old = self.scene.about[0].unwrap_or_else(|| self.shard(draw).0);
+                let old = self.scene.about[0].unwrap_or_else(|| self.pick_primary_and_replica(draw).0);
                 vec![self.run(old, "FAILOVER ABORT")]
             }
             SwarmFaultKind::ReplicaOf if draw.once_in(3) => here("REPLICAOF NO ONE"),
-            SwarmFaultKind::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.other))),
+            SwarmFaultKind::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.counterpart))),
             SwarmFaultKind::SwitchOver => self.switch_over(draw),
-            SwarmFaultKind::Takeover => self.takeover(draw),
-            SwarmFaultKind::Resharding => self.resharding(draw),
-            SwarmFaultKind::Membership => self.membership(draw),
+            SwarmFaultKind::Takeover => self.takeover_actions(draw),
+            SwarmFaultKind::Resharding => self.resharding_actions(draw),
+            SwarmFaultKind::Membership => self.membership_actions(draw),
             SwarmFaultKind::BusFault => self.bus_fault(draw),
             SwarmFaultKind::NewAddress => self.new_address(draw),
             SwarmFaultKind::OperatorWrite => vec![self.operator_write(draw)],
@@ -87,7 +87,7 @@ impl FaultTargetContext<'_> {
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
                 let action = fault_of(kind, &target, Default::default(), draw);
-                vec![InjectedAction::new(action).lasting(self.length(draw))]
+                vec![InjectedAction::new(action).with_duration(self.length(draw))]
             }
             SwarmFaultKind::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
@@ -100,12 +100,12 @@ impl FaultTargetContext<'_> {
                 vec![InjectedAction::new(json!({"sentinel": {"failover": how}}))]
             }
             SwarmFaultKind::SentinelReset => {
-                vec![commands(&self.random_sentinel(draw), &["SENTINEL RESET *"])]
+                vec![commands_action(&self.random_sentinel(draw), &["SENTINEL RESET *"])]
             }
             SwarmFaultKind::KillAtWrite => vec![self.kill_at_write(draw)],
             SwarmFaultKind::FullDisk => {
                 let fill = json!({"fill_disk": {"node": self.name(self.node)}});
-                vec![InjectedAction::new(fill).lasting(self.length(draw))]
+                vec![InjectedAction::new(fill).with_duration(self.length(draw))]
             }
             SwarmFaultKind::SlowDisk => self.slow_disk(draw),
             SwarmFaultKind::ClockJump => {
@@ -139,10 +139,10 @@ impl FaultTargetContext<'_> {
             self.length(draw),
         );
         let slow = json!({"slow_disk": {"node": process, "fsync": fsync}});
-        let mut steps = vec![InjectedAction::new(slow).lasting(lasts)];
+        let mut steps = vec![InjectedAction::new(slow).with_duration(lasts)];
         if draw.once_in(2) {
             let down = InjectedAction::new(json!({"host_down": {"node": process}}));
-            steps.push(down.after(lasts / 4 * 3).lasting(long_duration(draw)));
+            steps.push(down.delayed_by(lasts / 4 * 3).with_duration(long_duration(draw)));
         }
         steps
     }
@@ -168,8 +168,8 @@ impl FaultTargetContext<'_> {
         let side = draw.one_of(&["writes", "wrote"]);
         let kind = draw.one_of(&["crash", "crash", "host_down"]);
         InjectedAction::new(json!({kind: {"node": process}}))
-            .on(json!({"node": process, side: file}))
-            .lasting(long_duration(draw))
+            .triggered_by(json!({"node": process, side: file}))
+            .with_duration(long_duration(draw))
     }
 
     pub(super) fn name(&self, node: NodeId) -> &str {
@@ -188,7 +188,7 @@ impl FaultTargetContext<'_> {
     }
 
     pub(super) fn run(&self, node: NodeId, command: &str) -> InjectedAction {
-        commands(self.name(node), &[command])
+        commands_action(self.name(node), &[command])
     }
 
     pub(super) fn run_at(
@@ -200,12 +200,12 @@ impl FaultTargetContext<'_> {
     }
 
     /// Returns a primary and a replica that can take over from it.
-    pub(super) fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
-        if self.scene.root_primary(self.other) == Some(self.node) {
-            return (self.node, self.other);
+    pub(super) fn pick_primary_and_replica(&self, draw: &mut Draw) -> (NodeId, NodeId) {
+        if self.scene.root_primary(self.counterpart) == Some(self.node) {
+            return (self.node, self.counterpart);
         }
-        let shard = self.scene.shard(self.node, draw);
-        shard.unwrap_or((self.node, self.other))
+        let shard = self.scene.pick_primary_and_replica(self.node, draw);
+        shard.unwrap_or((self.node, self.counterpart))
     }
 
     /// Returns the number of replicas in the shard of `node` at the start of the run.
@@ -231,9 +231,9 @@ impl FaultTargetContext<'_> {
     }
 
     /// Returns a fault of the node or of network paths, usually those to its counterpart.
-    fn fault(&self, kind: &str, draw: &mut Draw) -> InjectedAction {
-        let (node, other) = (self.name(self.node), self.name(self.other));
-        let is_replicated = self.scene.root_primary(self.other) == Some(self.node);
+    fn fault_action(&self, kind: &str, draw: &mut Draw) -> InjectedAction {
+        let (node, other) = (self.name(self.node), self.name(self.counterpart));
+        let is_replicated = self.scene.root_primary(self.counterpart) == Some(self.node);
         let (from, to) = match draw.between(0, 7) {
             0 if !self.plan.groups.is_empty() => ("clients", node),
             // A single node has no counterpart.
@@ -253,21 +253,21 @@ impl FaultTargetContext<'_> {
         if kind == "crash" && draw.once_in(3) && self.may_stay_down() {
             InjectedAction::new(action)
         } else {
-            InjectedAction::new(action).lasting(self.length(draw))
+            InjectedAction::new(action).with_duration(self.length(draw))
         }
     }
 
-    fn partition(&self, draw: &mut Draw) -> InjectedAction {
+    fn partition_action(&self, draw: &mut Draw) -> InjectedAction {
         let others = self.scene.nodes().filter(|node| *node != self.node);
         let mut others: Vec<&str> = others.map(|node| self.name(node)).collect();
         others.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
         let cut = json!({"from": others, "to": self.name(self.node), "both_ways": true});
-        InjectedAction::new(json!({"cut": cut})).lasting(self.length(draw))
+        InjectedAction::new(json!({"cut": cut})).with_duration(self.length(draw))
     }
 
     /// Returns copies of the scenario's clients that issue a few commands, starting at the node or
     /// at their group's address.
-    fn newcomers(&self, draw: &mut Draw) -> Vec<InjectedAction> {
+    fn new_client_actions(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let groups = &self.plan.groups;
         let first = draw.between(0, groups.len() as u64 - 1) as usize;
         let places = (0..groups.len()).cycle().skip(first).take(NEWCOMERS);
@@ -289,13 +289,13 @@ impl FaultTargetContext<'_> {
             };
             group["workload"]["pace"] =
                 json!({"closed": {"workers": 1, "think": format_duration(think)}});
-            InjectedAction::new(group).after(draw.between(0, 2) * think)
+            InjectedAction::new(group).delayed_by(draw.between(0, 2) * think)
         };
         places.map(newcomer).collect()
     }
 
-    fn failover(&self, force: bool, draw: &mut Draw) -> InjectedAction {
-        let (old, new) = self.shard(draw);
+    fn failover_action(&self, force: bool, draw: &mut Draw) -> InjectedAction {
+        let (old, new) = self.pick_primary_and_replica(draw);
         if self.plan.cluster.is_some() {
             let how = if force { " FORCE" } else { "" };
             return self.run(new, &format!("CLUSTER FAILOVER{how}"));
@@ -316,7 +316,7 @@ impl FaultTargetContext<'_> {
 
     /// Promotes the replica and demotes the primary, in either order.
     fn switch_over(&self, draw: &mut Draw) -> Vec<InjectedAction> {
-        let (old, new) = self.shard(draw);
+        let (old, new) = self.pick_primary_and_replica(draw);
         let follows = format!("REPLICAOF {}", self.address(new));
         let demotes = if draw.once_in(3) {
             // A careful operator waits for the replicas first. `WAIT` covers only the connection's
@@ -325,7 +325,7 @@ impl FaultTargetContext<'_> {
                 "WAIT {} 5000",
                 (self.plan.nodes.len() - 1).min(u8::MAX.into())
             );
-            commands(self.name(old), &["SET 999 x", &wait, &follows])
+            commands_action(self.name(old), &["SET 999 x", &wait, &follows])
         } else {
             self.run(old, &follows)
         };
@@ -349,7 +349,7 @@ impl FaultTargetContext<'_> {
         let set = |node: NodeId| {
             let mut run = run.clone();
             run.retain(|command| !self.real_servers || !self.refuses_all_writes(node, command));
-            (!run.is_empty()).then(|| commands(self.name(node), &run))
+            (!run.is_empty()).then(|| commands_action(self.name(node), &run))
         };
         nodes.filter_map(set).collect()
     }
@@ -366,17 +366,17 @@ impl FaultTargetContext<'_> {
         let how = draw.one_of(&["SHUTDOWN", "SHUTDOWN NOSAVE", "SHUTDOWN NOW"]);
         let rewrite = draw.once_in(2).then_some("CONFIG REWRITE");
         let run: Vec<&str> = rewrite.into_iter().chain([how]).collect();
-        let mut steps = vec![commands(node, &run)];
+        let mut steps = vec![commands_action(node, &run)];
         if !(draw.once_in(4) && self.may_stay_down()) {
             // A primary waits for its replicas before it exits.
             let restart = InjectedAction::new(json!({"restart": {"node": node}}));
-            steps.push(restart.once_stopped(node).after(long_duration(draw)));
+            steps.push(restart.once_stopped(node).delayed_by(long_duration(draw)));
         }
         steps
     }
 }
 
-pub(super) fn commands(node: &str, run: &[&str]) -> InjectedAction {
+pub(super) fn commands_action(node: &str, run: &[&str]) -> InjectedAction {
     InjectedAction::new(json!({"command": {"node": node, "run": run}}))
 }
 

@@ -38,7 +38,7 @@ impl FaultStartCondition {
         }
     }
 
-    pub(super) fn after(&self, later: u64) -> FaultStartCondition {
+    pub(super) fn delayed_by(&self, later: u64) -> FaultStartCondition {
         FaultStartCondition {
             at: self.at + later,
             trigger_item: (self.trigger_item.clone()).map(|(item, after)| (item, after + later)),
@@ -124,7 +124,7 @@ impl FaultStartCondition {
 
     /// Returns a timeline item without its action, delayed by `later` but before `end`, and its
     /// time if that is fixed.
-    pub(super) fn item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
+    pub(super) fn timeline_item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
         let Some((item, after)) = &self.trigger_item else {
             let at = (self.at + later).min(end - 1);
             return (json!({"at": format_duration(at)}), Some(at));

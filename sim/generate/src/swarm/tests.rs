@@ -308,7 +308,7 @@ fn a_real_cluster_changes_during_bus_faults() {
         let added = swarm.changes_under_bus_fault(near, &scene, &mut Draw::of(seed, "test"));
         plan(&swarm.scenario(&added));
         let [fault, first, second] = &added;
-        let healed = fault.start.at + fault.steps[0].lasts.expect("a duration");
+        let healed = fault.start.at + fault.steps[0].duration_ns.expect("a duration");
         assert!((fault.start.at..=healed).contains(&first.start.at));
         assert!((first.start.at..=own.limits.heal_at.nanos()).contains(&second.start.at));
     }

@@ -19,7 +19,7 @@ use rebound_engine::Time;
 pub use crate::compat::single::*;
 use crate::search::{
     InFlightOperations, LinearizationSearch, SearchLimitReached, SearchState,
-    SequentialSpecification, boundaries,
+    SequentialSpecification, boundary_events,
 };
 
 /// The limit on successor states that the completion of one operation may generate.
@@ -146,7 +146,7 @@ fn is_linearizable_within(
 ) -> Result<bool, SearchLimitReached> {
     let spans = history.iter().map(|one| (one.invoked, one.returned));
     let violation =
-        LinearizationSearch::new(RegisterSpec::new(history), max_steps).run(&boundaries(spans))?;
+        LinearizationSearch::new(RegisterSpec::new(history), max_steps).run(&boundary_events(spans))?;
     Ok(violation.is_none())
 }
 

@@ -12,7 +12,7 @@ use super::source_path::SourcePath;
 #[derive(Clone, Debug)]
 pub(super) struct ChangedFile {
     pub(super) path: SourcePath,
-    pub(super) added: BTreeSet<u32>,
+    pub(super) added_lines: BTreeSet<u32>,
     /// The line after each deletion that nothing replaces.
     pub(super) after_deletions: BTreeSet<u32>,
 }
@@ -32,7 +32,7 @@ impl ChangedFile {
                 continue;
             }
             if let Line::Insert(_) = line {
-                self.added.insert(number);
+                self.added_lines.insert(number);
             }
             number = number.saturating_add(1);
         }
@@ -70,7 +70,7 @@ impl ChangedLines {
             let Some(new) = new else { continue };
             let mut file = ChangedFile {
                 path: SourcePath::of_diff(old, new),
-                added: BTreeSet::new(),
+                added_lines: BTreeSet::new(),
                 after_deletions: BTreeSet::new(),
             };
             let path = &file.path.text;
@@ -139,7 +139,7 @@ new file mode 100644
             .map(|file| {
                 format!(
                     "{} {:?} {:?}",
-                    file.path.text, file.added, file.after_deletions
+                    file.path.text, file.added_lines, file.after_deletions
                 )
             })
             .collect()

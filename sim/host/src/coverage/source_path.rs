@@ -21,7 +21,7 @@ pub(super) struct SourcePath {
 
 impl SourcePath {
     /// Creates a path that must match as a whole.
-    pub(super) fn suffix(text: &str) -> SourcePath {
+    pub(super) fn from_suffix(text: &str) -> SourcePath {
         SourcePath {
             text: text.to_owned(),
             significant: components_from_end(text).count(),
@@ -31,12 +31,12 @@ impl SourcePath {
     /// Creates the path of the new side of a diff. `old` is `None` for a new file.
     pub(super) fn of_diff(old: Option<&str>, new: &str) -> SourcePath {
         if let Some(in_repository) = new.strip_prefix("b/") {
-            return SourcePath::suffix(in_repository);
+            return SourcePath::from_suffix(in_repository);
         }
         // The parent directory tells `src/cluster.c` from `tests/modules/cluster.c`, unless it is
         // the root of one of the two trees.
         let is_below_root = old.is_none_or(|old| common_suffix(old, new) != 1);
-        let mut path = SourcePath::suffix(new);
+        let mut path = SourcePath::from_suffix(new);
         path.significant = path.significant.min(1 + usize::from(is_below_root));
         path
     }
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn of_two_roots_the_one_with_code_matches() {
         let sources = ["/v/src/a.c", "/v/deps/src/a.c", "/x/y/build/src/a.c"].map(str::to_owned);
-        let found = SourcePath::suffix("src/a.c").find_in(&sources, |index| index > 0);
+        let found = SourcePath::from_suffix("src/a.c").find_in(&sources, |index| index > 0);
         assert_eq!(found, Some(2));
     }
 }

@@ -39,7 +39,7 @@ pub struct WatchedFile {
 
 impl WatchedFile {
     /// Selects every line with code.
-    fn whole(path: &SourcePath, table: &LineTable) -> WatchedFile {
+    fn with_all_lines(path: &SourcePath, table: &LineTable) -> WatchedFile {
         let has_code = |file| table.rows.iter().any(|row| row.file == file);
         let source = path.find_in(&table.files, has_code);
         let rows = table.rows.iter().filter(|row| Some(row.file) == source);
@@ -53,8 +53,8 @@ impl WatchedFile {
     }
 
     /// Selects the added lines, and for each deletion the nearest line with code.
-    fn changed(change: &ChangedFile, table: &LineTable) -> WatchedFile {
-        let mut file = WatchedFile::whole(&change.path, table);
+    fn with_changed_lines(change: &ChangedFile, table: &LineTable) -> WatchedFile {
+        let mut file = WatchedFile::with_all_lines(&change.path, table);
         let has_code = |line: &u32| file.lines.contains_key(line);
         let neighbours: BTreeSet<u32> = (change.after_deletions.iter())
             .filter_map(|after| {
@@ -63,7 +63,7 @@ impl WatchedFile {
             })
             .collect();
         file.changed = true;
-        (file.lines).retain(|line, _| change.added.contains(line) || neighbours.contains(line));
+        (file.lines).retain(|line, _| change.added_lines.contains(line) || neighbours.contains(line));
         file
     }
 }
@@ -90,7 +90,7 @@ fn read_line_table(bytes: &[u8]) -> Result<(LineTable, u64), String> {
         return Err("is a script; for line coverage, name the binary that it runs".to_owned());
     }
     let executable = Executable::parse(bytes).ok_or("is not an ELF executable")?;
-    let event_loop = executable.exported("aeMain").ok_or(
+    let event_loop = executable.exported_address("aeMain").ok_or(
         "does not export aeMain; for line coverage, name the server itself and not a wrapper",
     )?;
     if executable.has_compressed_lines() {
@@ -143,10 +143,10 @@ impl WatchedLines {
         let (table, event_loop) = read_line_table(bytes)?;
         let changes: Vec<WatchedFile> = (selection.changed.iter())
             .flat_map(|changed| &changed.files)
-            .map(|change| WatchedFile::changed(change, &table))
+            .map(|change| WatchedFile::with_changed_lines(change, &table))
             .collect();
         let whole_files: Vec<WatchedFile> = (selection.files.iter())
-            .map(|name| WatchedFile::whole(&SourcePath::suffix(name), &table))
+            .map(|name| WatchedFile::with_all_lines(&SourcePath::from_suffix(name), &table))
             .collect();
         if selection.changed.is_some() {
             require_source(&changes, "the files in the diff")?;
@@ -183,7 +183,7 @@ impl WatchedLines {
             }
         }
         Ok(WatchedLines {
-            hash: program::hash(bytes).map_err(|error| error.to_string())?,
+            hash: program::binary_hash(bytes).map_err(|error| error.to_string())?,
             offsets: breakpoints.keys().copied().collect(),
             lines_at: breakpoints.into_values().collect(),
             files,

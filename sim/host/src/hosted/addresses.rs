@@ -51,7 +51,7 @@ pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
 }
 
 /// Returns the host and port by which a server knows `addr`.
-pub(super) fn endpoint(plan: &Plan, addr: Addr) -> (String, u16) {
+pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
     (
         simulated_ip(addr).to_string(),
         plan.addresses.entry(addr).port,
@@ -74,7 +74,7 @@ pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
 }
 
 /// Returns what listens at `to`, and whether it is a cluster bus port.
-pub(super) fn destination(plan: &Plan, to: SocketAddrV4) -> Option<(ConnectDestination, bool)> {
+pub(super) fn resolve_destination(plan: &Plan, to: SocketAddrV4) -> Option<(ConnectDestination, bool)> {
     let addr = addr_of(plan, *to.ip())?;
     let (node, port) = (plan.addresses.node(addr), plan.addresses.entry(addr).port);
     if to.port() == bus_port(port) && plan.cluster.is_some() {
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn a_port_selects_the_client_port_or_the_bus() {
         let plan = cluster();
-        let to = |address: &str| destination(&plan, address.parse().unwrap());
+        let to = |address: &str| resolve_destination(&plan, address.parse().unwrap());
         assert_eq!(
             to("192.0.2.2:6379"),
             Some((ConnectDestination::Host(HostId(1)), false))

@@ -15,7 +15,7 @@ pub(super) struct AdminConnection<T> {
     decoder: RespDecoder,
     unsent: Vec<u8>,
     /// The purpose of each outstanding reply. `None` is for the connection's own commands.
-    awaited: VecDeque<Option<T>>,
+    awaited_replies: VecDeque<Option<T>>,
     /// `Some` once the connection has sent `MONITOR`, and `true` until it sends `RESET`.
     monitors: Option<bool>,
     /// True if it connects even without a command. It then keeps its place under `maxclients`, and
@@ -31,7 +31,7 @@ impl<T> AdminConnection<T> {
             socket: None,
             decoder: RespDecoder::default(),
             unsent: Vec::new(),
-            awaited: VecDeque::new(),
+            awaited_replies: VecDeque::new(),
             monitors: None,
             stays_open: false,
         }
@@ -43,20 +43,20 @@ impl<T> AdminConnection<T> {
 
     /// Returns whether every command has been answered.
     pub(super) fn is_idle(&self) -> bool {
-        self.awaited.is_empty()
+        self.awaited_replies.is_empty()
     }
 
     /// Queues a command for the next [`flush`](Self::flush).
     pub(super) fn send(&mut self, words: &[impl AsRef<str>], purpose: T) {
         self.unsent.extend(encode(words));
-        self.awaited.push_back(Some(purpose));
+        self.awaited_replies.push_back(Some(purpose));
     }
 
     /// Like [`send`](Self::send), for arguments that need not be text.
     pub(super) fn send_bytes(&mut self, words: &[Vec<u8>], purpose: T) {
         self.unsent
             .extend(encode_bytes(words.iter().map(Vec::as_slice)));
-        self.awaited.push_back(Some(purpose));
+        self.awaited_replies.push_back(Some(purpose));
     }
 
     /// Returns whether the connection is a monitor, which cannot read keys.
@@ -78,10 +78,10 @@ impl<T> AdminConnection<T> {
         self.monitors = Some(exempt);
         self.unsent
             .extend(encode(&[if exempt { "MONITOR" } else { "RESET" }]));
-        self.awaited.push_back(None);
+        self.awaited_replies.push_back(None);
         if let (false, Some(password)) = (exempt, &self.password) {
             self.unsent.extend(encode(&["AUTH", password]));
-            self.awaited.push_back(None);
+            self.awaited_replies.push_back(None);
         }
     }
 
@@ -91,11 +91,11 @@ impl<T> AdminConnection<T> {
             return;
         }
         if self.socket.is_none() {
-            self.socket = files.incoming(self.port, Ipv4Addr::LOCALHOST);
+            self.socket = files.queue_incoming(self.port, Ipv4Addr::LOCALHOST);
             if let (Some(socket), Some(password)) = (self.socket, &self.password) {
                 files.receive(socket, &encode(&["AUTH", password]), None);
                 // `AUTH` goes out before the queued commands, so its reply comes first.
-                self.awaited.push_front(None);
+                self.awaited_replies.push_front(None);
             }
         }
         if let Some(socket) = self.socket.filter(|_| !self.unsent.is_empty()) {
@@ -118,9 +118,9 @@ impl<T> AdminConnection<T> {
                 continue;
             }
             // An unsolicited reply rejects the connection, and a retry would be rejected too.
-            self.stays_open &= !self.awaited.is_empty();
+            self.stays_open &= !self.awaited_replies.is_empty();
             replies.extend(
-                self.awaited
+                self.awaited_replies
                     .pop_front()
                     .flatten()
                     .map(|purpose| (purpose, reply)),

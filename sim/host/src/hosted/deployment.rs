@@ -72,7 +72,7 @@ impl RealServerDeployment {
         &self.relay
     }
 
-    pub(super) fn checks(&mut self) -> &mut Checks {
+    pub(super) fn checks_mut(&mut self) -> &mut Checks {
         &mut self.checks
     }
 
@@ -209,10 +209,10 @@ impl RealServerDeployment {
                 let command = config::reserve_admin_connections(command);
                 // `RealServers::begin_run` has made sure that the command has words.
                 let words = request(command, self.plan.cluster.as_ref(), |addr| {
-                    addresses::endpoint(&self.plan, addr)
+                    addresses::host_and_port(&self.plan, addr)
                 });
                 let source = OperatorCommandSource::Modelled(command.kind());
-                self.operate(
+                self.run_operator_command(
                     index,
                     OperatorCommand::new(source, words.unwrap_or_default()),
                 );
@@ -221,14 +221,14 @@ impl RealServerDeployment {
                 let ip =
                     |node: NodeId| self.servers[usize::from(node.0)].address().ip().to_string();
                 let words = self.plan.real.commands[number as usize].words(ip);
-                self.operate(
+                self.run_operator_command(
                     index,
                     OperatorCommand::new(OperatorCommandSource::Raw(number), words),
                 );
             }
             Input::SentinelCommand(command) => {
                 for command in OperatorCommand::for_sentinel(&self.plan, command) {
-                    self.operate(index, command);
+                    self.run_operator_command(index, command);
                 }
             }
             Input::Exercise(step) => {
@@ -237,14 +237,14 @@ impl RealServerDeployment {
             }
             Input::Connected(socket) => {
                 self.relay
-                    .connected(&mut self.servers, FileId(socket.0), context.effects)
+                    .on_connected(&mut self.servers, FileId(socket.0), context.effects)
             }
             Input::ConnectFailed(socket, why) => {
                 self.relay
                     .connect_failed(&mut self.servers, FileId(socket.0), why)
             }
             Input::Received(socket, message) => self.deliver(FileId(socket.0), message, context),
-            Input::Closed(socket, how) => Relay::closed(&mut self.servers, FileId(socket.0), how),
+            Input::Closed(socket, how) => Relay::notify_closed(&mut self.servers, FileId(socket.0), how),
             // `Input` is non-exhaustive.
             _ => {
                 return Err(ServerError::new(format!(
@@ -265,7 +265,7 @@ impl RealServerDeployment {
         self.relay.redial(index, effects);
     }
 
-    fn operate(&mut self, index: usize, command: OperatorCommand) {
+    fn run_operator_command(&mut self, index: usize, command: OperatorCommand) {
         self.checks.operator_sends(index, &command);
         if let Some(kernel) = self.servers[index].kernel_mut() {
             self.operators[index].send(command, &mut self.observers[index], &mut kernel.files);
@@ -276,7 +276,7 @@ impl RealServerDeployment {
         let (servers, relay) = (&mut self.servers, &mut self.relay);
         if let Some(delivery) = relay.deliver(servers, &self.observers, socket, message, context) {
             self.checks
-                .delivered(servers, relay, socket, &delivery, context.now);
+                .on_delivered(servers, relay, socket, &delivery, context.now);
         }
     }
 

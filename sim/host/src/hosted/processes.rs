@@ -12,7 +12,7 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::ServerCoverage;
 
 use super::deployment::RealServerDeployment;
-use super::launch::{VerifiedBinarySet, owner};
+use super::launch::{VerifiedBinarySet, owning_server};
 use super::{inspection, warm_up};
 use crate::kernel::FileId;
 
@@ -84,7 +84,7 @@ impl RealServerProcesses for HostedProcesses {
 
     fn has_unread_input(&self, socket: SocketId) -> bool {
         let socket = FileId(socket.0);
-        let kernel = self.0.servers()[owner(socket)].kernel();
+        let kernel = self.0.servers()[owning_server(socket)].kernel();
         kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
     }
 

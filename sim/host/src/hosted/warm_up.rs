@@ -13,7 +13,7 @@ use rebound_sim::real::{ConnectDestination, Context, Effect, Input, ServerError,
 use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 
 use super::deployment::RealServerDeployment;
-use super::launch::owner;
+use super::launch::owning_server;
 use super::observe::ObserverQuery;
 use crate::kernel::FileId;
 
@@ -144,13 +144,13 @@ impl WarmUpScheduler<'_, '_> {
     fn refresh_statuses(&mut self) -> Result<(), ServerError> {
         for index in 0..self.deployment.plan().nodes.len() {
             self.deployment.request_status(index);
-            self.turn(index)?;
+            self.run_turn(index)?;
         }
         self.advance(Duration::millis(1))
     }
 
     /// Returns what a node still lacks of its initial state, if anything.
-    fn lacking(&self, index: usize) -> Option<&'static str> {
+    fn missing_initial_state(&self, index: usize) -> Option<&'static str> {
         let plan = self.deployment.plan();
         let Some(status) = self.deployment.observer(index).status() else {
             return Some("answer INFO");
@@ -192,7 +192,7 @@ impl WarmUpScheduler<'_, '_> {
             // A replica's log says more about a failed synchronization than its primary's.
             let mut nodes = (0..plan.nodes.len()).rev();
             let Some((index, lacking)) =
-                nodes.find_map(|index| Some((index, self.lacking(index)?)))
+                nodes.find_map(|index| Some((index, self.missing_initial_state(index)?)))
             else {
                 return Ok(());
             };
@@ -255,12 +255,12 @@ impl WarmUpScheduler<'_, '_> {
                 return Ok(());
             };
             self.context.now = self.context.now.max(at);
-            self.turn(index)?;
+            self.run_turn(index)?;
         }
     }
 
     /// Runs one turn and delivers its output at once.
-    fn turn(&mut self, index: usize) -> Result<(), ServerError> {
+    fn run_turn(&mut self, index: usize) -> Result<(), ServerError> {
         self.turns += 1;
         if self.turns > MAX_TURNS {
             return Err(self.deployment.servers()[index].failure_with_log("never becomes idle"));
@@ -298,7 +298,7 @@ impl WarmUpScheduler<'_, '_> {
                 self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
             } else if let Effect::Crashed(why) = effect {
                 return Err(self.deployment.servers()[index]
-                    .failure(&format!("failed before the scenario's start: {why}")));
+                    .server_error(&format!("failed before the scenario's start: {why}")));
             }
             effects.extend(self.context.effects.drain(..));
         }
@@ -307,6 +307,6 @@ impl WarmUpScheduler<'_, '_> {
 
     fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
         self.deployment
-            .handle(owner(FileId(socket.0)), input, self.context)
+            .handle(owning_server(FileId(socket.0)), input, self.context)
     }
 }

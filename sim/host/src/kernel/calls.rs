@@ -73,7 +73,7 @@ pub(super) fn unsupported(call: impl Into<String>) -> SyscallResult {
 }
 
 /// Converts a `struct timespec` to nanoseconds.
-fn nanos([seconds, nanos]: [u64; 2]) -> u64 {
+fn timespec_to_nanos([seconds, nanos]: [u64; 2]) -> u64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
 
@@ -129,9 +129,9 @@ impl EmulatedKernel {
             }
             Sysno::sched_yield => Ok(SyscallOutcome::Block(ThreadWait::Sleep, self.clock())),
             Sysno::wait4 => self.wait_for_child(pid, arguments),
-            Sysno::kill => self.signal(pid, first as u32, second as i32),
+            Sysno::kill => self.send_signal(pid, first as u32, second as i32),
             // Only `raise` and `abort` use this, so the target is the calling thread.
-            Sysno::tgkill => self.signal(pid, pid, third as i32),
+            Sysno::tgkill => self.send_signal(pid, pid, third as i32),
             Sysno::gettid => Ok(SyscallOutcome::Return(i64::from(pid) + slot as i64)),
             Sysno::getppid if pid == self.server_pid => Ok(SyscallOutcome::Return(1)),
             Sysno::getppid => Ok(SyscallOutcome::Return(self.server_pid.into())),
@@ -218,11 +218,11 @@ impl EmulatedKernel {
 
     /// Reads a `struct timespec` as a deadline. `absolute` is `None` for a duration, and otherwise
     /// says whether the time is on the wall clock.
-    fn deadline(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> io::Result<u64> {
+    fn read_deadline(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> io::Result<u64> {
         if timespec == 0 {
             return Ok(NEVER);
         }
-        let time = nanos(self.process(pid).read_words(timespec)?);
+        let time = timespec_to_nanos(self.process(pid).read_words(timespec)?);
         Ok(match absolute {
             None => self.clock().saturating_add(time),
             Some(true) => time.saturating_sub(self.channel.wall_offset.load(Relaxed)),
@@ -232,7 +232,7 @@ impl EmulatedKernel {
     }
 
     fn sleep(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> SyscallResult {
-        let deadline = self.deadline(pid, timespec, absolute)?;
+        let deadline = self.read_deadline(pid, timespec, absolute)?;
         Ok(SyscallOutcome::Block(ThreadWait::Sleep, deadline))
     }
 
@@ -253,7 +253,7 @@ impl EmulatedKernel {
                     return Err(Errno::AGAIN.into());
                 }
                 let absolute = (command == WAIT_BITSET).then_some(operation & CLOCK_REALTIME != 0);
-                let deadline = self.deadline(pid, timeout, absolute)?;
+                let deadline = self.read_deadline(pid, timeout, absolute)?;
                 Ok(SyscallOutcome::Block(ThreadWait::Futex(address), deadline))
             }
             WAKE | WAKE_BITSET => {
@@ -323,7 +323,7 @@ impl EmulatedKernel {
         }
     }
 
-    fn signal(&mut self, sender: u32, target: u32, signal: i32) -> SyscallResult {
+    fn send_signal(&mut self, sender: u32, target: u32, signal: i32) -> SyscallResult {
         const SIGKILL: i32 = 9;
         let process = self.processes.get_mut(&target).ok_or(Errno::SRCH)?;
         if signal == 0 || process.exit.is_some() {

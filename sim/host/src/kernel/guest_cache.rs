@@ -24,7 +24,7 @@ pub(super) fn encode_address(address: SocketAddrV4) -> u64 {
 impl EmulatedKernel {
     /// Updates the cached state of the files that have changed.
     pub(super) fn publish_descriptors(&mut self) {
-        while let Some(id) = self.files.changed.pop() {
+        while let Some(id) = self.files.changed_files.pop() {
             if let Some((fd, permitted)) = self.files.journal_permit(id) {
                 let descriptor = &self.channel.descriptors[fd];
                 descriptor.writable.store(permitted, Relaxed);
@@ -63,11 +63,11 @@ impl EmulatedKernel {
             // changes the length of a read.
             if pid == self.server_pid
                 && let Some(stream) = self.files.stream(interest.file)
-                && (1..=READ_AHEAD_LIMIT.min(read_ahead.free())).contains(&stream.available())
+                && (1..=READ_AHEAD_LIMIT.min(read_ahead.free())).contains(&stream.readable_bytes())
             {
                 let descriptor = &self.channel.descriptors[*fd as usize];
                 descriptor.start.store(read_ahead.used() as u32, Relaxed);
-                for part in stream.peek(stream.available()) {
+                for part in stream.peek(stream.readable_bytes()) {
                     read_ahead.append(part);
                 }
                 descriptor.end.store(read_ahead.used() as u32, Relaxed);

@@ -13,7 +13,7 @@ pub(super) const TCP_KEEPCNT: (u32, u32) = (6, 6);
 #[derive(Copy, Clone, Debug)]
 pub(super) struct KeepaliveSocketOptions {
     enabled: bool,
-    idle: u32,
+    idle_seconds: u32,
     interval: u32,
     count: u32,
 }
@@ -23,7 +23,7 @@ impl Default for KeepaliveSocketOptions {
     fn default() -> Self {
         KeepaliveSocketOptions {
             enabled: false,
-            idle: 7_200,
+            idle_seconds: 7_200,
             interval: 75,
             count: 9,
         }
@@ -36,7 +36,7 @@ impl KeepaliveSocketOptions {
         let mut new = *self;
         match option {
             SO_KEEPALIVE => new.enabled = value != 0,
-            TCP_KEEPIDLE => new.idle = value,
+            TCP_KEEPIDLE => new.idle_seconds = value,
             TCP_KEEPINTVL => new.interval = value,
             TCP_KEEPCNT => new.count = value,
             _ => return Err(Errno::NOPROTOOPT),
@@ -47,11 +47,11 @@ impl KeepaliveSocketOptions {
     }
 
     fn timers(self) -> Option<TcpKeepalive> {
-        TcpKeepalive::from_secs(self.idle.into(), self.interval.into(), self.count)
+        TcpKeepalive::from_secs(self.idle_seconds.into(), self.interval.into(), self.count)
     }
 
     /// Returns the timers if keepalive is on.
-    pub(super) fn effective(self) -> Option<TcpKeepalive> {
+    pub(super) fn timers_if_enabled(self) -> Option<TcpKeepalive> {
         self.timers().filter(|_| self.enabled)
     }
 }

@@ -138,7 +138,7 @@ pub(crate) struct EmulatedKernel {
     watch_files: bool,
     channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
-    spawned: Pid,
+    spawned_pid: Pid,
     /// The server first, then the children that it has not yet waited for, by virtual process ID.
     processes: BTreeMap<u32, SandboxedServerProcess>,
     server_pid: u32,
@@ -185,7 +185,7 @@ impl EmulatedKernel {
             disk,
             watch_files: options.watch_files,
             channel,
-            spawned,
+            spawned_pid: spawned,
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
@@ -209,7 +209,7 @@ impl EmulatedKernel {
         };
         let hello = kernel.await_call(None)?;
         let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
-            let status = process::exit_of(kernel.spawned).unwrap_or(ProcessExit::Unknown);
+            let status = process::exit_of(kernel.spawned_pid).unwrap_or(ProcessExit::Unknown);
             return Err(process::not_hosted(status, options.directory));
         };
         let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
@@ -260,6 +260,6 @@ impl EmulatedKernel {
 impl Drop for EmulatedKernel {
     fn drop(&mut self) {
         self.processes.clear();
-        process::kill_group(self.spawned);
+        process::kill_group(self.spawned_pid);
     }
 }

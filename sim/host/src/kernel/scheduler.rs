@@ -54,7 +54,7 @@ pub(super) struct SuspendedThread {
     pub(super) deadline: u64,
     call: Syscall,
     /// The bytes that the call has written so far, if it is a blocking write.
-    pub(super) written: usize,
+    pub(super) written_bytes: usize,
     /// True if its turn is over, even if it is ready again.
     yielded: bool,
 }
@@ -66,7 +66,7 @@ impl SuspendedThread {
             wait,
             deadline,
             call: Syscall::default(),
-            written: 0,
+            written_bytes: 0,
             yielded: false,
         }
     }
@@ -125,7 +125,7 @@ impl EmulatedKernel {
         let mut calls = 0;
         // The lowest ready slot runs first, so the order of threads never depends on the real machine.
         while let Some(slot) = (0..self.threads.len()).find(|slot| self.can_run(*slot)) {
-            let mut outcome = self.complete(slot, delays)?;
+            let mut outcome = self.complete_call(slot, delays)?;
             while let SyscallOutcome::Return(result) = outcome {
                 calls += 1;
                 if calls > CALLS_PER_TURN {
@@ -214,7 +214,7 @@ impl EmulatedKernel {
     }
 
     /// Finishes the call in which a ready thread is suspended.
-    fn complete(
+    fn complete_call(
         &mut self,
         slot: usize,
         delays: Delays<'_>,
@@ -223,7 +223,7 @@ impl EmulatedKernel {
         let thread = self.thread(slot);
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
         let wait = std::mem::replace(&mut thread.wait, ThreadWait::Sleep);
-        let written = thread.written as i64;
+        let written = thread.written_bytes as i64;
         if let Some(signal) = self.pending_signal_for(slot, pid) {
             self.process(pid).pending_signal = None;
             self.channel.signal.store(signal as u32, Relaxed);
@@ -249,7 +249,7 @@ impl EmulatedKernel {
                 // The call has made progress, which takes its own time.
                 paced @ SyscallOutcome::Block(ThreadWait::Repeat | ThreadWait::Done(_), _) => paced,
                 SyscallOutcome::Block(..) if deadline <= now => {
-                    SyscallOutcome::Return(match self.thread(slot).written {
+                    SyscallOutcome::Return(match self.thread(slot).written_bytes {
                         0 => call.timeout_result(),
                         written => written as i64,
                     })
@@ -286,7 +286,7 @@ impl EmulatedKernel {
         self.replay_journal(pid);
         let Some(call) = call else {
             // Only the spawned program is a real child of the simulator, and has an exit status here.
-            let direct = (pid == self.server_pid).then(|| process::exit_of(self.spawned));
+            let direct = (pid == self.server_pid).then(|| process::exit_of(self.spawned_pid));
             return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
                 // A simulated `SIGKILL` goes through `exit`, so this one is real.
                 ProcessExit::Signal(9) => Err(EmulatedKernelError::Killed),
@@ -297,7 +297,7 @@ impl EmulatedKernel {
             };
         };
         let thread = self.thread(slot);
-        (thread.call, thread.written) = (call, 0);
+        (thread.call, thread.written_bytes) = (call, 0);
         self.serve(slot, call, delays)
     }
 
@@ -327,8 +327,8 @@ impl EmulatedKernel {
             let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
                 Some(running) => (running.is_dead(), running.real_pid()),
                 None => (
-                    process::exit_of(self.spawned).is_some(),
-                    self.spawned.as_raw_pid(),
+                    process::exit_of(self.spawned_pid).is_some(),
+                    self.spawned_pid.as_raw_pid(),
                 ),
             };
             if dead {

@@ -132,7 +132,7 @@ impl EmulatedKernel {
     }
 
     fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> SyscallResult {
-        let [reader, writer] = self.files.pipe();
+        let [reader, writer] = self.files.create_pipe();
         let ends = self.install(pid, reader, flags)? | self.install(pid, writer, flags)? << 32;
         self.process(pid).write(result, &ends.to_le_bytes())?;
         SUCCESS
@@ -214,7 +214,7 @@ impl EmulatedKernel {
             return Err(Errno::FAULT.into());
         }
         let result = if let EmulatedFileKind::Random = self.files.get(id).kind {
-            Ok(self.entropy.bytes(capacity))
+            Ok(self.entropy.next_bytes(capacity))
         } else if flags & MSG_PEEK != 0 {
             self.files.peek(id, capacity)
         } else {
@@ -258,7 +258,7 @@ impl EmulatedKernel {
         number: Sysno,
         mut arguments: [u64; 6],
     ) -> SyscallResult {
-        let (pid, done) = (self.thread(slot).pid, self.thread(slot).written);
+        let (pid, done) = (self.thread(slot).pid, self.thread(slot).written_bytes);
         let id = self.file_at(pid, arguments[0])?;
         let dont_wait = number == Sysno::sendto && arguments[3] as u32 & MSG_DONTWAIT != 0;
         let blocks = !dont_wait && !self.files.get(id).nonblocking;
@@ -288,7 +288,7 @@ impl EmulatedKernel {
         if count == left || !blocks {
             return Ok(self.return_after(delay, (done + count) as i64));
         }
-        self.thread(slot).written += count;
+        self.thread(slot).written_bytes += count;
         if delay > Duration::ZERO {
             let until = self.clock() + delay.as_nanos();
             return Ok(SyscallOutcome::Block(ThreadWait::Repeat, until));

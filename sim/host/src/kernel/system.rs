@@ -25,13 +25,13 @@ impl SeededEntropy {
         xxh3_64_with_seed(&self.counter.to_le_bytes(), self.seed)
     }
 
-    pub(super) fn bytes(&mut self, count: usize) -> Vec<u8> {
+    pub(super) fn next_bytes(&mut self, count: usize) -> Vec<u8> {
         let words = std::iter::repeat_with(|| self.next_u64());
         words.flat_map(u64::to_le_bytes).take(count).collect()
     }
 }
 
-fn words(values: &[u64]) -> Vec<u8> {
+fn words_to_bytes(values: &[u64]) -> Vec<u8> {
     values
         .iter()
         .flat_map(|value| value.to_le_bytes())
@@ -39,7 +39,7 @@ fn words(values: &[u64]) -> Vec<u8> {
 }
 
 /// Returns a `struct rlimit`.
-fn limit(resource: u64) -> Vec<u8> {
+fn rlimit_struct(resource: u64) -> Vec<u8> {
     const RLIMIT_STACK: u32 = 3;
     const RLIMIT_NOFILE: u32 = 7;
     let value = match resource as u32 {
@@ -47,11 +47,11 @@ fn limit(resource: u64) -> Vec<u8> {
         RLIMIT_NOFILE => MAX_FDS as u64,
         _ => u64::MAX,
     };
-    words(&[value, value])
+    words_to_bytes(&[value, value])
 }
 
 /// Returns a `struct utsname`.
-fn uname() -> Vec<u8> {
+fn utsname_struct() -> Vec<u8> {
     let fields = ["Linux", "rebound", "6.1.0", "#1", "x86_64", "(none)"];
     (fields
         .iter()
@@ -60,8 +60,8 @@ fn uname() -> Vec<u8> {
 }
 
 /// Returns a `struct sysinfo` with 16 GiB of memory, all free.
-fn sysinfo() -> Vec<u8> {
-    words(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
+fn sysinfo_struct() -> Vec<u8> {
+    words_to_bytes(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
 }
 
 impl EmulatedKernel {
@@ -80,7 +80,7 @@ impl EmulatedKernel {
         let (address, bytes, result) = match number {
             Sysno::getrandom => {
                 let count = second.min(1 << 20);
-                (first, self.entropy.bytes(count as usize), count)
+                (first, self.entropy.next_bytes(count as usize), count)
             }
             Sysno::getcwd if second <= DATA_DIRECTORY.len() as u64 => {
                 return Some(Err(Errno::RANGE.into()));
@@ -92,13 +92,13 @@ impl EmulatedKernel {
             }
             Sysno::getrusage => (second, vec![0; 144], 0),
             Sysno::times => (first, vec![0; 32], 0),
-            Sysno::uname => (first, uname(), 0),
-            Sysno::sysinfo => (first, sysinfo(), 0),
-            Sysno::getrlimit => (second, limit(first), 0),
-            Sysno::prlimit64 => (fourth, limit(second), 0),
-            Sysno::clock_getres => (second, words(&[0, 1]), 0),
+            Sysno::uname => (first, utsname_struct(), 0),
+            Sysno::sysinfo => (first, sysinfo_struct(), 0),
+            Sysno::getrlimit => (second, rlimit_struct(first), 0),
+            Sysno::prlimit64 => (fourth, rlimit_struct(second), 0),
+            Sysno::clock_getres => (second, words_to_bytes(&[0, 1]), 0),
             // One processor, number 0.
-            Sysno::sched_getaffinity => (third, words(&[1]), 8),
+            Sysno::sched_getaffinity => (third, words_to_bytes(&[1]), 8),
             Sysno::getcpu => (first, vec![0; 4], 0),
             Sysno::setrlimit | Sysno::sched_setaffinity => return Some(SUCCESS),
             Sysno::setitimer => return Some(self.set_timer(pid, second)),

@@ -123,7 +123,7 @@ const PLAIN: [(&str, ClusterLogEvent<'static>); 15] = {
     use ClusterLogEvent::{
         CaughtUp, ElectionMoved, ElectionWon, ManualFailoverTimedOut, ShardFailedOver, StateChanged,
     };
-    const fn accepted(how: ClusterFailover, by_primary: bool) -> ClusterLogEvent<'static> {
+    const fn accepted_event(how: ClusterFailover, by_primary: bool) -> ClusterLogEvent<'static> {
         ClusterLogEvent::ManualFailoverAccepted { how, by_primary }
     }
     [
@@ -144,19 +144,19 @@ const PLAIN: [(&str, ClusterLogEvent<'static>); 15] = {
         ("A failover occurred in shard", ShardFailedOver),
         (
             "Manual failover user request accepted",
-            accepted(ClusterFailover::Agreed, false),
+            accepted_event(ClusterFailover::Agreed, false),
         ),
         (
             "Forced failover user request accepted",
-            accepted(ClusterFailover::Force, false),
+            accepted_event(ClusterFailover::Force, false),
         ),
         (
             "Forced failover primary request accepted",
-            accepted(ClusterFailover::Force, true),
+            accepted_event(ClusterFailover::Force, true),
         ),
         (
             "Taking over the primary",
-            accepted(ClusterFailover::Takeover, false),
+            accepted_event(ClusterFailover::Takeover, false),
         ),
         ("All primary replication stream processed", CaughtUp),
         ("Manual failover timed out", ManualFailoverTimedOut),

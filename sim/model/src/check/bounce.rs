@@ -39,7 +39,7 @@ impl Check for BounceCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        for chain in state.chains.unfinished() {
+        for chain in state.chains.unfinished_chains() {
             self.judge(ending.at, chain, None, state, findings);
         }
     }
@@ -62,11 +62,11 @@ impl BounceCheck {
             plan: &self.plan,
             state,
             hops: &chain.hops,
-            issued,
+            issued_at: issued,
         };
         let reason = redirects.diagnose();
         let cause = reason.cause();
-        findings.affected(cause, client);
+        findings.mark_affected(cause, client);
         findings.add(cause, || {
             let mut why = redirects.describe(&reason);
             if issued.is_none() {
@@ -76,7 +76,7 @@ impl BounceCheck {
                 RawFinding::of_command(cause, at, (client, chain.command, chain.kind), why);
             found.chain = self.describe(&chain.hops);
             let first = &chain.hops[0];
-            found.about(first.from).during(first.at, at)
+            found.about_node(first.from).during(first.at, at)
         });
     }
 
@@ -88,7 +88,7 @@ impl BounceCheck {
                 .iter()
                 .position(|(other, _)| hop.same_except_time(other));
             let place = alike.unwrap_or_else(|| {
-                different.push((hop, Arc::new(self.redirection(hop))));
+                different.push((hop, Arc::new(self.redirect_endpoints(hop))));
                 different.len() - 1
             });
             RedirectChainHop {
@@ -99,7 +99,7 @@ impl BounceCheck {
         described.collect()
     }
 
-    fn redirection(&self, hop: &TrackedRedirect) -> RedirectEndpoints {
+    fn redirect_endpoints(&self, hop: &TrackedRedirect) -> RedirectEndpoints {
         RedirectEndpoints {
             node: self.plan.node_name(hop.from).to_owned(),
             to: self.plan.addresses.text(hop.to),

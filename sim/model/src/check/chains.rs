@@ -42,7 +42,7 @@ impl RedirectChain {
 }
 
 /// Binary-searches a client's chains for that of `command`.
-fn position(chains: &VecDeque<RedirectChain>, command: u32) -> Result<usize, usize> {
+fn find_chain(chains: &VecDeque<RedirectChain>, command: u32) -> Result<usize, usize> {
     chains.binary_search_by_key(&command, |chain| chain.command)
 }
 
@@ -50,15 +50,15 @@ fn position(chains: &VecDeque<RedirectChain>, command: u32) -> Result<usize, usi
 pub(super) struct RedirectChains {
     max_hops: u32,
     /// Indexed by client, and sorted by command number.
-    pub(super) open: Vec<VecDeque<RedirectChain>>,
+    pub(super) open_chains: Vec<VecDeque<RedirectChain>>,
     /// The total number of hops in `open`.
     redirects: usize,
     /// The chain of the command that ended last, or `None` if that command was not redirected.
-    ended: Option<RedirectChain>,
+    last_ended: Option<RedirectChain>,
     /// Allocations of finished chains, for reuse.
     spare: Vec<Vec<TrackedRedirect>>,
     /// Indexed by client: `true` if one of its commands exceeded `max_hops`.
-    flagged: Vec<bool>,
+    flagged_clients: Vec<bool>,
 }
 
 impl RedirectChains {
@@ -66,21 +66,21 @@ impl RedirectChains {
         let clients = plan.clients() as usize;
         RedirectChains {
             max_hops: plan.checks.bounce.max_hops,
-            open: (0..clients).map(|_| VecDeque::new()).collect(),
+            open_chains: (0..clients).map(|_| VecDeque::new()).collect(),
             redirects: 0,
-            ended: None,
+            last_ended: None,
             spare: Vec::new(),
-            flagged: vec![false; clients],
+            flagged_clients: vec![false; clients],
         }
     }
 
     pub(super) fn reset(&mut self) {
         self.forget_ended();
-        for chains in &mut self.open {
+        for chains in &mut self.open_chains {
             self.spare.extend(chains.drain(..).map(|chain| chain.hops));
         }
         self.redirects = 0;
-        self.flagged.fill(false);
+        self.flagged_clients.fill(false);
     }
 
     /// Returns the bytes that the open chains use.
@@ -118,7 +118,7 @@ impl RedirectChains {
             Event::Client(client, ClientEvent::Ended { command, hops, .. }) => {
                 if hops > 0 {
                     self.close(client, command);
-                } else if self.ended.is_some() {
+                } else if self.last_ended.is_some() {
                     self.forget_ended();
                 }
             }
@@ -140,12 +140,12 @@ impl RedirectChains {
     #[inline(never)]
     fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: TrackedRedirect) {
         self.redirects += 1;
-        let chains = &mut self.open[client.0 as usize];
+        let chains = &mut self.open_chains[client.0 as usize];
         // A bouncing command is usually its client's only one.
         if let Some(last) = chains.back_mut().filter(|last| last.command == command) {
             return last.hops.push(hop);
         }
-        match position(chains, command) {
+        match find_chain(chains, command) {
             Ok(position) => chains[position].hops.push(hop),
             Err(position) => {
                 let mut hops = self.spare.pop().unwrap_or_default();
@@ -164,25 +164,25 @@ impl RedirectChains {
     #[cold]
     fn close(&mut self, client: ClientId, command: u32) {
         self.forget_ended();
-        let chains = &mut self.open[client.0 as usize];
-        let Some(chain) = position(chains, command)
+        let chains = &mut self.open_chains[client.0 as usize];
+        let Some(chain) = find_chain(chains, command)
             .ok()
             .and_then(|position| chains.remove(position))
         else {
             return;
         };
         self.redirects -= chain.hops.len();
-        self.flagged[client.0 as usize] |= chain.is_longer_than(self.max_hops);
-        self.ended = Some(chain);
+        self.flagged_clients[client.0 as usize] |= chain.is_longer_than(self.max_hops);
+        self.last_ended = Some(chain);
     }
 
     fn forget_ended(&mut self) {
-        self.spare.extend(self.ended.take().map(|chain| chain.hops));
+        self.spare.extend(self.last_ended.take().map(|chain| chain.hops));
     }
 
     /// Flags the clients whose chains are still open and too long at the end of the run.
     pub(super) fn end(&mut self) {
-        for (chains, flagged) in self.open.iter().zip(&mut self.flagged) {
+        for (chains, flagged) in self.open_chains.iter().zip(&mut self.flagged_clients) {
             *flagged |= (chains.iter()).any(|chain| chain.is_longer_than(self.max_hops));
         }
     }
@@ -190,12 +190,12 @@ impl RedirectChains {
     /// Returns the chain of the command that ended last, if it was redirected.
     #[inline]
     pub(super) fn ended(&self) -> Option<&RedirectChain> {
-        self.ended.as_ref()
+        self.last_ended.as_ref()
     }
 
     /// Returns the chains of unfinished commands, in client order.
-    pub(super) fn unfinished(&self) -> impl Iterator<Item = (ClientId, &RedirectChain)> {
-        (0..).zip(&self.open).flat_map(|(client, chains)| {
+    pub(super) fn unfinished_chains(&self) -> impl Iterator<Item = (ClientId, &RedirectChain)> {
+        (0..).zip(&self.open_chains).flat_map(|(client, chains)| {
             let client = ClientId(client);
             chains.iter().map(move |chain| (client, chain))
         })
@@ -203,7 +203,7 @@ impl RedirectChains {
 
     /// Returns the number of hops and of bounces in each open chain.
     pub(super) fn open(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.open.iter().flatten().map(|chain| {
+        self.open_chains.iter().flatten().map(|chain| {
             let bounces = chain.hops.iter().filter(|hop| hop.bounce).count();
             (chain.hops.len() as u32, bounces as u32)
         })
@@ -211,6 +211,6 @@ impl RedirectChains {
 
     /// Returns the number of clients with a command that exceeded `max_hops`.
     pub(super) fn flagged(&self) -> u64 {
-        self.flagged.iter().filter(|flagged| **flagged).count() as u64
+        self.flagged_clients.iter().filter(|flagged| **flagged).count() as u64
     }
 }

@@ -69,7 +69,7 @@ impl Check for ConnectionStormCheck {
             None => Cause::ByServer,
         };
         if let Some(client) = client {
-            findings.affected(cause, client);
+            findings.mark_affected(cause, client);
         }
         findings.add(cause, || {
             let initiator = match client {

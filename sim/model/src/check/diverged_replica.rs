@@ -81,7 +81,7 @@ impl Check for DivergedReplicaCheck {
                 first.key
             );
             let found = RawFinding::of_nodes(Cause::DifferentData, at, why);
-            findings.add(found.cause, || found.about(node).during(Time::ZERO, at));
+            findings.add(found.cause, || found.about_node(node).during(Time::ZERO, at));
         }
     }
 }
@@ -98,7 +98,7 @@ mod tests {
 
     fn judged(timeline: &str, differences: Vec<KeyDifference>) -> Vec<String> {
         let mut checks = Checks::new(&shards(timeline), |check| check == CheckId::DivergedReplica);
-        checks.inspection(NodeId(3)).data = Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
+        checks.inspected_state_mut(NodeId(3)).data = Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
         findings_at(checks, Time(1))
     }
 
@@ -128,7 +128,7 @@ mod tests {
             let missing = vec![KeyDifference::new("5".into(), [Some("\"x\"".into()), None])];
             let mut data = ReplicaDataDiff::new(NodeId(0), 70, missing);
             data.unapplied_since = Some(second(arrived));
-            checks.inspection(NodeId(3)).data = Some(data);
+            checks.inspected_state_mut(NodeId(3)).data = Some(data);
             checks.end(&RunEnd {
                 at: second(8),
                 healed_at: second(healed),

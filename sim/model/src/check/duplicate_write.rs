@@ -19,7 +19,7 @@ use rebound_server::valkey::{CommandKind, NodeId, ServerEvent, WriteId};
 #[derive(Copy, Clone, Debug)]
 struct RepeatedExecution {
     at: Time,
-    by: NodeId,
+    node: NodeId,
     client: ClientId,
     write: WriteId,
     changed: bool,
@@ -77,7 +77,7 @@ impl Check for DuplicateWriteCheck {
                 (client, write, self.count),
                 RepeatedExecution {
                     at: now,
-                    by,
+                    node: by,
                     client,
                     write,
                     changed,
@@ -102,8 +102,8 @@ impl Check for DuplicateWriteCheck {
     /// Reports the repetitions of commands that never ended.
     fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
-            let cause = cause(&[*repeated]);
-            findings.affected(cause, repeated.client);
+            let cause = classify_cause(&[*repeated]);
+            findings.mark_affected(cause, repeated.client);
             findings.add(cause, || RawFinding {
                 client: Some(repeated.client),
                 ..RawFinding::of_nodes(
@@ -114,13 +114,13 @@ impl Check for DuplicateWriteCheck {
                         self.describe_retry(repeated)
                     ),
                 )
-                .about(repeated.by)
+                .about_node(repeated.node)
             });
         }
     }
 }
 
-fn cause(all: &[RepeatedExecution]) -> Cause {
+fn classify_cause(all: &[RepeatedExecution]) -> Cause {
     if all.iter().any(|one| one.changed) {
         Cause::EffectAgain
     } else {
@@ -142,17 +142,17 @@ impl DuplicateWriteCheck {
         let own = (client, writes.first, 0)..(client, after, 0);
         let all = in_order(self.repeated.extract_if(own, |_, _| true));
         if let Some(first) = all.first() {
-            let cause = cause(&all);
-            findings.affected(cause, client);
+            let cause = classify_cause(&all);
+            findings.mark_affected(cause, client);
             findings.add(cause, || {
                 RawFinding::of_command(cause, first.at, command, self.describe(kind, &all))
-                    .about(first.by)
+                    .about_node(first.node)
             });
         }
     }
 
     fn describe_retry(&self, repeated: &RepeatedExecution) -> String {
-        let name = self.plan.node_name(repeated.by);
+        let name = self.plan.node_name(repeated.node);
         format!(
             "It was sent again, and {name} executed it although its dataset already contained it."
         )

@@ -47,14 +47,14 @@ impl Check for EarlyUnblockCheck {
         {
             self.check_delivered_reply(now, (*from, *to), *sent_at, message, state, findings);
         } else if state.primaries.changed().is_some() {
-            self.change(now, state.primaries.serving());
+            self.update_terms(now, state.primaries.serving());
         }
     }
 }
 
 impl EarlyUnblockCheck {
     /// Ends and begins terms to match the current `primaries`.
-    fn change(&mut self, now: Time, primaries: &[NodeId]) {
+    fn update_terms(&mut self, now: Time, primaries: &[NodeId]) {
         let lasting = |term: &PrimaryTerm, node| term.until.is_none() && term.node == node;
         for term in &mut self.terms {
             if term.until.is_none() && !primaries.contains(&term.node) {
@@ -91,10 +91,10 @@ impl EarlyUnblockCheck {
         };
         let node = NodeId(from.0 as u16);
         let shards = state.primaries.shards();
-        let shard = shards.before(sent_at, node);
+        let shard = shards.shard_before(sent_at, node);
         let other = |term: &&PrimaryTerm| {
             term.node != node
-                && shards.before(sent_at, term.node) == shard
+                && shards.shard_before(sent_at, term.node) == shard
                 && term.from <= sent_at
                 && term.until.is_none_or(|until| sent_at < until)
         };
@@ -102,14 +102,14 @@ impl EarlyUnblockCheck {
             return;
         }
         if let Some(client) = self.plan.client_at(to) {
-            findings.affected(Cause::NoPrimaryYet, client);
+            findings.mark_affected(Cause::NoPrimaryYet, client);
         }
         findings.add(Cause::NoPrimaryYet, || {
             let why = format!(
                 "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: the client had no primary to retry on.",
                 self.plan.node_name(node)
             );
-            let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about(node);
+            let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about_node(node);
             found.client = self.plan.client_at(to);
             found
         });

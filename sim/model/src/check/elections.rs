@@ -37,15 +37,15 @@ impl ShardElections<'_> {
         if replicas.peek().is_none() {
             return " It has no replica.".to_owned();
         }
-        replicas.map(|node| self.of(node)).collect()
+        replicas.map(|node| self.describe_attempts(node)).collect()
     }
 
     fn events(&self) -> impl Iterator<Item = &(Time, NodeId, ClusterEvent)> {
-        self.state.role_log.elections(self.since, self.until)
+        self.state.role_log.elections_between(self.since, self.until)
     }
 
     /// Describes the election attempts of one replica.
-    fn of(&self, node: NodeId) -> String {
+    fn describe_attempts(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
         let tries: Vec<u64> = self
             .events()
@@ -61,7 +61,7 @@ impl ShardElections<'_> {
             return self.explain_no_election(node);
         }
         let mut described: String = (tries.iter().take(MAX_ATTEMPTS_SHOWN))
-            .map(|epoch| format!(" {name} {}.", self.election(node, *epoch)))
+            .map(|epoch| format!(" {name} {}.", self.describe_election(node, *epoch)))
             .collect();
         if tries.len() > MAX_ATTEMPTS_SHOWN {
             described += &format!(" It tried {} more times.", tries.len() - MAX_ATTEMPTS_SHOWN);
@@ -70,7 +70,7 @@ impl ShardElections<'_> {
     }
 
     /// Describes the outcome of one election.
-    fn election(&self, node: NodeId, epoch: u64) -> String {
+    fn describe_election(&self, node: NodeId, epoch: u64) -> String {
         let mut votes = 0;
         let mut refused = Vec::new();
         for (_, by, what) in self.events() {
@@ -102,7 +102,7 @@ impl ShardElections<'_> {
     /// Explains why a replica never requested votes.
     fn explain_no_election(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
-        let entries = self.state.role_log.of(node).rev();
+        let entries = self.state.role_log.changes_of(node).rev();
         let mut latest = entries.skip_while(|entry| entry.at > self.until);
         let last = latest.next();
         if last.is_none_or(|last| last.became == RoleTransition::Dead) {
@@ -134,7 +134,7 @@ impl ShardElections<'_> {
             }
             if let ClusterEvent::Failed { peer } = what {
                 let shards = self.state.primaries.shards();
-                its_primary_failed |= shards.before(*at, *peer) == self.shard;
+                its_primary_failed |= shards.shard_before(*at, *peer) == self.shard;
             }
         }
         match planned {

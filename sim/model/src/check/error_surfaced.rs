@@ -73,7 +73,7 @@ impl Check for ErrorSurfacedCheck {
                     from.unwrap_or_default()
                 );
                 RawFinding::of_command(cause, at, command, why)
-                    .about(kind.node)
+                    .about_node(kind.node)
                     .during(at, kind.last_at)
             });
         }
@@ -99,7 +99,7 @@ impl ErrorSurfacedCheck {
         if own_fault || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
-        findings.affected(Cause::Error(code), command.0);
+        findings.mark_affected(Cause::Error(code), command.0);
         if let Some(kind) = self.kinds.iter_mut().find(|kind| kind.code == code) {
             kind.count += 1;
             kind.last_at = at;

@@ -111,7 +111,7 @@ impl EventKinds {
         EventKinds(bits)
     }
 
-    pub(super) const fn and(self, others: EventKinds) -> EventKinds {
+    pub(super) const fn union(self, others: EventKinds) -> EventKinds {
         EventKinds(self.0 | others.0)
     }
 

@@ -80,10 +80,10 @@ pub(super) struct FailoverLog {
     /// The role that each node reported last, even if it has died since.
     roles: Vec<Option<Role>>,
     /// The primary that Sentinel monitors.
-    monitored: Option<NodeId>,
+    monitored_primary: Option<NodeId>,
     /// The node that has just aborted its failover. The reply to `FAILOVER ABORT` looks like that
     /// to `FAILOVER`.
-    aborted: Option<NodeId>,
+    aborting_node: Option<NodeId>,
 }
 
 impl FailoverLog {
@@ -93,8 +93,8 @@ impl FailoverLog {
             episodes: Vec::new(),
             roles: vec![None; plan.nodes.len()],
 
-            monitored,
-            aborted: None,
+            monitored_primary: monitored,
+            aborting_node: None,
         }
     }
 
@@ -112,8 +112,8 @@ impl FailoverLog {
         // Sentinel marks a demoted primary down. That continues the episode that demoted it.
         let is_trigger = is_trigger(kind)
             && !(matches!(kind, Kind::Sentinel(..))
-                && primaries.of(node) == NodeRoleOrDown::Replica);
-        let shard = primaries.shards().of(node);
+                && primaries.status_of(node) == NodeRoleOrDown::Replica);
+        let shard = primaries.shards().shard_of(node);
         let event = FailoverEvent::new(at, node, kind);
         match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
             Some(last) if !(is_trigger && last.promoted_before(at)) => last.add(event),
@@ -131,7 +131,7 @@ impl FailoverLog {
     }
 
     fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
-        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::after(event) {
+        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::from_event(event) {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
         match *event {
@@ -143,14 +143,14 @@ impl FailoverLog {
                 }
             }
             Event::Node(node, ServerEvent::Operator { command, reply, .. }) => {
-                let was_abort = self.aborted.take() == Some(node);
+                let was_abort = self.aborting_node.take() == Some(node);
                 let changes_roles = command == CommandKind::ReplicaOf
                     || (command == CommandKind::Failover && !was_abort);
                 (changes_roles && reply == Reply::Ok).then_some((node, Kind::Command(command)))
             }
             Event::Node(node, ServerEvent::Failover { how, .. }) => {
-                self.aborted = (how == FailoverEnd::Aborted).then_some(node);
-                self.aborted.map(|node| (node, Kind::FailoverAborted))
+                self.aborting_node = (how == FailoverEnd::Aborted).then_some(node);
+                self.aborting_node.map(|node| (node, Kind::FailoverAborted))
             }
             Event::Node(node, ServerEvent::Cluster(what)) => self.classify_cluster(node, what),
             Event::Sentinel {
@@ -160,9 +160,9 @@ impl FailoverLog {
                 ..
             } => {
                 if what == SentinelEvent::SwitchPrimary {
-                    self.monitored = Some(node);
+                    self.monitored_primary = Some(node);
                 }
-                let is_relevant = (what == SentinelEvent::Down && self.monitored == Some(node))
+                let is_relevant = (what == SentinelEvent::Down && self.monitored_primary == Some(node))
                     || what.aborts_failover()
                     || matches!(
                         what,
@@ -230,7 +230,7 @@ impl FailoverLog {
                 Cause::ClusterDown | Cause::Error("CLUSTERDOWN")
             );
         let node = found.node.filter(|_| !spans_shards);
-        let shard = node.map(|node| primaries.shards().before(found.period.1, node));
+        let shard = node.map(|node| primaries.shards().shard_before(found.period.1, node));
         let mut events = self.events_during(shard, found.period);
         // The other checks describe the changes of role in their own words.
         if check != CheckId::ErrorSurfaced {

@@ -22,7 +22,7 @@ pub(super) struct FalseQuorumCheck {
     plan: Arc<Plan>,
     quorum: usize,
     /// The nodes that are subjectively down, each with a Sentinel that considers it so.
-    down: BTreeSet<(NodeId, SentinelId)>,
+    sdown_views: BTreeSet<(NodeId, SentinelId)>,
     /// The last time at which a quorum considered each node down.
     last_quorum: BTreeMap<NodeId, Time>,
     /// The primary that each Sentinel considers objectively down, and since when.
@@ -40,7 +40,7 @@ impl Check for FalseQuorumCheck {
         FalseQuorumCheck {
             plan: plan.clone(),
             quorum: (plan.sentinel.as_ref()).map_or(0, |all| all.config.quorum as usize),
-            down: BTreeSet::new(),
+            sdown_views: BTreeSet::new(),
             last_quorum: BTreeMap::new(),
             objectively_down: BTreeMap::new(),
             ever_objectively_down: BTreeSet::new(),
@@ -63,10 +63,10 @@ impl Check for FalseQuorumCheck {
         self.update_last_quorum(now);
         match (what, about) {
             (SentinelEvent::Down, InstanceId::Node(node)) => {
-                self.down.insert((node, by));
+                self.sdown_views.insert((node, by));
             }
             (SentinelEvent::Up, InstanceId::Node(node)) => {
-                self.down.remove(&(node, by));
+                self.sdown_views.remove(&(node, by));
             }
             (SentinelEvent::ObjectivelyDown, InstanceId::Node(node)) => {
                 self.objectively_down.insert(by, (node, now));
@@ -88,7 +88,7 @@ impl Check for FalseQuorumCheck {
                 | SentinelEvent::HostDown,
                 _,
             ) => {
-                self.down.retain(|(_, sentinel)| *sentinel != by);
+                self.sdown_views.retain(|(_, sentinel)| *sentinel != by);
                 self.objectively_down.remove(&by);
             }
             _ => {}
@@ -98,8 +98,8 @@ impl Check for FalseQuorumCheck {
 
 impl FalseQuorumCheck {
     fn update_last_quorum(&mut self, now: Time) {
-        for (node, _) in &self.down {
-            let reporters = self.down.iter().filter(|(other, _)| other == node);
+        for (node, _) in &self.sdown_views {
+            let reporters = self.sdown_views.iter().filter(|(other, _)| other == node);
             if reporters.count() >= self.quorum {
                 self.last_quorum.insert(*node, now);
             }
@@ -120,7 +120,7 @@ impl FalseQuorumCheck {
         };
         let last_quorum = self.last_quorum.get(&primary).copied();
         let had_quorum = last_quorum.is_some_and(|at| at + REPORT_LIFETIME >= declared_at);
-        let last_change = state.role_log.of(primary).next_back();
+        let last_change = state.role_log.changes_of(primary).next_back();
         if had_quorum || last_change.is_some_and(|last| last.became == RoleTransition::Dead) {
             return;
         }
@@ -142,7 +142,7 @@ impl FalseQuorumCheck {
                 let other = self.plan.node_name(*other);
                 why += &format!(" It had earlier marked {other} objectively down.");
             }
-            let finding = RawFinding::of_nodes(cause, now, why).about(primary);
+            let finding = RawFinding::of_nodes(cause, now, why).about_node(primary);
             finding.during(declared_at, now)
         });
     }

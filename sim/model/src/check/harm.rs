@@ -8,7 +8,7 @@ use rebound_scenario::results::{Cause, CheckId, Harm};
 use super::RawFinding;
 
 /// Returns the key that sorts the findings of a run that has ended at `end`, the worst first.
-pub(crate) fn rank(found: &RawFinding, end: Time) -> (Harm, Reverse<Duration>) {
+pub(crate) fn finding_sort_key(found: &RawFinding, end: Time) -> (Harm, Reverse<Duration>) {
     let (since, until) = found.period;
     let check = found.cause.check();
     let harm = match (check, found.cause) {

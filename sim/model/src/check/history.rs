@@ -16,7 +16,7 @@ pub(super) struct CompletedRead {
     pub from: Addr,
     pub key: u32,
     pub value: StoredValue,
-    pub issued: Time,
+    pub issued_at: Time,
 }
 
 /// One event of the read and write history.
@@ -77,7 +77,7 @@ impl HistoryEvent {
                         from,
                         key,
                         value,
-                        issued: Time(now.0 - took.0),
+                        issued_at: Time(now.0 - took.0),
                     })
                 }
                 ReadResult::Value(_) | ReadResult::Nothing | ReadResult::Elements(_) => {
@@ -98,7 +98,7 @@ impl HistoryEvent {
                 from,
                 key,
                 value,
-                issued: Time(now.0 - took.0),
+                issued_at: Time(now.0 - took.0),
             })),
             Event::Client(
                 _,
@@ -144,12 +144,12 @@ impl HistoryCheckScope {
     }
 
     #[inline]
-    pub(super) fn covers(&self, read: &CompletedRead) -> bool {
-        self.readers[read.command.0.0 as usize] && self.key(read.key)
+    pub(super) fn covers_read(&self, read: &CompletedRead) -> bool {
+        self.readers[read.command.0.0 as usize] && self.covers_key(read.key)
     }
 
     #[inline]
-    pub(super) fn key(&self, key: u32) -> bool {
+    pub(super) fn covers_key(&self, key: u32) -> bool {
         self.foreign.is_empty() || self.foreign.binary_search(&key).is_err()
     }
 }

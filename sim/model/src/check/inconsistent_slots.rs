@@ -83,7 +83,7 @@ impl Check for InconsistentSlotsCheck {
         {
             let why =
                 format!("{what} No fault, command or change of slots had occurred since {since}.");
-            let found = RawFinding::of_nodes(cause, ending.at, why).about(node);
+            let found = RawFinding::of_nodes(cause, ending.at, why).about_node(node);
             findings.add(cause, || found.during(since, ending.at));
         }
     }
@@ -280,7 +280,7 @@ mod tests {
                 listings: Vec::new(),
             };
             change(&mut view);
-            checks.inspection(node).slots = Some(view);
+            checks.inspected_state_mut(node).slots = Some(view);
         }
         findings_at(checks, Time::ZERO + Duration::secs(seconds))
     }

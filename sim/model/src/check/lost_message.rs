@@ -22,7 +22,7 @@ use rebound_server::valkey::{
 #[derive(Copy, Clone, Debug)]
 struct PublishedMessage {
     at: Time,
-    by: NodeId,
+    node: NodeId,
 }
 
 /// A subscription, as the application sees it.
@@ -38,7 +38,7 @@ struct TrackedSubscription {
     /// Each change of the serving node, with its time. `None` means that the connection was lost.
     servers: Vec<(Time, Option<Addr>)>,
     /// The received messages, as indices into the channel's list.
-    heard: Vec<u32>,
+    received_messages: Vec<u32>,
 }
 
 pub(super) struct LostMessageCheck {
@@ -49,11 +49,11 @@ pub(super) struct LostMessageCheck {
     /// The channel of each message, and its index in that channel's list.
     indices: BTreeMap<MessageId, (u32, u32)>,
     /// The number of messages that all subscribers have received.
-    heard: usize,
+    received_count: usize,
     /// The active subscriptions, by client and channel.
-    listening: BTreeMap<(ClientId, u32), TrackedSubscription>,
+    active_subscriptions: BTreeMap<(ClientId, u32), TrackedSubscription>,
     /// The subscriptions that were reported lost.
-    ended: Vec<TrackedSubscription>,
+    lost_subscriptions: Vec<TrackedSubscription>,
 }
 
 impl Check for LostMessageCheck {
@@ -65,9 +65,9 @@ impl Check for LostMessageCheck {
             within: plan.checks.lost_message.within,
             published: BTreeMap::new(),
             indices: BTreeMap::new(),
-            heard: 0,
-            listening: BTreeMap::new(),
-            ended: Vec::new(),
+            received_count: 0,
+            active_subscriptions: BTreeMap::new(),
+            lost_subscriptions: Vec::new(),
         }
     }
 
@@ -77,10 +77,10 @@ impl Check for LostMessageCheck {
     }
 
     fn memory(&self) -> u64 {
-        let subscribers = self.listening.len() + self.ended.len();
+        let subscribers = self.active_subscriptions.len() + self.lost_subscriptions.len();
         memory::of_list::<(PublishedMessage, MessageId, (u32, u32))>(self.indices.len())
             + memory::of_list::<TrackedSubscription>(subscribers)
-            + memory::of_list::<u32>(self.heard)
+            + memory::of_list::<u32>(self.received_count)
     }
 
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
@@ -94,13 +94,13 @@ impl Check for LostMessageCheck {
             let published = self.published.entry(channel).or_default();
             self.indices
                 .insert(message, (channel, published.len() as u32));
-            published.push(PublishedMessage { at: now, by });
+            published.push(PublishedMessage { at: now, node: by });
         } else if let Event::Client(client, ClientEvent::Heard { message }) = *event {
-            self.heard(client, message);
+            self.on_message_received(client, message);
         } else if let Event::Client(client, ClientEvent::SubscriptionLost { channel, again }) =
             *event
         {
-            self.lost(now, (client, channel), again);
+            self.on_subscription_lost(now, (client, channel), again);
         } else if let Event::Client(
             client,
             ClientEvent::Ended {
@@ -114,17 +114,17 @@ impl Check for LostMessageCheck {
         ) = *event
         {
             if outcome == CommandOutcome::Served {
-                self.subscribed(now, (client, channel), command, from);
+                self.on_subscribed(now, (client, channel), command, from);
             } else {
                 // The library failed to resubscribe, and has told the application.
-                self.lost(now, (client, channel), false);
+                self.on_subscription_lost(now, (client, channel), false);
             }
         }
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
-        let mut subscribers = std::mem::take(&mut self.ended);
-        subscribers.extend(std::mem::take(&mut self.listening).into_values());
+        let mut subscribers = std::mem::take(&mut self.lost_subscriptions);
+        subscribers.extend(std::mem::take(&mut self.active_subscriptions).into_values());
         subscribers
             .sort_by_key(|subscriber| (subscriber.since, subscriber.client, subscriber.channel));
         for subscriber in &mut subscribers {
@@ -135,13 +135,13 @@ impl Check for LostMessageCheck {
             let owed = published.partition_point(|message| message.at <= subscriber.since) as u32
                 ..published.partition_point(|message| message.at + self.within <= until) as u32;
             let all = owed.len();
-            if let Some((first, missed)) = subscriber.missed(owed) {
+            if let Some((first, missed)) = subscriber.missed_messages(owed) {
                 let first = &published[first as usize];
                 let cause = match subscriber.server_at(first.at) {
                     Some((_, Some(_))) => Cause::OtherNode,
                     Some((_, None)) | None => Cause::ConnectionLost,
                 };
-                findings.affected(cause, subscriber.client);
+                findings.mark_affected(cause, subscriber.client);
                 findings.add(cause, || {
                     let why = self.describe(subscriber, (missed, all), first);
                     let command = (
@@ -157,19 +157,19 @@ impl Check for LostMessageCheck {
 }
 
 impl LostMessageCheck {
-    fn heard(&mut self, client: ClientId, message: MessageId) {
+    fn on_message_received(&mut self, client: ClientId, message: MessageId) {
         if let Some(&(channel, index)) = self.indices.get(&message)
-            && let Some(subscriber) = self.listening.get_mut(&(client, channel))
+            && let Some(subscriber) = self.active_subscriptions.get_mut(&(client, channel))
         {
-            subscriber.heard.push(index);
-            self.heard += 1;
+            subscriber.received_messages.push(index);
+            self.received_count += 1;
         }
     }
 
-    fn subscribed(&mut self, now: Time, subscription: (ClientId, u32), command: u32, at: Addr) {
+    fn on_subscribed(&mut self, now: Time, subscription: (ClientId, u32), command: u32, at: Addr) {
         let (client, channel) = subscription;
         let subscriber =
-            self.listening
+            self.active_subscriptions
                 .entry(subscription)
                 .or_insert_with(|| TrackedSubscription {
                     client,
@@ -178,19 +178,19 @@ impl LostMessageCheck {
                     since: now,
                     until: None,
                     servers: Vec::new(),
-                    heard: Vec::new(),
+                    received_messages: Vec::new(),
                 });
         subscriber.servers.push((now, Some(at)));
     }
 
-    fn lost(&mut self, now: Time, subscription: (ClientId, u32), again: bool) {
+    fn on_subscription_lost(&mut self, now: Time, subscription: (ClientId, u32), again: bool) {
         if again {
-            if let Some(subscriber) = self.listening.get_mut(&subscription) {
+            if let Some(subscriber) = self.active_subscriptions.get_mut(&subscription) {
                 subscriber.servers.push((now, None));
             }
-        } else if let Some(mut subscriber) = self.listening.remove(&subscription) {
+        } else if let Some(mut subscriber) = self.active_subscriptions.remove(&subscription) {
             subscriber.until = Some(now);
-            self.ended.push(subscriber);
+            self.lost_subscriptions.push(subscriber);
         }
     }
 
@@ -219,7 +219,7 @@ impl LostMessageCheck {
              {all} messages. {} accepted the first of them; {then}.",
             self.plan.names().channel(subscriber.channel),
             subscriber.since,
-            self.plan.node_name(first.by)
+            self.plan.node_name(first.node)
         )
     }
 }
@@ -231,12 +231,12 @@ impl TrackedSubscription {
     }
 
     /// Returns the first index in `owed` that was not received, and how many were not.
-    fn missed(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
-        self.heard.retain(|index| owed.contains(index));
-        self.heard.sort_unstable();
-        self.heard.dedup();
-        let missed = owed.len() - self.heard.len();
-        let first = owed.find(|index| self.heard.binary_search(index).is_err())?;
+    fn missed_messages(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
+        self.received_messages.retain(|index| owed.contains(index));
+        self.received_messages.sort_unstable();
+        self.received_messages.dedup();
+        let missed = owed.len() - self.received_messages.len();
+        let first = owed.find(|index| self.received_messages.binary_search(index).is_err())?;
         Some((first, missed))
     }
 }

@@ -22,7 +22,7 @@ struct AcknowledgedCommand {
     at: Time,
     command: (ClientId, u32, CommandKind),
     writes: WriteRange,
-    by: Addr,
+    acknowledged_by: Addr,
 }
 
 impl AcknowledgedCommand {
@@ -35,7 +35,7 @@ impl AcknowledgedCommand {
             kind as u64,
             self.writes.first.0.into(),
             self.writes.count.into(),
-            self.by.0.into(),
+            self.acknowledged_by.0.into(),
         ]
     }
 
@@ -48,7 +48,7 @@ impl AcknowledgedCommand {
                 first: WriteId(first as u32),
                 count: count as u16,
             },
-            by: Addr(by as u16),
+            acknowledged_by: Addr(by as u16),
         }
     }
 }
@@ -112,14 +112,14 @@ impl Check for LostWriteCheck {
                 at: now,
                 command,
                 writes,
-                by: from,
+                acknowledged_by: from,
             });
         }
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let shards = state.primaries.shards();
-        let shard_of = |index: usize| shards.of(NodeId(index as u16));
+        let shard_of = |index: usize| shards.shard_of(NodeId(index as u16));
         let with_primary: Vec<usize> = (ending.nodes.iter().enumerate())
             .filter(|(_, node)| node.is_primary && node.is_alive)
             .map(|(index, _)| shard_of(index))
@@ -146,15 +146,15 @@ impl Check for LostWriteCheck {
                     plan: &self.plan,
                     state,
                     ending,
-                    by: self.plan.addresses.node(acknowledged.by),
+                    acknowledged_by: self.plan.addresses.node(acknowledged.acknowledged_by),
                     at: acknowledged.at,
                     write,
                 };
                 let cause = provenance.cause();
-                findings.affected(cause, acknowledged.command.0);
+                findings.mark_affected(cause, acknowledged.command.0);
                 findings.lost_writes.add(acknowledged.at, 1);
                 findings.add(cause, || {
-                    self.found(cause, &acknowledged, lost, &provenance)
+                    self.build_finding(cause, &acknowledged, lost, &provenance)
                 });
             }
         }
@@ -166,7 +166,7 @@ impl Check for LostWriteCheck {
                     plan: &self.plan,
                     state,
                     ending,
-                    by: Some(node),
+                    acknowledged_by: Some(node),
                     at: write.at,
                     write: write.id,
                 };
@@ -182,7 +182,7 @@ impl Check for LostWriteCheck {
                     );
                     let (since, until) = provenance.period();
                     let found = RawFinding::of_nodes(cause, write.at, why);
-                    found.about(node).during(since, until)
+                    found.about_node(node).during(since, until)
                 });
             }
         }
@@ -198,7 +198,7 @@ impl LostWriteCheck {
     }
 
     /// Builds the finding for a command of which `lost` writes are gone.
-    fn found(
+    fn build_finding(
         &self,
         cause: Cause,
         acknowledged: &AcknowledgedCommand,
@@ -209,7 +209,7 @@ impl LostWriteCheck {
             at,
             command,
             writes,
-            by,
+            acknowledged_by: by,
         } = *acknowledged;
         let what = match writes.count {
             1 => "It".to_owned(),
@@ -223,7 +223,7 @@ impl LostWriteCheck {
         );
         let (since, until) = provenance.period();
         RawFinding::of_command(cause, at, command, why)
-            .about(provenance.by)
+            .about_node(provenance.acknowledged_by)
             .during(since, until)
     }
 }

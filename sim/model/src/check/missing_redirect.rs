@@ -81,7 +81,7 @@ impl MissingRedirectCheck {
                 "The replica {} answered {command} with READONLY. A cluster client expects MOVED.",
                 self.plan.node_name(node)
             );
-            RawFinding::of_nodes(Cause::ReadonlyError, at, why).about(node)
+            RawFinding::of_nodes(Cause::ReadonlyError, at, why).about_node(node)
         });
     }
 }
@@ -126,7 +126,7 @@ mod tests {
         ] {
             let mut checks = checks(run);
             let reply = RawCommandReply::new(Time(1), 0, Some(error.to_owned()));
-            checks.inspection(NodeId(3)).replies.push(reply);
+            checks.inspected_state_mut(NodeId(3)).replies.push(reply);
             assert_eq!(
                 findings_at(checks, Time(2)).len(),
                 expected,

@@ -131,7 +131,7 @@ impl RawFinding {
     }
 
     /// Sets the node that the finding is about.
-    fn about(self, node: impl Into<Option<NodeId>>) -> RawFinding {
+    fn about_node(self, node: impl Into<Option<NodeId>>) -> RawFinding {
         let node = node.into();
         RawFinding { node, ..self }
     }
@@ -162,7 +162,7 @@ pub(crate) struct Findings {
     /// One entry per cause. A run has few causes, so a linear search is fine.
     by_cause: Vec<CauseFindings>,
     /// The number of findings that are kept in full for each cause.
-    kept: u64,
+    max_kept: u64,
     /// The times of all `lost-write` findings.
     pub(crate) lost_writes: LostWritesByTime,
 }
@@ -171,7 +171,7 @@ impl Default for Findings {
     fn default() -> Findings {
         Findings {
             by_cause: Vec::new(),
-            kept: Finding::KEPT_PER_CAUSE,
+            max_kept: Finding::KEPT_PER_CAUSE,
             lost_writes: LostWritesByTime::default(),
         }
     }
@@ -183,24 +183,24 @@ struct CauseFindings {
     cause: Cause,
     total: u64,
     /// The affected clients, one bit each.
-    affected: Vec<u64>,
-    kept: Vec<RawFinding>,
+    affected_clients: Vec<u64>,
+    kept_findings: Vec<RawFinding>,
 }
 
 impl Findings {
     /// Counts a finding. Calls `found`, which formats it, only if it is kept.
     pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> RawFinding) {
-        let kept = self.kept;
+        let kept = self.max_kept;
         let by_cause = self.by_cause(cause);
         by_cause.total += 1;
         if by_cause.total <= kept {
-            by_cause.kept.push(found());
+            by_cause.kept_findings.push(found());
         }
     }
 
     /// Marks `client` as affected by `cause`.
-    pub(crate) fn affected(&mut self, cause: Cause, client: ClientId) {
-        let all = &mut self.by_cause(cause).affected;
+    pub(crate) fn mark_affected(&mut self, cause: Cause, client: ClientId) {
+        let all = &mut self.by_cause(cause).affected_clients;
         let (word, bit) = (client.0 as usize / 64, client.0 % 64);
         if all.len() <= word {
             all.resize(word + 1, 0);
@@ -217,42 +217,42 @@ impl Findings {
             self.by_cause.push(CauseFindings {
                 cause,
                 total: 0,
-                affected: Vec::new(),
-                kept: Vec::new(),
+                affected_clients: Vec::new(),
+                kept_findings: Vec::new(),
             });
             self.by_cause.len() - 1
         });
         &mut self.by_cause[place]
     }
 
-    fn of(&self, check: CheckId) -> impl Iterator<Item = &CauseFindings> {
+    fn of_check(&self, check: CheckId) -> impl Iterator<Item = &CauseFindings> {
         let all = self.by_cause.iter();
         all.filter(move |by_cause| by_cause.cause.check() == check)
     }
 
-    fn total(&self, check: CheckId) -> u64 {
-        self.of(check).map(|by_cause| by_cause.total).sum()
+    fn total_count(&self, check: CheckId) -> u64 {
+        self.of_check(check).map(|by_cause| by_cause.total).sum()
     }
 
     /// Returns the number of distinct clients that a check's findings affect.
-    fn clients(&self, check: CheckId) -> u64 {
+    fn affected_client_count(&self, check: CheckId) -> u64 {
         let mut all: Vec<u64> = Vec::new();
-        for by_cause in self.of(check) {
-            all.resize(all.len().max(by_cause.affected.len()), 0);
-            let words = all.iter_mut().zip(&by_cause.affected);
+        for by_cause in self.of_check(check) {
+            all.resize(all.len().max(by_cause.affected_clients.len()), 0);
+            let words = all.iter_mut().zip(&by_cause.affected_clients);
             words.for_each(|(word, more)| *word |= more);
         }
         count_set_bits(&all)
     }
 
-    fn causes(&self) -> Causes<CauseCount> {
+    fn counts_by_cause(&self) -> Causes<CauseCount> {
         let mut causes = Causes::new();
         for by_cause in &self.by_cause {
             let check = by_cause.cause.check().name().to_owned();
             let of_check: &mut BTreeMap<_, _> = causes.entry(check).or_default();
             let count = CauseCount {
                 findings: by_cause.total,
-                clients: count_set_bits(&by_cause.affected),
+                clients: count_set_bits(&by_cause.affected_clients),
             };
             of_check.insert(by_cause.cause.name().to_owned(), count);
         }
@@ -262,7 +262,7 @@ impl Findings {
     /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
     /// counts stay.
     fn take(&mut self) -> Vec<RawFinding> {
-        let kept = self.by_cause.iter_mut().map(|by_cause| &mut by_cause.kept);
+        let kept = self.by_cause.iter_mut().map(|by_cause| &mut by_cause.kept_findings);
         let mut kept: Vec<RawFinding> = kept.flat_map(std::mem::take).collect();
         kept.sort_by_key(|found| (found.cause.check(), found.cause, found.at));
         kept
@@ -430,7 +430,7 @@ macro_rules! checks {
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));
                     if enabled {
-                        wanted = wanted.and($Check::SUBSCRIPTIONS);
+                        wanted = wanted.union($Check::SUBSCRIPTIONS);
                     }
                 )*
                 Checks {
@@ -526,47 +526,47 @@ impl Checks {
     #[inline]
     pub fn observe(&mut self, now: Time, event: &Event) {
         let kind = EventKind::of(event);
-        if self.wants(kind) {
+        if self.has_subscriber(kind) {
             self.observe_kind(kind, now, event);
         }
     }
 
     /// Returns whether anything subscribes to `kind`.
     #[inline]
-    pub(crate) fn wants(&self, kind: EventKind) -> bool {
+    pub(crate) fn has_subscriber(&self, kind: EventKind) -> bool {
         self.wanted.has(kind)
     }
 
     /// Returns the open redirect chains of `client`.
     #[inline]
     pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<RedirectChain> {
-        &self.state.chains.open[client.0 as usize]
+        &self.state.chains.open_chains[client.0 as usize]
     }
 
     /// Returns the facts about `node` that the checks will judge at the end of the run.
-    pub(crate) fn inspection(&mut self, node: NodeId) -> &mut InspectedNodeState {
+    pub(crate) fn inspected_state_mut(&mut self, node: NodeId) -> &mut InspectedNodeState {
         &mut self.state.inspections[usize::from(node.0)]
     }
 
     /// Sets the number of findings that are kept in full for each cause, until the next run.
-    pub(crate) fn keep(&mut self, findings: u64) {
-        self.findings.kept = findings;
+    pub(crate) fn set_kept_findings(&mut self, findings: u64) {
+        self.findings.max_kept = findings;
     }
 
     /// Returns the number of findings of `check`.
     pub fn total(&self, check: CheckId) -> u64 {
-        self.findings.total(check)
+        self.findings.total_count(check)
     }
 
     /// Returns the number of clients that the findings of `check` affect. It is zero for checks of
     /// nodes.
     pub fn clients(&self, check: CheckId) -> u64 {
-        self.findings.clients(check)
+        self.findings.affected_client_count(check)
     }
 
     /// Returns the number of findings and of affected clients for each cause.
     pub fn causes(&self) -> Causes<CauseCount> {
-        self.findings.causes()
+        self.findings.counts_by_cause()
     }
 
     /// Removes and returns the first few findings of each cause, the most severe check first.

@@ -20,14 +20,14 @@ struct PrimaryOutage {
     since: Time,
     until: Time,
     /// `true` if it lasts until the end of the run.
-    lasts: bool,
+    lasts_until_end: bool,
     /// A primary that was up throughout, but considered the cluster down.
-    idle: Option<NodeId>,
+    idle_primary: Option<NodeId>,
 }
 
 pub(super) struct NoPrimaryCheck {
     plan: Arc<Plan>,
-    allowed: Duration,
+    allowed_duration: Duration,
     /// Indexed by shard (the numbers have gaps): the start of its current outage.
     since: Vec<Option<Time>>,
     /// The outages that lasted longer than `allowed`.
@@ -44,7 +44,7 @@ impl Check for NoPrimaryCheck {
         }
         NoPrimaryCheck {
             plan: plan.clone(),
-            allowed: plan.checks.no_primary.allowed_for,
+            allowed_duration: plan.checks.no_primary.allowed_for,
             since,
             outages: Vec::new(),
         }
@@ -70,12 +70,12 @@ impl Check for NoPrimaryCheck {
         self.outages
             .sort_by_key(|outage| (outage.since, outage.shard));
         let (idle, own): (Vec<&PrimaryOutage>, Vec<&PrimaryOutage>) =
-            (self.outages.iter()).partition(|outage| outage.idle.is_some());
+            (self.outages.iter()).partition(|outage| outage.idle_primary.is_some());
         // An outage by `CLUSTERDOWN` is a symptom. Report it once, with the first outage that it
         // overlaps.
         let source = |idle: &PrimaryOutage| own.iter().position(|outage| outage.overlaps(idle));
         for (position, outage) in own.iter().enumerate() {
-            let cause = self.cause(outage, state);
+            let cause = self.classify_outage(outage, state);
             findings.add(cause, || {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
                 let affected: Vec<&PrimaryOutage> =
@@ -109,20 +109,20 @@ impl NoPrimaryCheck {
         lasts: bool,
         state: &CheckState,
     ) {
-        if until.since(since) > self.allowed {
+        if until.since(since) > self.allowed_duration {
             let mut its = state.primaries.shards().nodes_before(until, shard);
             self.outages.push(PrimaryOutage {
                 shard,
                 since,
                 until,
-                lasts,
-                idle: its.find(|node| state.role_log.was_primary(*node, since, until)),
+                lasts_until_end: lasts,
+                idle_primary: its.find(|node| state.role_log.was_primary(*node, since, until)),
             });
         }
     }
 
     /// Classifies an outage by how it began.
-    fn cause(&self, outage: &PrimaryOutage, state: &CheckState) -> Cause {
+    fn classify_outage(&self, outage: &PrimaryOutage, state: &CheckState) -> Cause {
         let resigned = state.role_log.primary_lost_at(outage.since);
         match resigned.map(|entry| entry.became) {
             Some(RoleTransition::Dead) => Cause::PrimaryDied,
@@ -157,7 +157,7 @@ impl NoPrimaryCheck {
             ),
             None => "There was no primary".to_owned(),
         };
-        let allowed = self.allowed;
+        let allowed = self.allowed_duration;
         let mut why = format!("{origin} {span}; {allowed} is allowed.");
         if self.plan.cluster.is_some() {
             why += &ShardElections {
@@ -178,7 +178,7 @@ impl NoPrimaryCheck {
         let resigned = state.role_log.primary_lost_at(since);
         let node = resigned.map_or(NodeId(shard as u16), |entry| entry.node);
         RawFinding::of_nodes(cause, since + allowed, why)
-            .about(node)
+            .about_node(node)
             .during(since, until)
     }
 
@@ -195,14 +195,14 @@ impl NoPrimaryCheck {
                 .max()
                 .unwrap_or_default()
         );
-        RawFinding::of_nodes(Cause::ClusterDown, since + self.allowed, why)
-            .about(outages[0].idle)
+        RawFinding::of_nodes(Cause::ClusterDown, since + self.allowed_duration, why)
+            .about_node(outages[0].idle_primary)
             .during(since, outages[0].until)
     }
 
     /// Returns the names of the idle primaries, and the pronoun for them.
     fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
-        let nodes = outages.iter().filter_map(|outage| outage.idle);
+        let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
         names.dedup();
         (
@@ -225,10 +225,10 @@ impl NoPrimaryCheck {
         });
         let from = from.unwrap_or_default();
         let lasted = until.since(since);
-        if outage.lasts {
+        if outage.lasts_until_end {
             return format!("for {lasted}: from {since}{from}, until the end of the run");
         }
-        let to = state.role_log.promoted(until).map(|entry| {
+        let to = state.role_log.promotion_at(until).map(|entry| {
             let name = self.plan.node_name(entry.node);
             format!(", when {name} became one")
         });
@@ -249,8 +249,8 @@ mod tests {
             shard: usize::from(node),
             since: Time::ZERO,
             until: Time(1),
-            lasts: false,
-            idle: Some(NodeId(node)),
+            lasts_until_end: false,
+            idle_primary: Some(NodeId(node)),
         };
         let (first, second) = (outage(0), outage(1));
         assert_eq!(

@@ -28,7 +28,7 @@ struct UpstreamLink {
     /// The starts of the latest full resyncs, oldest first.
     resyncs: [Option<Time>; RESYNC_LOOP],
     /// The RDB version of the latest snapshot, if the replica could not load it.
-    rejected: Option<u8>,
+    rejected_rdb_version: Option<u8>,
 }
 
 pub(super) struct OrphanedReplicaCheck {
@@ -60,7 +60,7 @@ impl Check for OrphanedReplicaCheck {
         if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event {
             self.moves[usize::from(node.0)] = Some((to, now));
         }
-        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::after(event) {
+        if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::from_event(event) {
             self.links[usize::from(node.0)] = None;
         } else if let Event::Node(node, ServerEvent::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
@@ -71,20 +71,20 @@ impl Check for OrphanedReplicaCheck {
                 resyncs[0] = Some(now);
                 resyncs.rotate_left(1);
             }
-            let rejected = before.and_then(|before| before.rejected);
+            let rejected = before.and_then(|before| before.rejected_rdb_version);
             *slot = primary.map(|primary| UpstreamLink {
                 primary,
                 since: before.map_or(now, |before| before.since),
                 down_since: (link != LinkState::Up).then_some(down_since),
                 state: link,
                 resyncs,
-                rejected: rejected.filter(|_| link != LinkState::Up),
+                rejected_rdb_version: rejected.filter(|_| link != LinkState::Up),
             });
         } else if let Event::Node(node, ServerEvent::Process(event)) = *event
             && let ProcessEvent::SnapshotRejected { rdb_version } = event
             && let Some(link) = &mut self.links[usize::from(node.0)]
         {
-            link.rejected = Some(rdb_version);
+            link.rejected_rdb_version = Some(rdb_version);
         }
     }
 
@@ -111,7 +111,7 @@ impl OrphanedReplicaCheck {
         end: Time,
         state: &CheckState,
     ) -> Option<RawFinding> {
-        let last_change = |node| Some(state.role_log.of(node).next_back()?.at);
+        let last_change = |node| Some(state.role_log.changes_of(node).next_back()?.at);
         // `no-primary` reports a shard without a primary.
         let primary = state.primaries.in_shard_of(replica).next()?;
         let primary_since = last_change(primary)?;
@@ -124,7 +124,7 @@ impl OrphanedReplicaCheck {
         let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());
         let dead_since = match upstream {
             _ if vacated.is_some() => vacated.map(|(_, at)| at),
-            Some(node) if state.primaries.of(node) == NodeRoleOrDown::Gone => last_change(node),
+            Some(node) if state.primaries.status_of(node) == NodeRoleOrDown::Gone => last_change(node),
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };
@@ -148,7 +148,7 @@ impl OrphanedReplicaCheck {
             let since = link.down_since?;
             let stable_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
-            let reason = if let Some(version) = link.rejected {
+            let reason = if let Some(version) = link.rejected_rdb_version {
                 format!(" It cannot load snapshots of RDB version {version}.")
             } else if link.resyncs[0].is_some_and(|first| first >= stable_since) {
                 format!(
@@ -167,7 +167,7 @@ impl OrphanedReplicaCheck {
         };
         Some(
             RawFinding::of_nodes(cause, since, why)
-                .about(replica)
+                .about_node(replica)
                 .during(since, end),
         )
     }

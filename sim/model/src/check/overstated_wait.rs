@@ -40,7 +40,7 @@ impl Check for OverstatedWaitCheck {
     }
 
     fn observe(&mut self, now: Time, event: &Event, _: &CheckState, _: &mut Findings) {
-        if let Some((node, _)) = NodeRoleOrDown::after(event) {
+        if let Some((node, _)) = NodeRoleOrDown::from_event(event) {
             self.changes.push((now, node));
         }
     }
@@ -69,7 +69,7 @@ impl OverstatedWaitCheck {
         }
         let shards = state.primaries.shards();
         let (lacking, others): (Vec<NodeId>, Vec<NodeId>) = shards
-            .nodes_before(wait.at, shards.before(wait.at, primary))
+            .nodes_before(wait.at, shards.shard_before(wait.at, primary))
             .filter(|node| *node != primary)
             .partition(|node| wait.lacking.contains(node) && !has_changed(*node));
         if lacking.is_empty() || wait.replicas as usize <= others.len() {
@@ -94,7 +94,7 @@ impl OverstatedWaitCheck {
             join_nodes(&lacking)
         );
         let found = RawFinding::of_nodes(Cause::ReplicaLacksWrite, wait.at, why);
-        Some(found.about(primary).during(wait.written_at, wait.at))
+        Some(found.about_node(primary).during(wait.written_at, wait.at))
     }
 }
 
@@ -117,7 +117,7 @@ mod tests {
         }
         let mut wait = WaitReply::new(Time(20), 1, "5".into(), Time(10));
         wait.lacking = lacking.iter().copied().map(NodeId).collect();
-        checks.inspection(NodeId(0)).waits.push(wait);
+        checks.inspected_state_mut(NodeId(0)).waits.push(wait);
         findings_at(checks, Time(30))
     }
 
@@ -146,7 +146,7 @@ mod tests {
             let mut checks = Checks::new(&plan, |check| check == CheckId::OverstatedWait);
             let mut wait = WaitReply::new(Time(20), replicas, "5".into(), Time(10));
             wait.lacking.push(NodeId(2));
-            checks.inspection(NodeId(0)).waits.push(wait);
+            checks.inspected_state_mut(NodeId(0)).waits.push(wait);
             assert_eq!(findings_at(checks, Time(30)).len(), findings);
         }
     }

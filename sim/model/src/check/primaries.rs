@@ -19,7 +19,7 @@ pub(super) enum NodeRoleOrDown {
 
 impl NodeRoleOrDown {
     /// Returns the node whose status `event` reports, and that status.
-    pub(super) fn after(event: &Event) -> Option<(NodeId, NodeRoleOrDown)> {
+    pub(super) fn from_event(event: &Event) -> Option<(NodeId, NodeRoleOrDown)> {
         match *event {
             Event::Node(node, ServerEvent::Role { role, .. }) => match role {
                 Role::Primary => Some((node, NodeRoleOrDown::Primary)),
@@ -53,22 +53,22 @@ impl NodeRoleOrDown {
 /// The tracked state of one node.
 #[derive(Copy, Clone, Debug)]
 struct TrackedNode {
-    standing: NodeRoleOrDown,
+    status: NodeRoleOrDown,
     /// In a cluster: it considers the cluster down, so it serves no commands.
-    down: bool,
+    considers_cluster_down: bool,
     /// In a cluster: it has paused writes for a manual failover.
     paused: bool,
 }
 
 impl TrackedNode {
     const NOTHING: TrackedNode = TrackedNode {
-        standing: NodeRoleOrDown::Gone,
-        down: false,
+        status: NodeRoleOrDown::Gone,
+        considers_cluster_down: false,
         paused: false,
     };
 
     fn serves(self) -> bool {
-        self.standing == NodeRoleOrDown::Primary && !self.down
+        self.status == NodeRoleOrDown::Primary && !self.considers_cluster_down
     }
 
     fn accepts_writes(self) -> bool {
@@ -89,11 +89,11 @@ pub struct PrimaryTracker {
     /// Indexed by shard. A shard without slots needs no primary.
     has_slots: Vec<bool>,
 
-    serving: Vec<NodeId>,
+    serving_nodes: Vec<NodeId>,
     /// The nodes of the `changed` shard that accept writes.
-    accepting: Vec<NodeId>,
+    writable_nodes: Vec<NodeId>,
     /// The shard whose primaries the last event changed.
-    changed: Option<Shard>,
+    changed_shard: Option<Shard>,
 }
 
 impl PrimaryTracker {
@@ -106,48 +106,48 @@ impl PrimaryTracker {
             nodes: vec![TrackedNode::NOTHING; plan.nodes.len()],
             shards: ShardMembership::new(plan),
             has_slots: nodes.map(|node| !alone(node)).collect(),
-            serving: Vec::new(),
-            accepting: Vec::new(),
-            changed: None,
+            serving_nodes: Vec::new(),
+            writable_nodes: Vec::new(),
+            changed_shard: None,
         }
     }
 
     /// Processes a role, cluster or fault event.
     pub fn observe(&mut self, now: Time, event: &Event) {
-        self.changed = self.change(now, event);
-        if let Some(shard) = self.changed {
+        self.changed_shard = self.apply_event(now, event);
+        if let Some(shard) = self.changed_shard {
             let (nodes, shards) = (&self.nodes, &self.shards);
             let accepts = |node: &NodeId| {
-                shards.of(*node) == shard && nodes[usize::from(node.0)].accepts_writes()
+                shards.shard_of(*node) == shard && nodes[usize::from(node.0)].accepts_writes()
             };
-            self.accepting.clear();
-            self.accepting
-                .extend(self.serving.iter().copied().filter(accepts));
+            self.writable_nodes.clear();
+            self.writable_nodes
+                .extend(self.serving_nodes.iter().copied().filter(accepts));
         }
     }
 
     /// Applies an event, and returns the shard whose primaries it changes.
-    fn change(&mut self, now: Time, event: &Event) -> Option<Shard> {
-        if let Some((node, left)) = self.shards.leaves(now, event) {
+    fn apply_event(&mut self, now: Time, event: &Event) -> Option<Shard> {
+        if let Some((node, left)) = self.shards.apply_shard_joined(now, event) {
             // The node joins another shard as a replica. Its role event follows.
-            let standing = &mut self.nodes[usize::from(node.0)].standing;
+            let standing = &mut self.nodes[usize::from(node.0)].status;
             // A primary can leave its shard only if that has no slots.
             self.has_slots[left] &= *standing != NodeRoleOrDown::Primary;
             *standing = NodeRoleOrDown::Replica;
             self.update_serving();
             return Some(left);
         }
-        let (node, now) = if let Some((node, standing)) = NodeRoleOrDown::after(event) {
+        let (node, now) = if let Some((node, standing)) = NodeRoleOrDown::from_event(event) {
             let before = match standing {
                 NodeRoleOrDown::Primary | NodeRoleOrDown::Replica => {
                     self.nodes[usize::from(node.0)]
                 }
                 NodeRoleOrDown::Gone => TrackedNode::NOTHING,
             };
-            (node, TrackedNode { standing, ..before })
+            (node, TrackedNode { status: standing, ..before })
         } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
             if takes_slots(node, what) {
-                self.has_slots[self.shards.of(node)] = true;
+                self.has_slots[self.shards.shard_of(node)] = true;
             }
             (node, self.in_cluster(node, what)?)
         } else {
@@ -158,13 +158,13 @@ impl PrimaryTracker {
             return None;
         }
         self.update_serving();
-        Some(self.shards.of(node))
+        Some(self.shards.shard_of(node))
     }
 
     fn update_serving(&mut self) {
         let nodes = (0..self.nodes.len() as u16).map(NodeId);
-        self.serving.clear();
-        self.serving
+        self.serving_nodes.clear();
+        self.serving_nodes
             .extend(nodes.filter(|node| self.nodes[usize::from(node.0)].serves()));
     }
 
@@ -174,7 +174,7 @@ impl PrimaryTracker {
         let before = self.nodes[usize::from(node.0)];
         match what {
             ClusterEvent::State { state } => Some(TrackedNode {
-                down: state != ClusterHealth::Ok,
+                considers_cluster_down: state != ClusterHealth::Ok,
 
                 ..before
             }),
@@ -212,32 +212,32 @@ impl PrimaryTracker {
     /// Returns the shard whose primaries the last event changed, if any, and its nodes that accept
     /// writes, in node order.
     pub fn changed(&self) -> Option<(Shard, &[NodeId])> {
-        Some((self.changed?, &self.accepting))
+        Some((self.changed_shard?, &self.writable_nodes))
     }
 
     /// Returns whether `shard` has slots and no serving primary.
     pub(super) fn lacks_primary(&self, shard: Shard) -> bool {
-        let its = |node: &NodeId| self.shards.of(*node) == shard;
-        self.has_slots[shard] && !self.serving.iter().any(its)
+        let its = |node: &NodeId| self.shards.shard_of(*node) == shard;
+        self.has_slots[shard] && !self.serving_nodes.iter().any(its)
     }
 
     /// Returns the serving primaries of `node`'s shard, in node order.
     pub(super) fn in_shard_of(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
-        let shard = self.shards.of(node);
-        let its = move |node: &NodeId| self.shards.of(*node) == shard;
-        self.serving.iter().copied().filter(its)
+        let shard = self.shards.shard_of(node);
+        let its = move |node: &NodeId| self.shards.shard_of(*node) == shard;
+        self.serving_nodes.iter().copied().filter(its)
     }
 
     /// Returns all serving primaries, in node order.
     pub(super) fn serving(&self) -> &[NodeId] {
-        &self.serving
+        &self.serving_nodes
     }
 
     pub(super) fn shards(&self) -> &ShardMembership {
         &self.shards
     }
 
-    pub(super) fn of(&self, node: NodeId) -> NodeRoleOrDown {
-        self.nodes[usize::from(node.0)].standing
+    pub(super) fn status_of(&self, node: NodeId) -> NodeRoleOrDown {
+        self.nodes[usize::from(node.0)].status
     }
 }

@@ -16,7 +16,7 @@ pub(super) struct RedirectChainAnalysis<'a> {
     pub(super) state: &'a CheckState,
     pub(super) hops: &'a [TrackedRedirect],
     /// The time at which the command was issued, or `None` if it is unfinished.
-    pub(super) issued: Option<Time>,
+    pub(super) issued_at: Option<Time>,
 }
 
 /// One owner of a slot. The initial owner has no epoch.
@@ -81,7 +81,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             Some(slot) => self.in_cluster(slot, pairs.next()),
             None => pairs
                 .find_map(|(one, other)| self.diagnose_pair(one, other))
-                .or_else(|| self.repeated().map(RedirectLoopDiagnosis::Repeated))
+                .or_else(|| self.longest_repeated_series().map(RedirectLoopDiagnosis::Repeated))
                 .unwrap_or_else(|| self.diagnose_role_changes()),
         }
     }
@@ -124,7 +124,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             RedirectLoopDiagnosis::Repeated(hops) => self.describe_repeated(hops),
             RedirectLoopDiagnosis::RoleChanges(entries) => {
                 let described: Vec<String> =
-                    entries.iter().map(|entry| self.became(entry)).collect();
+                    entries.iter().map(|entry| self.describe_role_change(entry)).collect();
                 format!("Meanwhile {}.", join_with_and(&described))
             }
             RedirectLoopDiagnosis::ReplicaChain => {
@@ -176,7 +176,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             let entry = self
                 .state
                 .role_log
-                .of(target)
+                .changes_of(target)
                 .rfind(|it| it.at <= last.at)?;
             (entry.became == RoleTransition::Dead)
                 .then(|| format!(", which had been down since {}", entry.at))
@@ -190,7 +190,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         )
     }
 
-    fn became(&self, entry: &RoleLogEntry) -> String {
+    fn describe_role_change(&self, entry: &RoleLogEntry) -> String {
         let name = self.name(entry.node);
         let became = match entry.became {
             RoleTransition::Primary => "became a primary",
@@ -219,7 +219,7 @@ impl<'a> RedirectChainAnalysis<'a> {
     }
 
     /// Finds the longest series of two or more redirects from one node.
-    fn repeated(&self) -> Option<&'a [TrackedRedirect]> {
+    fn longest_repeated_series(&self) -> Option<&'a [TrackedRedirect]> {
         let series = self.hops.chunk_by(|one, next| one.from == next.from);
         let longest = series.max_by_key(|hops| hops.len())?;
         (longest.len() > 1).then_some(longest)
@@ -253,9 +253,9 @@ impl<'a> RedirectChainAnalysis<'a> {
     /// Diagnoses a chain in which no two nodes were replicas of each other.
     fn diagnose_role_changes(&self) -> RedirectLoopDiagnosis<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
-        let since = self.issued.unwrap_or(first);
+        let since = self.issued_at.unwrap_or(first);
         let changes: Vec<RoleLogEntry> =
-            self.state.role_log.changes(since, last).copied().collect();
+            self.state.role_log.changes_between(since, last).copied().collect();
         if changes.is_empty() {
             RedirectLoopDiagnosis::ReplicaChain
         } else {
@@ -289,8 +289,8 @@ impl<'a> RedirectChainAnalysis<'a> {
     /// Looks for the first redirect to a node that no longer owned the slot when the redirect was
     /// sent.
     fn diagnose_owners(&self, slot: HashSlot) -> RedirectLoopDiagnosis<'a> {
-        let owners = self.owners(slot);
-        let mut given_since = self.issued.unwrap_or(self.hops[0].at);
+        let owners = self.successive_owners(slot);
+        let mut given_since = self.issued_at.unwrap_or(self.hops[0].at);
         for hop in self.hops {
             let owned = |owner: &&SlotOwner| owner.since <= hop.at;
             let at_follow = owners.iter().rev().find(owned);
@@ -314,7 +314,7 @@ impl<'a> RedirectChainAnalysis<'a> {
     }
 
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard.
-    fn owners(&self, slot: HashSlot) -> Vec<SlotOwner> {
+    fn successive_owners(&self, slot: HashSlot) -> Vec<SlotOwner> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
@@ -327,9 +327,9 @@ impl<'a> RedirectChainAnalysis<'a> {
             since: Time::ZERO,
             epoch: None,
         }];
-        for (at, node, what) in self.state.role_log.elections(Time::ZERO, Time::NEVER) {
+        for (at, node, what) in self.state.role_log.elections_between(Time::ZERO, Time::NEVER) {
             if let ClusterEvent::SlotsMoved { epoch, .. } = what
-                && shards.before(*at, *node) == shards.before(Time::ZERO, first)
+                && shards.shard_before(*at, *node) == shards.shard_before(Time::ZERO, first)
             {
                 owners.push(SlotOwner {
                     node: *node,

@@ -35,7 +35,7 @@ pub(super) struct RoleLog {
 
 impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
-        let (node, became) = if let Some((node, standing)) = NodeRoleOrDown::after(event) {
+        let (node, became) = if let Some((node, standing)) = NodeRoleOrDown::from_event(event) {
             let became = match standing {
                 NodeRoleOrDown::Primary => RoleTransition::Primary,
                 NodeRoleOrDown::Replica => RoleTransition::Replica,
@@ -55,26 +55,26 @@ impl RoleLog {
             return;
         };
         // A node also reports its role whenever its replication link changes.
-        if self.of(node).next_back().map(|last| last.became) != Some(became) {
+        if self.changes_of(node).next_back().map(|last| last.became) != Some(became) {
             self.entries.push(RoleLogEntry { at, node, became });
         }
     }
 
     /// Returns the role changes of `node`, oldest first.
-    pub(super) fn of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &RoleLogEntry> {
+    pub(super) fn changes_of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &RoleLogEntry> {
         self.entries.iter().filter(move |entry| entry.node == node)
     }
 
     /// Returns the changes after `since`, up to and including `until`. The initial roles are thus
     /// excluded.
-    pub(super) fn changes(&self, since: Time, until: Time) -> impl Iterator<Item = &RoleLogEntry> {
+    pub(super) fn changes_between(&self, since: Time, until: Time) -> impl Iterator<Item = &RoleLogEntry> {
         let all = self.entries.iter();
         all.filter(move |entry| since < entry.at && entry.at <= until)
     }
 
     /// Returns whether `node` was a primary just before `at`.
     pub(super) fn was_primary_before(&self, node: NodeId, at: Time) -> bool {
-        let before = self.of(node).take_while(|entry| entry.at < at);
+        let before = self.changes_of(node).take_while(|entry| entry.at < at);
         let last = before.last();
         last.is_some_and(|last| last.became == RoleTransition::Primary)
     }
@@ -104,7 +104,7 @@ impl RoleLog {
     }
 
     /// Returns the change by which a node became a primary at exactly `at`.
-    pub(super) fn promoted(&self, at: Time) -> Option<&RoleLogEntry> {
+    pub(super) fn promotion_at(&self, at: Time) -> Option<&RoleLogEntry> {
         let mut all = self.entries.iter();
         all.find(|entry| entry.at == at && entry.became == RoleTransition::Primary)
     }
@@ -112,7 +112,7 @@ impl RoleLog {
     /// Returns whether `node` was a primary throughout the period.
     pub(super) fn was_primary(&self, node: NodeId, since: Time, until: Time) -> bool {
         let mut last = None;
-        for entry in self.of(node).take_while(|entry| entry.at < until) {
+        for entry in self.changes_of(node).take_while(|entry| entry.at < until) {
             if entry.at > since && entry.became != RoleTransition::Primary {
                 return false;
             }
@@ -122,7 +122,7 @@ impl RoleLog {
     }
 
     /// Returns the election events of a period, including both ends, each with its node.
-    pub(super) fn elections(
+    pub(super) fn elections_between(
         &self,
         since: Time,
         until: Time,
@@ -132,7 +132,7 @@ impl RoleLog {
     }
 
     /// Returns the number of votes for `to` in `epoch`.
-    pub(super) fn votes(&self, to: NodeId, epoch: u64) -> usize {
+    pub(super) fn vote_count(&self, to: NodeId, epoch: u64) -> usize {
         let vote = ClusterEvent::Voted { to, epoch };
         let votes = self.elections.iter().filter(|(_, _, what)| *what == vote);
         votes.count()

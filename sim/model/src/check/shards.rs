@@ -18,9 +18,9 @@ struct NodeShardChange {
 
 /// The current and past shards of all nodes.
 pub(super) struct ShardMembership {
-    first: Vec<Shard>,
+    initial_shards: Vec<Shard>,
     now: Vec<Shard>,
-    joined: Vec<NodeShardChange>,
+    shard_changes: Vec<NodeShardChange>,
 }
 
 impl ShardMembership {
@@ -29,43 +29,43 @@ impl ShardMembership {
         let first: Vec<Shard> = nodes.map(|node| plan.shard_of(node)).collect();
         ShardMembership {
             now: first.clone(),
-            first,
-            joined: Vec::new(),
+            initial_shards: first,
+            shard_changes: Vec::new(),
         }
     }
 
     /// Applies a `ShardJoined` event, and returns the node and the shard that it left.
-    pub(super) fn leaves(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
+    pub(super) fn apply_shard_joined(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
         let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by })) =
             *event
         else {
             return None;
         };
         let shard = usize::from(formed_by.0);
-        self.joined.push(NodeShardChange { at, node, shard });
+        self.shard_changes.push(NodeShardChange { at, node, shard });
         let left = std::mem::replace(&mut self.now[usize::from(node.0)], shard);
         Some((node, left))
     }
 
     /// Returns the current shard of `node`.
-    pub(super) fn of(&self, node: NodeId) -> Shard {
+    pub(super) fn shard_of(&self, node: NodeId) -> Shard {
         self.now[usize::from(node.0)]
     }
 
     /// Returns the shard of `node` just before `at`.
-    pub(super) fn before(&self, at: Time, node: NodeId) -> Shard {
-        let mut joined = self.joined.iter().rev();
+    pub(super) fn shard_before(&self, at: Time, node: NodeId) -> Shard {
+        let mut joined = self.shard_changes.iter().rev();
         let last = joined.find(|joined| joined.node == node && joined.at < at);
-        last.map_or(self.first[usize::from(node.0)], |joined| joined.shard)
+        last.map_or(self.initial_shards[usize::from(node.0)], |joined| joined.shard)
     }
 
     /// Returns the nodes of `shard` just before `at`.
     pub(super) fn nodes_before(&self, at: Time, shard: Shard) -> impl Iterator<Item = NodeId> {
         let nodes = (0..self.now.len() as u16).map(NodeId);
-        nodes.filter(move |node| self.before(at, *node) == shard)
+        nodes.filter(move |node| self.shard_before(at, *node) == shard)
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<NodeShardChange>(self.joined.len())
+        memory::of_list::<NodeShardChange>(self.shard_changes.len())
     }
 }

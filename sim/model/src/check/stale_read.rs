@@ -48,16 +48,16 @@ impl Check for StaleReadCheck {
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(..) = event {
-            self.step(now, event, findings)
+            self.feed_detector(now, event, findings)
         } else {
-            self.gate(event)
+            self.on_gate_event(event)
         }
     }
 }
 
 impl StaleReadCheck {
     /// Remembers the node that admits a read.
-    fn gate(&mut self, event: &Event) {
+    fn on_gate_event(&mut self, event: &Event) {
         if let &Event::Node(
             node,
             ServerEvent::Gate {
@@ -75,14 +75,14 @@ impl StaleReadCheck {
     }
 
     /// Passes an event to the detector, and reports a stale read.
-    fn step(&mut self, now: Time, event: &Event, findings: &mut Findings) {
+    fn feed_detector(&mut self, now: Time, event: &Event, findings: &mut Findings) {
         if let Some(stale) = self.detector.observe(now, event) {
             let cause = match self.server_status(&stale).map(|status| status.role) {
                 Some(Role::Replica) => Cause::FromReplica,
                 Some(Role::Primary) => Cause::FromPrimary,
                 None => Cause::FromNode,
             };
-            findings.affected(cause, stale.command.0);
+            findings.mark_affected(cause, stale.command.0);
             findings.add(cause, || {
                 let why = self.describe(&stale);
                 RawFinding::of_command(cause, now, stale.command, why)
@@ -99,7 +99,7 @@ impl StaleReadCheck {
 
     fn describe(&self, stale: &DetectedStaleRead) -> String {
         let names = |write| {
-            let (client, number, kind) = self.detector.written(write)?.command;
+            let (client, number, kind) = self.detector.write_record(write)?.command;
             let client = self.plan.client_name(client);
             Some(format!("{} #{number} of {client}", kind.name()))
         };
@@ -118,8 +118,8 @@ impl StaleReadCheck {
         let by = names(stale.overwritten_by).unwrap_or_default();
         let acknowledged = self
             .detector
-            .written(stale.overwritten_by)
-            .map_or(stale.issued, |written| written.ended);
+            .write_record(stale.overwritten_by)
+            .map_or(stale.issued, |written| written.acknowledged_at);
         let age = stale.issued.since(acknowledged);
         format!(
             "{server}{status} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."

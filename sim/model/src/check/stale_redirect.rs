@@ -52,7 +52,7 @@ impl Check for StaleRedirectCheck {
             return;
         }
         let target = self.plan.addresses.node(to);
-        let (cause, was) = match target.map(|node| primaries.of(node)) {
+        let (cause, was) = match target.map(|node| primaries.status_of(node)) {
             Some(NodeRoleOrDown::Primary) => return,
             Some(NodeRoleOrDown::Replica) => (Cause::ToReplica, "which was a replica"),
             Some(NodeRoleOrDown::Gone) => (Cause::ToDeadNode, "which was not running"),
@@ -62,7 +62,7 @@ impl Check for StaleRedirectCheck {
         if self.stale_count <= self.most {
             return;
         }
-        findings.affected(cause, client);
+        findings.mark_affected(cause, client);
         findings.add(cause, || {
             let standing = primaries.in_shard_of(target.unwrap_or(from));
             let names: Vec<_> = standing.map(|node| self.plan.node_name(node)).collect();
@@ -83,7 +83,7 @@ impl Check for StaleRedirectCheck {
                 (client, command, kind),
                 why,
             )
-            .about(from)
+            .about_node(from)
         });
     }
 }

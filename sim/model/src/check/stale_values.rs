@@ -16,10 +16,10 @@ use rebound_server::valkey::{Addr, StoredValue, WriteEffect, WriteId};
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct WriteRecord {
     /// The time at which its command was issued.
-    pub(crate) issued: Time,
+    pub(crate) issued_at: Time,
     /// The time of its acknowledgement. [`Time::NEVER`] means that it has none, so it may take
     /// effect at any time or not at all.
-    pub(crate) ended: Time,
+    pub(crate) acknowledged_at: Time,
     pub(crate) command: CommandRef,
     key: u32,
 }
@@ -32,7 +32,7 @@ struct AcknowledgedWrite {
     /// The last-issued write among this one and the earlier ones of its key.
     newest: WriteId,
     /// The index of the key's previous acknowledged write, or [`NO_INDEX`].
-    before: u32,
+    previous_write: u32,
 }
 
 const NO_INDEX: u32 = u32::MAX;
@@ -45,13 +45,13 @@ struct KeyVersions {
     /// The number of unacknowledged deletions. Any of them can explain a missing value.
     removals_open: u32,
     /// The time at which the latest deletion was acknowledged.
-    removed: Option<Time>,
+    removed_at: Option<Time>,
 }
 
 const UNTOUCHED: KeyVersions = KeyVersions {
     latest: NO_INDEX,
     removals_open: 0,
-    removed: None,
+    removed_at: None,
 };
 
 /// A read that returned an overwritten value.
@@ -107,7 +107,7 @@ impl StaleReadDetector {
             + memory::of_list::<AcknowledgedWrite>(self.acknowledged.len())
     }
 
-    pub(crate) fn written(&self, write: WriteId) -> Option<&WriteRecord> {
+    pub(crate) fn write_record(&self, write: WriteId) -> Option<&WriteRecord> {
         self.writes.get(write.0 as usize)
     }
 
@@ -131,7 +131,7 @@ impl StaleReadDetector {
         }
     }
 
-    fn key(&mut self, key: u32) -> &mut KeyVersions {
+    fn key_versions_mut(&mut self, key: u32) -> &mut KeyVersions {
         let index = key as usize;
         if index >= self.keys.len() {
             self.keys.resize(index + 1, UNTOUCHED);
@@ -143,13 +143,13 @@ impl StaleReadDetector {
         for index in 0..writes.count {
             let key = keys.key(index);
             self.writes.push(WriteRecord {
-                issued: now,
-                ended: Time::NEVER,
+                issued_at: now,
+                acknowledged_at: Time::NEVER,
                 command,
                 key,
             });
             if command.2.writes() == WriteEffect::Removes {
-                self.key(key).removals_open += 1;
+                self.key_versions_mut(key).removals_open += 1;
             }
         }
     }
@@ -159,59 +159,59 @@ impl StaleReadDetector {
             let Some(written) = self.writes.get_mut(write as usize) else {
                 return;
             };
-            written.ended = now;
+            written.acknowledged_at = now;
             let WriteRecord {
-                issued,
+                issued_at: issued,
                 command: (_, _, kind),
                 key,
                 ..
             } = *written;
             let index = self.acknowledged.len() as u32;
-            let state = self.key(key);
+            let state = self.key_versions_mut(key);
             let before = std::mem::replace(&mut state.latest, index);
             if kind.writes() == WriteEffect::Removes {
                 state.removals_open -= 1;
-                state.removed = Some(now);
+                state.removed_at = Some(now);
             }
             let write = WriteId(write);
             let newest = self
                 .acknowledged
                 .get(before as usize)
                 .map(|before| before.newest)
-                .filter(|newest| self.writes[newest.0 as usize].issued > issued)
+                .filter(|newest| self.writes[newest.0 as usize].issued_at > issued)
                 .unwrap_or(write);
             self.acknowledged.push(AcknowledgedWrite {
                 at: now,
                 write,
                 newest,
-                before,
+                previous_write: before,
             });
         }
     }
 
     #[inline]
     fn read(&self, read: CompletedRead) -> Option<DetectedStaleRead> {
-        let (key, value, issued) = (read.key, read.value, read.issued);
+        let (key, value, issued) = (read.key, read.value, read.issued_at);
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
         if value == StoredValue::Text(latest.newest) {
             return None;
         }
         while latest.at >= issued {
-            latest = self.acknowledged.get(latest.before as usize)?;
+            latest = self.acknowledged.get(latest.previous_write as usize)?;
         }
         let written = match value {
             StoredValue::Absent if state.removals_open > 0 => return None,
-            StoredValue::Absent => state.removed,
-            StoredValue::Text(write) => Some(self.written(write)?.ended),
+            StoredValue::Absent => state.removed_at,
+            StoredValue::Text(write) => Some(self.write_record(write)?.acknowledged_at),
             StoredValue::Number(_) | StoredValue::List(_) | StoredValue::Stream(_) => return None,
         };
         // `written` is `None` for a key that never had a value. Any write overwrites that.
         let overwrites = |write: WriteId| {
-            let issued = self.writes[write.0 as usize].issued;
+            let issued = self.writes[write.0 as usize].issued_at;
             written.is_none_or(|written| issued > written)
         };
-        if !overwrites(latest.newest) || !self.scope.covers(&read) {
+        if !overwrites(latest.newest) || !self.scope.covers_read(&read) {
             return None;
         }
         // The earliest overwriting write determines how long the value had been stale.
@@ -224,7 +224,7 @@ impl StaleReadDetector {
             if overwrites(acknowledged.write) {
                 first = acknowledged.write;
             }
-            older = self.acknowledged.get(acknowledged.before as usize);
+            older = self.acknowledged.get(acknowledged.previous_write as usize);
         }
         Some(DetectedStaleRead {
             command: read.command,

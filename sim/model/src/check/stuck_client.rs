@@ -31,7 +31,7 @@ impl StuckClientCheck {
         let issued_at = Time(now.0 - took.0);
         let waited = now.since(issued_at.max(self.healed_at));
         if waited > self.within {
-            findings.affected(Cause::EndedLate, command.0);
+            findings.mark_affected(Cause::EndedLate, command.0);
             findings.add(Cause::EndedLate, || {
                 let late = if issued_at < self.healed_at {
                     let healed_at = self.healed_at;
@@ -77,8 +77,8 @@ impl Check for StuckClientCheck {
             } else {
                 "that"
             };
-            let cause = cause(unfinished.waits);
-            findings.affected(cause, unfinished.command.0);
+            let cause = classify_cause(unfinished.waits);
+            findings.mark_affected(cause, unfinished.command.0);
             findings.add(cause, || {
                 let why = format!(
                     "It was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
@@ -92,7 +92,7 @@ impl Check for StuckClientCheck {
     }
 }
 
-fn cause(waits: Option<WaitReason>) -> Cause {
+fn classify_cause(waits: Option<WaitReason>) -> Cause {
     match waits {
         None => Cause::EndedLate,
         Some(WaitReason::Reply(_)) => Cause::NoReply,
@@ -111,7 +111,7 @@ impl StuckClientCheck {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         nodes
             .filter_map(|node| {
-                let last = state.role_log.of(node).next_back()?;
+                let last = state.role_log.changes_of(node).next_back()?;
                 let name = self.plan.node_name(node);
                 (last.became == RoleTransition::Dead)
                     .then(|| format!(" {name} died at {}, and is still down.", last.at))

@@ -50,7 +50,7 @@ impl Check for ThunderingHerdCheck {
                 config.max_requests,
                 config.within
             );
-            RawFinding::of_nodes(Cause::Requests, now, why).about(node)
+            RawFinding::of_nodes(Cause::Requests, now, why).about_node(node)
         });
     }
 }

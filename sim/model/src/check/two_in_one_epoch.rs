@@ -25,7 +25,7 @@ struct EpochClaim {
     at: Time,
     node: NodeId,
     epoch: u64,
-    how: ConfigEpochSource,
+    source: ConfigEpochSource,
 }
 
 pub(super) struct DuplicateConfigEpochCheck {
@@ -63,12 +63,12 @@ impl Check for DuplicateConfigEpochCheck {
             at: now,
             node,
             epoch,
-            how,
+            source: how,
         };
 
         let same = |other: &&EpochClaim| other.epoch == claim.epoch && other.node != claim.node;
         if let Some(first) = self.claims.iter().find(same) {
-            let cause = match (first.how, claim.how) {
+            let cause = match (first.source, claim.source) {
                 (ConfigEpochSource::Won, ConfigEpochSource::Won) => Cause::BothWon,
                 (ConfigEpochSource::Won, ConfigEpochSource::Taken)
                 | (ConfigEpochSource::Taken, ConfigEpochSource::Won) => Cause::WonAndTaken,
@@ -76,7 +76,7 @@ impl Check for DuplicateConfigEpochCheck {
             };
             findings.add(cause, || {
                 let why = self.describe(first, &claim, state);
-                RawFinding::of_nodes(cause, claim.at, why).about(claim.node)
+                RawFinding::of_nodes(cause, claim.at, why).about_node(claim.node)
             });
         }
         self.claims.push(claim);
@@ -86,17 +86,17 @@ impl Check for DuplicateConfigEpochCheck {
 impl DuplicateConfigEpochCheck {
     fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
         let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
-        let votes = |claim: &EpochClaim| match state.role_log.votes(claim.node, claim.epoch) {
+        let votes = |claim: &EpochClaim| match state.role_log.vote_count(claim.node, claim.epoch) {
             0 => "nobody".to_owned(),
             1 => "1 node".to_owned(),
             votes => format!("{votes} nodes"),
         };
         let epoch = first.epoch;
-        let had = match first.how {
+        let had = match first.source {
             ConfigEpochSource::Won => "had won it",
             ConfigEpochSource::Taken => "had bumped to that epoch",
         };
-        let now = match second.how {
+        let now = match second.source {
             ConfigEpochSource::Won => format!("won the election of epoch {epoch}"),
             ConfigEpochSource::Taken => format!("bumped its config epoch to {epoch}"),
         };

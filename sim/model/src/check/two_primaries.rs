@@ -20,22 +20,22 @@ struct PrimaryOverlap {
     /// The current primaries.
     now: Vec<NodeId>,
     /// Every node that was a primary during the period, in order of appearance.
-    all: Vec<NodeId>,
+    all_primaries: Vec<NodeId>,
     /// The largest number of simultaneous primaries.
-    most: usize,
+    max_simultaneous: usize,
     /// The node whose promotion began the period.
     newcomer: Option<NodeId>,
 }
 
 pub(super) struct TwoPrimariesCheck {
     plan: Arc<Plan>,
-    allowed: Duration,
+    allowed_duration: Duration,
     /// Indexed by shard. There are no more shards than nodes.
     overlap: Vec<Option<PrimaryOverlap>>,
     /// `true` while any shard has several primaries.
     any: bool,
     /// Indexed by node: the writes that it acknowledged since its shard has had several primaries.
-    acknowledged: Vec<u64>,
+    acknowledged_writes: Vec<u64>,
 }
 
 impl Check for TwoPrimariesCheck {
@@ -44,10 +44,10 @@ impl Check for TwoPrimariesCheck {
     fn new(plan: &Arc<Plan>) -> TwoPrimariesCheck {
         TwoPrimariesCheck {
             plan: plan.clone(),
-            allowed: plan.checks.two_primaries.allowed_for,
+            allowed_duration: plan.checks.two_primaries.allowed_for,
             overlap: vec![None; plan.nodes.len()],
             any: false,
-            acknowledged: vec![0; plan.nodes.len()],
+            acknowledged_writes: vec![0; plan.nodes.len()],
         }
     }
 
@@ -58,7 +58,7 @@ impl Check for TwoPrimariesCheck {
                 self.acknowledge(event);
             }
         } else if let Some((shard, accepting)) = state.primaries.changed() {
-            self.change(now, shard, accepting, state, findings);
+            self.update_overlap(now, shard, accepting, state, findings);
         }
     }
 
@@ -84,12 +84,12 @@ impl TwoPrimariesCheck {
         ) = event
             && let Some(node) = self.plan.addresses.node(*from)
         {
-            self.acknowledged[usize::from(node.0)] += u64::from(writes.count);
+            self.acknowledged_writes[usize::from(node.0)] += u64::from(writes.count);
         }
     }
 
     /// Begins, extends or ends the overlap of `shard` after its primaries changed.
-    fn change(
+    fn update_overlap(
         &mut self,
         now: Time,
         shard: usize,
@@ -98,7 +98,7 @@ impl TwoPrimariesCheck {
         findings: &mut Findings,
     ) {
         if primaries.len() > 1 {
-            let newcomer = state.role_log.promoted(now).map(|entry| entry.node);
+            let newcomer = state.role_log.promotion_at(now).map(|entry| entry.node);
             self.extend_overlap(now, shard, primaries, newcomer);
             return;
         }
@@ -109,7 +109,7 @@ impl TwoPrimariesCheck {
         let gone = overlap.now.iter().find(|node| !primaries.contains(node));
         let until = gone.map_or(String::new(), |node| {
             let name = self.plan.node_name(*node);
-            match state.primaries.of(*node) {
+            match state.primaries.status_of(*node) {
                 NodeRoleOrDown::Replica => format!("{name} became a replica"),
                 NodeRoleOrDown::Gone => format!("{name} was down"),
                 NodeRoleOrDown::Primary => format!("{name} stopped accepting writes"),
@@ -126,33 +126,33 @@ impl TwoPrimariesCheck {
         primaries: &[NodeId],
         newcomer: Option<NodeId>,
     ) {
-        let acknowledged = &mut self.acknowledged;
+        let acknowledged = &mut self.acknowledged_writes;
         let overlap = self.overlap[shard].get_or_insert_with(|| PrimaryOverlap {
             since: now,
             now: Vec::new(),
-            all: Vec::new(),
-            most: 0,
+            all_primaries: Vec::new(),
+            max_simultaneous: 0,
             newcomer,
         });
         for node in primaries {
-            if !overlap.all.contains(node) {
-                overlap.all.push(*node);
+            if !overlap.all_primaries.contains(node) {
+                overlap.all_primaries.push(*node);
                 acknowledged[usize::from(node.0)] = 0;
             }
         }
         overlap.now.clear();
         overlap.now.extend(primaries);
-        overlap.most = overlap.most.max(primaries.len());
+        overlap.max_simultaneous = overlap.max_simultaneous.max(primaries.len());
         self.any = true;
     }
 
     fn judge(&self, now: Time, overlap: &PrimaryOverlap, until: &str, findings: &mut Findings) {
-        let PrimaryOverlap { since, all, .. } = overlap;
+        let PrimaryOverlap { since, all_primaries: all, .. } = overlap;
         let lasted = now.since(*since);
-        if lasted <= self.allowed {
+        if lasted <= self.allowed_duration {
             return;
         }
-        let writes = |node: &&NodeId| self.acknowledged[usize::from(node.0)] > 0;
+        let writes = |node: &&NodeId| self.acknowledged_writes[usize::from(node.0)] > 0;
         let cause = match all.iter().filter(writes).count() {
             0 => Cause::NoneWritten,
             1 => Cause::OneWritten,
@@ -160,10 +160,10 @@ impl TwoPrimariesCheck {
         };
         findings.add(cause, || {
             let names: Vec<&str> = all.iter().map(|node| self.plan.node_name(*node)).collect();
-            let how = if overlap.most == all.len() {
+            let how = if overlap.max_simultaneous == all.len() {
                 "were primaries at the same time".to_owned()
             } else {
-                format!("were primaries, {} at a time,", overlap.most)
+                format!("were primaries, {} at a time,", overlap.max_simultaneous)
             };
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",
@@ -171,14 +171,14 @@ impl TwoPrimariesCheck {
                 self.describe_writes(all)
             );
             RawFinding::of_nodes(cause, *since, why)
-                .about(overlap.newcomer.unwrap_or(all[0]))
+                .about_node(overlap.newcomer.unwrap_or(all[0]))
                 .during(*since, now)
         });
     }
 
     /// Describes how many writes each of `nodes` acknowledged during the overlap.
     fn describe_writes(&self, nodes: &[NodeId]) -> String {
-        let writes = |node: &NodeId| self.acknowledged[usize::from(node.0)];
+        let writes = |node: &NodeId| self.acknowledged_writes[usize::from(node.0)];
         if nodes.iter().all(|node| writes(node) == 0) {
             return "No client had a write acknowledged in that time.".to_owned();
         }

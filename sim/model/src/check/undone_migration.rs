@@ -15,14 +15,14 @@ use rebound_server::valkey::{
 #[derive(Copy, Clone, Debug)]
 struct CompletedMigration {
     at: Time,
-    by: NodeId,
+    node: NodeId,
     from: NodeId,
     slots: SlotRange,
 }
 
 pub(super) struct UndoneMigrationCheck {
     plan: Arc<Plan>,
-    taken: Vec<CompletedMigration>,
+    migrations: Vec<CompletedMigration>,
 }
 
 impl Check for UndoneMigrationCheck {
@@ -31,7 +31,7 @@ impl Check for UndoneMigrationCheck {
     fn new(plan: &Arc<Plan>) -> UndoneMigrationCheck {
         UndoneMigrationCheck {
             plan: plan.clone(),
-            taken: Vec::new(),
+            migrations: Vec::new(),
         }
     }
 
@@ -49,18 +49,18 @@ impl Check for UndoneMigrationCheck {
         };
         let shards = state.primaries.shards();
         if step == MigrationStep::Succeeds {
-            self.taken.push(CompletedMigration {
+            self.migrations.push(CompletedMigration {
                 at: now,
-                by: node,
+                node,
                 from: peer,
                 slots,
             });
         } else if step == MigrationStep::Undone
             && !self.is_moved_by_hand(slots, peer)
             && let Some(taken) =
-                (self.taken.iter().rev()).find(|taken| taken.by == node && taken.slots == slots)
+                (self.migrations.iter().rev()).find(|taken| taken.node == node && taken.slots == slots)
         {
-            let own = shards.of(taken.from) == shards.of(peer);
+            let own = shards.shard_of(taken.from) == shards.shard_of(peer);
             let cause = if own {
                 Cause::BackToSource
             } else {
@@ -75,7 +75,7 @@ impl Check for UndoneMigrationCheck {
                     taken.at,
                     name(peer),
                 );
-                RawFinding::of_nodes(cause, now, why).about(node)
+                RawFinding::of_nodes(cause, now, why).about_node(node)
             });
         }
     }

@@ -36,7 +36,7 @@ impl Check for UnvotedElectionCheck {
         else {
             return;
         };
-        let votes = state.role_log.votes(node, epoch);
+        let votes = state.role_log.vote_count(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
             return;
@@ -57,10 +57,10 @@ impl Check for UnvotedElectionCheck {
                 count_votes(votes)
             );
             if let Some(before) = before {
-                let votes = count_votes(state.role_log.votes(node, before));
+                let votes = count_votes(state.role_log.vote_count(node, before));
                 why += &format!(" In epoch {before} it had received {votes}.");
             }
-            RawFinding::of_nodes(cause, now, why).about(node)
+            RawFinding::of_nodes(cause, now, why).about_node(node)
         });
     }
 }

@@ -13,7 +13,7 @@ pub(super) struct LostWriteAnalysis<'a> {
     pub(super) state: &'a CheckState,
     pub(super) ending: &'a RunEnd<'a>,
     /// The node that acknowledged it, if the address belongs to one.
-    pub(super) by: Option<NodeId>,
+    pub(super) acknowledged_by: Option<NodeId>,
     /// The time at which the acknowledgement reached the client.
     pub(super) at: Time,
     pub(super) write: WriteId,
@@ -80,9 +80,9 @@ impl LostWriteAnalysis<'_> {
         let nodes = (0..).map(NodeId).zip(&self.ending.nodes);
         let shards = self.state.primaries.shards();
         let its = nodes.filter(move |(id, _)| {
-            self.by.is_none_or(|by| {
-                let shard = shards.before(self.at, by);
-                shards.before(self.at, *id) == shard || shards.of(*id) == shard
+            self.acknowledged_by.is_none_or(|by| {
+                let shard = shards.shard_before(self.at, by);
+                shards.shard_before(self.at, *id) == shard || shards.shard_of(*id) == shard
             })
         });
         its.flat_map(|(id, node)| {
@@ -91,7 +91,7 @@ impl LostWriteAnalysis<'_> {
             let others = self
                 .remaining_copy(id, node)
                 .into_iter()
-                .chain(self.promoted(id, node));
+                .chain(self.promotion_fact(id, node));
             dropped.chain(others).map(move |(at, fact)| (at, id, fact))
         })
     }
@@ -99,13 +99,13 @@ impl LostWriteAnalysis<'_> {
     fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFateOnNode<'_>) -> String {
         let name = self.plan.node_name(node);
         match fact {
-            WriteFateOnNode::Dropped(dropped) => self.dropped(name, dropped),
+            WriteFateOnNode::Dropped(dropped) => self.describe_drop(name, dropped),
             WriteFateOnNode::Died => {
                 format!("{name} had it when it died at {at}, and is still down")
             }
             WriteFateOnNode::Keeps => format!("{name} has it at the end, and is a replica"),
             // Rebound reads a real server's keys as a client does, and a node may refuse that.
-            WriteFateOnNode::NeverHad if self.by == Some(node) => {
+            WriteFateOnNode::NeverHad if self.acknowledged_by == Some(node) => {
                 "No primary returns it at the end of the run".to_owned()
             }
             WriteFateOnNode::NeverHad => format!("{name}, a primary since {at}, never had it"),
@@ -121,7 +121,7 @@ impl LostWriteAnalysis<'_> {
 
     /// Returns a sentence that follows another, if `node` was down when the write was made.
     fn downtime_sentence(&self, node: NodeId) -> String {
-        let mut changes = self.state.role_log.of(node).rev();
+        let mut changes = self.state.role_log.changes_of(node).rev();
         let then = changes.find(|entry| entry.at <= self.at);
         let Some(died) = then.filter(|entry| entry.became == RoleTransition::Dead) else {
             return String::new();
@@ -133,7 +133,7 @@ impl LostWriteAnalysis<'_> {
         )
     }
 
-    fn dropped(&self, name: &str, dropped: &DroppedWrites) -> String {
+    fn describe_drop(&self, name: &str, dropped: &DroppedWrites) -> String {
         let DroppedWrites {
             at,
             how,
@@ -172,22 +172,22 @@ impl LostWriteAnalysis<'_> {
         if node.is_alive {
             return Some((self.ending.at, WriteFateOnNode::Keeps));
         }
-        let died = self.state.role_log.of(id).next_back()?;
+        let died = self.state.role_log.changes_of(id).next_back()?;
         Some((died.at, WriteFateOnNode::Died))
     }
 
     /// Returns the fact for a final primary that never had the write.
-    fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFateOnNode<'_>)> {
+    fn promotion_fact(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFateOnNode<'_>)> {
         let had = node.dropped.iter().any(|dropped| dropped.has(self.write));
         if had || !node.is_primary || !node.is_alive {
             return None;
         }
-        let at = self.state.role_log.of(id).next_back()?.at;
+        let at = self.state.role_log.changes_of(id).next_back()?.at;
         let fact = if at <= self.at {
             WriteFateOnNode::NeverHad
         } else {
             WriteFateOnNode::Promoted {
-                by_force: self.became(RoleTransition::Forced, at),
+                by_force: self.acknowledger_that_became(RoleTransition::Forced, at),
             }
         };
         Some((at, fact))
@@ -195,13 +195,13 @@ impl LostWriteAnalysis<'_> {
 
     /// Returns whether the acknowledging node died before the promotion.
     fn died_before(&self, promoted: Time) -> bool {
-        self.became(RoleTransition::Dead, promoted).is_some()
+        self.acknowledger_that_became(RoleTransition::Dead, promoted).is_some()
     }
 
     /// Returns the acknowledging node if it entered `became` between the write and the promotion.
-    fn became(&self, became: RoleTransition, promoted: Time) -> Option<NodeId> {
-        let by = self.by?;
-        let mut entries = self.state.role_log.of(by);
+    fn acknowledger_that_became(&self, became: RoleTransition, promoted: Time) -> Option<NodeId> {
+        let by = self.acknowledged_by?;
+        let mut entries = self.state.role_log.changes_of(by);
         let meanwhile = entries
             .any(|entry| entry.became == became && self.at <= entry.at && entry.at <= promoted);
         meanwhile.then_some(by)

@@ -75,7 +75,7 @@ pub fn register(launcher: impl ServerLauncher) -> &'static Behaviour {
 ///
 /// # Errors
 /// If only stored results name the binaries.
-pub(crate) fn launcher(
+pub(crate) fn launcher_for(
     behaviour: &Behaviour,
 ) -> Result<Option<&'static dyn ServerLauncher>, ServerError> {
     let Some(binaries) = behaviour.binaries() else {

@@ -16,65 +16,65 @@ pub(super) struct BlockingPop {
     /// The time since which it is known to be blocked on no node.
     pub unserved_since: Option<Time>,
     /// `true` if it was redirected, postponed or lost, and so is not merely in transit.
-    pub troubled: bool,
+    pub is_disrupted: bool,
 }
 
 /// The open blocking pops of one client.
 #[derive(Debug, Default)]
 pub(super) struct BlockingPops {
     /// By command number.
-    open: BTreeMap<u32, BlockingPop>,
+    open_pops: BTreeMap<u32, BlockingPop>,
     /// The pops that blocked on a node after that node's last lost connection.
-    waiting: BTreeSet<(HostId, u32)>,
+    waiting_pops: BTreeSet<(HostId, u32)>,
 }
 
 impl BlockingPops {
-    pub(super) fn issued(&mut self, number: u32, key: u32, now: Time) {
+    pub(super) fn on_issued(&mut self, number: u32, key: u32, now: Time) {
         let pop = BlockingPop {
             key,
             at: None,
             unserved_since: Some(now),
-            troubled: false,
+            is_disrupted: false,
         };
-        self.open.insert(number, pop);
+        self.open_pops.insert(number, pop);
     }
 
     /// Records that a pop is blocked on `node`, and returns its previous state.
-    pub(super) fn waits(&mut self, number: u32, node: NodeId) -> Option<BlockingPop> {
+    pub(super) fn on_blocked(&mut self, number: u32, node: NodeId) -> Option<BlockingPop> {
         let (before, host) = (self.take(number)?, HostId(node.0.into()));
         let pop = BlockingPop {
             key: before.key,
             at: Some(host),
             unserved_since: None,
-            troubled: false,
+            is_disrupted: false,
         };
-        self.open.insert(number, pop);
-        self.waiting.insert((host, number));
+        self.open_pops.insert(number, pop);
+        self.waiting_pops.insert((host, number));
         Some(before)
     }
 
     /// Records that a pop was redirected, postponed or lost.
-    pub(super) fn trouble(&mut self, number: u32, now: Time) {
-        if let Some(pop) = self.open.get_mut(&number) {
+    pub(super) fn on_disrupted(&mut self, number: u32, now: Time) {
+        if let Some(pop) = self.open_pops.get_mut(&number) {
             pop.unserved_since.get_or_insert(now);
-            pop.troubled = true;
+            pop.is_disrupted = true;
         }
     }
 
     /// Records the loss of `node`, or of a connection to it. Its pops count as unserved until they
     /// block again.
-    pub(super) fn lost(&mut self, node: HostId, now: Time) {
-        while let Some(&(_, number)) = self.waiting.range((node, 0)..=(node, u32::MAX)).next() {
-            self.waiting.remove(&(node, number));
-            self.trouble(number, now);
+    pub(super) fn on_node_lost(&mut self, node: HostId, now: Time) {
+        while let Some(&(_, number)) = self.waiting_pops.range((node, 0)..=(node, u32::MAX)).next() {
+            self.waiting_pops.remove(&(node, number));
+            self.on_disrupted(number, now);
         }
     }
 
     /// Removes a pop and returns its state.
     pub(super) fn take(&mut self, number: u32) -> Option<BlockingPop> {
-        let pop = self.open.remove(&number)?;
+        let pop = self.open_pops.remove(&number)?;
         if let Some(host) = pop.at {
-            self.waiting.remove(&(host, number));
+            self.waiting_pops.remove(&(host, number));
         }
         Some(pop)
     }
@@ -88,12 +88,12 @@ mod tests {
     fn the_first_loss_troubles_what_still_waits_at_that_node() {
         let mut pops = BlockingPops::default();
         for number in [0, 1] {
-            pops.issued(number, 0, Time(1));
-            pops.waits(number, NodeId(0));
+            pops.on_issued(number, 0, Time(1));
+            pops.on_blocked(number, NodeId(0));
         }
-        pops.waits(1, NodeId(1));
-        pops.lost(HostId(0), Time(2));
-        pops.lost(HostId(0), Time(3));
+        pops.on_blocked(1, NodeId(1));
+        pops.on_node_lost(HostId(0), Time(2));
+        pops.on_node_lost(HostId(0), Time(3));
         let unserved = [0, 1].map(|number| pops.take(number).unwrap().unserved_since);
         assert_eq!(unserved, [Some(Time(2)), None]);
     }

@@ -12,7 +12,7 @@ pub(super) struct EventBudgetBucket {
     /// The larger of the events and the work at the last update.
     spent: u64,
     /// The allowance up to the last update.
-    allowed: u64,
+    allowance: u64,
     /// The bucket's level.
     excess: u64,
 }
@@ -22,7 +22,7 @@ impl EventBudgetBucket {
         EventBudgetBucket {
             allowance,
             spent: 0,
-            allowed: 0,
+            allowance: 0,
             excess: 0,
         }
     }
@@ -35,11 +35,11 @@ impl EventBudgetBucket {
     /// Accounts for the run up to `now`. Both counts are totals since its start.
     fn update(&mut self, now: Time, spent: u64, commands: u64) {
         let allowed = self.allowance.until(now, commands);
-        self.excess = (self.excess + (spent - self.spent)).saturating_sub(allowed - self.allowed);
-        (self.spent, self.allowed) = (spent, allowed);
+        self.excess = (self.excess + (spent - self.spent)).saturating_sub(allowed - self.allowance);
+        (self.spent, self.allowance) = (spent, allowed);
     }
 
-    fn exceeded(&self) -> Option<(u64, u64)> {
+    fn exceeded_limit(&self) -> Option<(u64, u64)> {
         let reserve = self.allowance.reserve();
         (self.excess > reserve).then_some((reserve, self.spent))
     }
@@ -48,18 +48,18 @@ impl EventBudgetBucket {
 impl WorldState {
     /// Returns the reserve and the events spent, if the run has used up the reserve.
     pub(super) fn exceeded_load(&self) -> Option<(u64, u64)> {
-        self.load_budget.as_ref()?.exceeded()
+        self.load_budget.as_ref()?.exceeded_limit()
     }
 }
 
 impl ActiveRun<'_> {
     /// Ends the run if it has taken far more events or work than its load explains.
     pub(super) fn check_load_budget(&mut self, sched: &mut Scheduler) {
-        let spent = sched.events().max(self.state.work());
+        let spent = sched.events().max(self.state.work_done());
         let commands = self.state.recorder.counters.commands.issued;
         if let Some(budget) = &mut self.state.load_budget {
             budget.update(sched.now(), spent, commands);
-            if budget.exceeded().is_some() {
+            if budget.exceeded_limit().is_some() {
                 sched.stop(StopReason::EventBudget);
             }
         }
@@ -132,9 +132,9 @@ mod tests {
             let ordinary = 5 * commands;
             budget.update(now, ordinary, commands);
             budget.update(now, ordinary + 50_000_000, commands);
-            assert_eq!(budget.exceeded(), None);
+            assert_eq!(budget.exceeded_limit(), None);
             budget.update(now, ordinary + 50_000_001, commands);
-            assert_eq!(budget.exceeded(), Some((50_000_000, ordinary + 50_000_001)));
+            assert_eq!(budget.exceeded_limit(), Some((50_000_000, ordinary + 50_000_001)));
         }
     }
 

@@ -18,7 +18,7 @@ pub(super) struct BusLinks {
     /// The outbound links, indexed by peer.
     out: Vec<Option<ConnId>>,
     /// The inbound links, indexed by peer.
-    accepted: Vec<Option<ConnId>>,
+    inbound_links: Vec<Option<ConnId>>,
     /// The random stream of the node's cluster logic.
     pub(super) stream: StreamId,
 }
@@ -27,27 +27,27 @@ impl BusLinks {
     pub(super) fn new(nodes: usize, stream: StreamId) -> BusLinks {
         BusLinks {
             out: vec![None; nodes],
-            accepted: vec![None; nodes],
+            inbound_links: vec![None; nodes],
             stream,
         }
     }
 
     pub(super) fn forget(&mut self) {
         self.out.fill(None);
-        self.accepted.fill(None);
+        self.inbound_links.fill(None);
     }
 
     pub(super) fn link(&self, peer: NodeId, way: BusDirection) -> Option<ConnId> {
         match way {
             BusDirection::Out => self.out[usize::from(peer.0)],
-            BusDirection::In => self.accepted[usize::from(peer.0)],
+            BusDirection::In => self.inbound_links[usize::from(peer.0)],
         }
     }
 
     fn link_mut(&mut self, peer: NodeId, way: BusDirection) -> &mut Option<ConnId> {
         let conns = match way {
             BusDirection::Out => &mut self.out,
-            BusDirection::In => &mut self.accepted,
+            BusDirection::In => &mut self.inbound_links,
         };
         &mut conns[usize::from(peer.0)]
     }
@@ -109,7 +109,7 @@ impl SocketOwner for BusPort {
     /// Only sets the keepalive. A node learns the peer of a bus connection from its first packet.
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
         let behaviour = run.modelled_server(self.0).behaviour;
-        let keepalive = run.node(self.0).config.bus_keepalive(behaviour);
+        let keepalive = run.node_mut(self.0).config.bus_keepalive(behaviour);
         (run.state.net).set_keepalive(sched, conn, ConnectionSide::Acceptor, keepalive);
     }
 
@@ -154,7 +154,7 @@ impl SocketOwner for BusPort {
 }
 
 impl ActiveRun<'_> {
-    fn bus(&mut self, id: NodeId) -> Option<&mut BusLinks> {
+    fn bus_links_mut(&mut self, id: NodeId) -> Option<&mut BusLinks> {
         self.modelled_server(id).bus.as_mut()
     }
 
@@ -179,7 +179,7 @@ impl ActiveRun<'_> {
         let to = self.state.plan.bus_host(peer);
         let conn = self.state.net.connect(sched, at, from, to, 0);
         self.state.net.clear_nodelay(conn);
-        if let Some(bus) = self.bus(id) {
+        if let Some(bus) = self.bus_links_mut(id) {
             *bus.link_mut(peer, BusDirection::Out) = Some(conn);
         }
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
@@ -193,7 +193,7 @@ impl ActiveRun<'_> {
         at: Time,
         sched: &mut Scheduler,
     ) {
-        let Some(conn) = self.bus(id).and_then(|bus| *bus.link_mut(peer, way)) else {
+        let Some(conn) = self.bus_links_mut(id).and_then(|bus| *bus.link_mut(peer, way)) else {
             return;
         };
         let message = Message::Bus(message);
@@ -207,7 +207,7 @@ impl ActiveRun<'_> {
         at: Time,
         sched: &mut Scheduler,
     ) {
-        if let Some(conn) = self.bus(id).and_then(|bus| bus.link_mut(peer, way).take()) {
+        if let Some(conn) = self.bus_links_mut(id).and_then(|bus| bus.link_mut(peer, way).take()) {
             self.state.net.close(sched, at, conn, side_of(way));
         }
     }
@@ -224,7 +224,7 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
-        let Some(bus) = self.bus(id) else { return };
+        let Some(bus) = self.bus_links_mut(id) else { return };
         let link = bus.link_mut(peer, way);
         let replaced = if *link == Some(conn) {
             None

@@ -108,7 +108,7 @@ impl ClientMetrics {
     }
 
     /// Returns each client's longest outage of `kind` in nanoseconds, once the run has ended.
-    pub(super) fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
+    pub(super) fn longest_outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
     }
@@ -131,7 +131,7 @@ impl ClientMetrics {
                 queued_us,
                 keys,
                 ..
-            } => self.issued(now, client, (command, kind, keys.base), queued_us),
+            } => self.on_command_issued(now, client, (command, kind, keys.base), queued_us),
             ClientEvent::Ended {
                 command,
                 kind,
@@ -145,12 +145,12 @@ impl ClientMetrics {
                     || hops > 0
                     || !self.served_promptly(client, kind, took)
                 {
-                    self.ended(now, client, (command, kind, key), outcome, (hops, took));
+                    self.on_command_ended(now, client, (command, kind, key), outcome, (hops, took));
                 }
             }
             ClientEvent::Hop { command, kind, .. } | ClientEvent::Ignored { command, kind, .. } => {
                 if kind.is_blocking_pop() {
-                    self.clients[client.0 as usize].pops.trouble(command, now);
+                    self.clients[client.0 as usize].pops.on_disrupted(command, now);
                 }
             }
             ClientEvent::Element { .. }
@@ -175,7 +175,7 @@ impl ClientMetrics {
             GateVerdict::Passed if command.is_blocking_pop() => {
                 self.pop_waits(now, peer, number, node);
             }
-            GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
+            GateVerdict::Postponed(_) => self.on_postponed(now, peer, (number, command)),
             GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
         }
     }
@@ -185,20 +185,20 @@ impl ClientMetrics {
         if let TcpEvent::Closed { from, to, .. } = *note
             && let Some(client) = self.plan.client_at(to)
         {
-            self.clients[client.0 as usize].pops.lost(from, now);
+            self.clients[client.0 as usize].pops.on_node_lost(from, now);
         }
     }
 
     pub(super) fn observe_fault(&mut self, now: Time, kind: FaultKind, host: HostId) {
         if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
             for client in &mut self.clients {
-                client.pops.lost(host, now);
+                client.pops.on_node_lost(host, now);
             }
         }
     }
 
     #[inline(always)]
-    fn issued(
+    fn on_command_issued(
         &mut self,
         now: Time,
         client: ClientId,
@@ -214,7 +214,7 @@ impl ClientMetrics {
             summary.is_healthy = false;
         }
         if kind.is_blocking_pop() {
-            client.pops.issued(number, key, now);
+            client.pops.on_issued(number, key, now);
         }
     }
 
@@ -236,7 +236,7 @@ impl ClientMetrics {
     }
 
     #[inline(never)]
-    fn ended(
+    fn on_command_ended(
         &mut self,
         now: Time,
         client: ClientId,
@@ -259,7 +259,7 @@ impl ClientMetrics {
         let was_postponed = client.forget_postponed(number);
         let target = OutageScope::of(&self.plan, kind, key);
         if kind.is_blocking_pop() {
-            client.popped(number, target, now, code.is_none());
+            client.on_pop_ended(number, target, now, code.is_none());
             summary.is_healthy = client.is_healthy();
             return;
         }
@@ -268,11 +268,11 @@ impl ClientMetrics {
         let issued = Time(now.0 - took.0);
         let outages = &mut client.outages_by_kind[kind as usize];
         if code.is_some() {
-            outages.failed(target, issued);
+            outages.on_failed(target, issued);
         } else {
             let longest = self.prompt[usize::from(summary.group)];
             let prompt = hops == 0 && !was_postponed && took <= longest;
-            outages.served(target, issued, now, prompt);
+            outages.on_served(target, issued, now, prompt);
         }
         summary.is_healthy = client.is_healthy();
     }
@@ -286,25 +286,25 @@ impl ClientMetrics {
         let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         let longest = self.prompt[usize::from(summary.group)];
-        let Some(pop) = client.pops.waits(number, node) else {
+        let Some(pop) = client.pops.on_blocked(number, node) else {
             return;
         };
         if let Some(since) = pop.unserved_since {
-            let prompt = !pop.troubled && now.since(since) <= longest;
+            let prompt = !pop.is_disrupted && now.since(since) <= longest;
             let target = OutageScope::of(&self.plan, CommandKind::BlPop, pop.key);
-            client.outages_by_kind[ReadOrWrite::Write as usize].served(target, since, now, prompt);
+            client.outages_by_kind[ReadOrWrite::Write as usize].on_served(target, since, now, prompt);
         }
     }
 
     #[cold]
-    fn postponed(&mut self, now: Time, peer: HostId, (number, kind): (u32, CommandKind)) {
+    fn on_postponed(&mut self, now: Time, peer: HostId, (number, kind): (u32, CommandKind)) {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
         let summary = &mut self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         if kind.is_blocking_pop() {
-            client.pops.trouble(number, now);
+            client.pops.on_disrupted(number, now);
         } else if let Err(index) = client.postponed.binary_search(&number) {
             client.postponed.insert(index, number);
             summary.is_healthy = false;
@@ -336,7 +336,7 @@ impl ClientMetrics {
             };
             if let Some(since) = since {
                 // The scope does not matter, since the outage lasts until the end.
-                client.outages_by_kind[kind as usize].failed(OutageScope::Keyless, since);
+                client.outages_by_kind[kind as usize].on_failed(OutageScope::Keyless, since);
             }
         }
         for (outages, service) in client.outages_by_kind.iter_mut().zip(&mut group.service) {
@@ -375,12 +375,12 @@ impl ClientOutages {
         index.map(|index| self.postponed.remove(index)).is_ok()
     }
 
-    fn popped(&mut self, number: u32, target: OutageScope, now: Time, served: bool) {
+    fn on_pop_ended(&mut self, number: u32, target: OutageScope, now: Time, served: bool) {
         if let Some(pop) = self.pops.take(number)
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.outages_by_kind[ReadOrWrite::Write as usize].failed(target, since);
+            self.outages_by_kind[ReadOrWrite::Write as usize].on_failed(target, since);
         }
     }
 }
@@ -403,15 +403,15 @@ mod tests {
                 for (number, (kind, fate, sixteenths)) in (0..).zip(commands.iter().copied()) {
                     let kind = [CommandKind::Get, CommandKind::Set, CommandKind::BlPop][kind];
                     let (waited, postponed, failed) = (fate == 0, fate == 1, fate == 2);
-                    felt.issued(now, client, (number, kind, 0), waited.into());
+                    felt.on_command_issued(now, client, (number, kind, 0), waited.into());
                     if postponed {
-                        felt.postponed(now, plan.client_host(client), (number, kind));
+                        felt.on_postponed(now, plan.client_host(client), (number, kind));
                     }
                     let took = Duration(felt.prompt[0].0 * sixteenths / 16);
                     now += took;
                     let outcome = if failed { CommandOutcome::TimedOut } else { CommandOutcome::Served };
                     if failed || !short || !felt.served_promptly(client, kind, took) {
-                        felt.ended(now, client, (number, kind, 0), outcome, (0, took));
+                        felt.on_command_ended(now, client, (number, kind, 0), outcome, (0, took));
                     }
                 }
                 felt.end_client(client, now, std::iter::empty());

@@ -195,7 +195,7 @@ impl ActiveRun<'_> {
             let client = &self.state.clients[id.0 as usize].client;
             self.sink.open_commands(now, id, client);
         }
-        if !self.state.unresolved.is_empty() {
+        if !self.state.unresolved_slots.is_empty() {
             self.report_unresolved(id, sched);
         }
     }
@@ -203,7 +203,7 @@ impl ActiveRun<'_> {
     /// Tells a client which addresses failed to resolve.
     #[cold]
     fn report_unresolved(&mut self, id: ClientId, sched: &mut Scheduler) {
-        for slot in std::mem::take(&mut self.state.unresolved) {
+        for slot in std::mem::take(&mut self.state.unresolved_slots) {
             let why = ConnectFailure::TimedOut;
             self.client_input(id, Input::ConnectFailed(slot, why), sched);
         }
@@ -222,7 +222,7 @@ impl ActiveRun<'_> {
     ) {
         let from = self.state.plan.client_host(id);
         let Some(to) = self.resolve_host(address) else {
-            self.state.unresolved.push(slot);
+            self.state.unresolved_slots.push(slot);
             return;
         };
         let conn = self.state.net.connect(sched, now, from, to, slot.0);

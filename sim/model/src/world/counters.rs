@@ -18,7 +18,7 @@ pub(super) struct RunCounters {
     pub(super) bounces: BounceCounts,
     pub(super) connections: u64,
     /// The number of writes that were executed again on the same dataset.
-    pub(super) repeated: u64,
+    pub(super) repeated_writes: u64,
     /// By the replica's host.
     pub(super) resyncs: BTreeMap<HostId, ResyncCounts>,
 }
@@ -33,7 +33,7 @@ impl Default for RunCounters {
             },
             bounces: BounceCounts::default(),
             connections: 0,
-            repeated: 0,
+            repeated_writes: 0,
             resyncs: BTreeMap::new(),
         }
     }
@@ -71,7 +71,7 @@ impl RunCounters {
     #[inline(always)]
     pub(super) fn observe_node(&mut self, note: &ServerEvent) {
         match *note {
-            ServerEvent::Repeated { .. } => self.repeated += 1,
+            ServerEvent::Repeated { .. } => self.repeated_writes += 1,
             ServerEvent::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }

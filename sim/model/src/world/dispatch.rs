@@ -22,7 +22,7 @@ pub(super) struct ReceivingEndpoint {
 
 impl ReceivingEndpoint {
     #[inline(always)]
-    fn delivered(self, sent_at: Time, message: Message) -> TcpEvent<Message> {
+    fn delivered_event(self, sent_at: Time, message: Message) -> TcpEvent<Message> {
         TcpEvent::Delivered {
             conn: self.conn,
             from: self.from,
@@ -32,7 +32,7 @@ impl ReceivingEndpoint {
         }
     }
 
-    fn closed(self, how: CloseReason) -> TcpEvent<Message> {
+    fn closed_event(self, how: CloseReason) -> TcpEvent<Message> {
         TcpEvent::Closed {
             conn: self.conn,
             from: self.from,
@@ -44,7 +44,7 @@ impl ReceivingEndpoint {
 
 impl ActiveRun<'_> {
     #[inline(always)]
-    fn endpoint(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
+    fn receiving_endpoint(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         ReceivingEndpoint {
             conn,
@@ -66,25 +66,25 @@ impl ActiveRun<'_> {
         }
         match self.state.net.handle(sched, event) {
             None => {}
-            Some(NetworkNotification::Arrivals(conn, side)) => self.arrivals(conn, side, sched),
+            Some(NetworkNotification::Arrivals(conn, side)) => self.deliver_arrivals(conn, side, sched),
             Some(NetworkNotification::Accepted(conn)) => {
                 let host = self.state.net.host(conn, ConnectionSide::Acceptor);
                 with_owner!(self.state.owner_of(host), it => it.accept(self, conn, sched));
             }
-            Some(NetworkNotification::Connected(conn)) => self.connected(conn, Ok(()), sched),
+            Some(NetworkNotification::Connected(conn)) => self.on_connect_outcome(conn, Ok(()), sched),
             Some(NetworkNotification::ConnectFailed(conn, why)) => {
-                self.connected(conn, Err(why), sched);
+                self.on_connect_outcome(conn, Err(why), sched);
             }
         }
     }
 
-    fn connected(
+    fn on_connect_outcome(
         &mut self,
         conn: ConnId,
         outcome: Result<(), ConnectFailure>,
         sched: &mut Scheduler,
     ) {
-        let end = self.endpoint(conn, ConnectionSide::Initiator);
+        let end = self.receiving_endpoint(conn, ConnectionSide::Initiator);
         // The trace names a connection from its initiator, which is the receiver here.
         let (from, to) = (end.to, end.from);
         let event = match outcome {
@@ -99,8 +99,8 @@ impl ActiveRun<'_> {
     }
 
     /// Delivers everything that has arrived at one end of a connection.
-    fn arrivals(&mut self, conn: ConnId, side: ConnectionSide, sched: &mut Scheduler) {
-        let end = self.endpoint(conn, side);
+    fn deliver_arrivals(&mut self, conn: ConnId, side: ConnectionSide, sched: &mut Scheduler) {
+        let end = self.receiving_endpoint(conn, side);
         let owner = self.state.owner_of(end.to);
         while let Some((received, more)) = self.state.net.receive(sched, conn, side) {
             match received {
@@ -109,7 +109,7 @@ impl ActiveRun<'_> {
                     with_owner!(owner, it => it.receive(self, end, &message, sched));
                 }
                 Err(how) => {
-                    self.emit_tcp(end.closed(how), sched);
+                    self.emit_tcp(end.closed_event(how), sched);
                     with_owner!(owner, it => it.closed(self, end, how, sched));
                 }
             }
@@ -123,13 +123,13 @@ impl ActiveRun<'_> {
     /// The fast path for [`NetEvent::Arrives`], the most frequent event. It is compiled once per
     /// side, and falls back to the general path unless exactly one message is due.
     #[inline(never)]
-    pub(super) fn arrives<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, sched: &mut Scheduler) {
+    pub(super) fn deliver_arrivals_fast<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, sched: &mut Scheduler) {
         let side = if AT_ACCEPTOR {
             ConnectionSide::Acceptor
         } else {
             ConnectionSide::Initiator
         };
-        let end = self.endpoint(conn, side);
+        let end = self.receiving_endpoint(conn, side);
         let Some((sent_at, message)) = self.state.net.receive_single(sched, conn, side) else {
             return self.net_event(NetEvent::Arrives(conn, side), sched);
         };
@@ -148,7 +148,7 @@ impl ActiveRun<'_> {
         message: Message,
         sched: &Scheduler,
     ) {
-        let delivered = end.delivered(sent_at, message);
+        let delivered = end.delivered_event(sent_at, message);
         (self.state.recorder).record_net(&mut self.sink, sched.now(), &delivered);
     }
 }

@@ -24,7 +24,7 @@ impl<'a> ExternalClientConnections<'a> {
 
     /// Returns the module through which servers execute these clients' commands.
     #[inline]
-    pub(super) fn module(&mut self) -> &mut dyn ExternalCommandHandler {
+    pub(super) fn command_handler(&mut self) -> &mut dyn ExternalCommandHandler {
         self.external
     }
 }

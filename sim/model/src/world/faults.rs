@@ -112,9 +112,9 @@ impl ActiveRun<'_> {
             &state.plan,
             &mut sched.chooser,
             &state.fault_streams,
-            &mut state.drawn,
+            &mut state.sampled_faults,
         );
-        for (index, drawn) in state.drawn.iter().enumerate() {
+        for (index, drawn) in state.sampled_faults.iter().enumerate() {
             if drawn.happens {
                 sched.schedule(drawn.begins, ScheduledEvent::Fault(index as u16).into());
             }
@@ -124,7 +124,7 @@ impl ActiveRun<'_> {
     /// Begins the random fault at `index`.
     pub(super) fn begin_random_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
-        let lasts = self.state.drawn[usize::from(index)].lasts;
+        let lasts = self.state.sampled_faults[usize::from(index)].lasts;
         self.begin_fault(
             &plan.faults.specs[usize::from(index)].action,
             Some(lasts),
@@ -180,10 +180,10 @@ impl ActiveRun<'_> {
         match *action {
             TimelineAction::Operator(node, ref commands) => {
                 for command in commands {
-                    self.operator(node, *command, sched);
+                    self.run_operator_command(node, *command, sched);
                 }
             }
-            TimelineAction::Point(name, ref nodes) => self.point(name, nodes, sched),
+            TimelineAction::Point(name, ref nodes) => self.repoint_name(name, nodes, sched),
             TimelineAction::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, sched),
             TimelineAction::Paths(ref paths, fault, own) => {
                 let pairs = self.state.plan.pairs(paths);
@@ -206,18 +206,18 @@ impl ActiveRun<'_> {
             }
             // These faults hit a running process, and do not carry over to the next one.
             TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..)
-                if !self.node(id).has_process(sched.now()) => {}
+                if !self.node_mut(id).has_process(sched.now()) => {}
             TimelineAction::Pause(id, own) => {
                 self.trace_node(FaultKind::Pause, FaultKind::Pause, id, sched);
                 self.process(InstanceId::Node(id)).pause(self, sched.now());
-                let node = self.node(id);
-                node.stopped += 1;
+                let node = self.node_mut(id);
+                node.stop_faults += 1;
                 let undo = FaultUndo::Continue(id, node.generation);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             TimelineAction::Refuse(id, own) => {
                 self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, sched);
-                self.state.nodes[usize::from(id.0)].refusing += 1;
+                self.state.nodes[usize::from(id.0)].refuse_faults += 1;
                 self.state.net.listen(HostId(u32::from(id.0)), false);
                 self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
             }
@@ -227,7 +227,7 @@ impl ActiveRun<'_> {
                 let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
                 let slowdown = Slowdown { factor, until };
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                node.slowed.push(slowdown);
+                node.slowdowns.push(slowdown);
                 let undo = FaultUndo::RestoreSpeed(id, node.generation, slowdown);
                 self.schedule_undo(undo, lasts, sched);
             }
@@ -277,7 +277,7 @@ impl ActiveRun<'_> {
     /// Takes a node's host down. Its connections end without a packet.
     fn power_off(&mut self, id: NodeId, sched: &mut Scheduler) {
         self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
-        self.state.nodes[usize::from(id.0)].down += 1;
+        self.state.nodes[usize::from(id.0)].down_faults += 1;
         for host in self.hosts_of(id) {
             self.state.net.set_host_up(sched, host, false);
             self.state.net.abort_all(sched, host, |_, _| {});
@@ -376,7 +376,7 @@ impl ActiveRun<'_> {
             FaultUndo::Continue(id, generation) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.generation == generation {
-                    node.stopped -= 1;
+                    node.stop_faults -= 1;
                     let is_boot_due = !node.alive && node.begun + node.config.boot <= sched.now();
                     self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if is_boot_due {
@@ -388,24 +388,24 @@ impl ActiveRun<'_> {
             }
             FaultUndo::Listen(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                node.refusing -= 1;
-                let listens = node.alive && node.refusing == 0;
+                node.refuse_faults -= 1;
+                let listens = node.alive && node.refuse_faults == 0;
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
                 self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
             FaultUndo::RestoreSpeed(id, generation, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.generation == generation {
-                    if let Some(index) = node.slowed.iter().position(|each| *each == slowdown) {
-                        node.slowed.swap_remove(index);
+                    if let Some(index) = node.slowdowns.iter().position(|each| *each == slowdown) {
+                        node.slowdowns.swap_remove(index);
                     }
                     self.trace_node(FaultKind::Healed, FaultKind::Slow, id, sched);
                 }
             }
             FaultUndo::HostUp(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                node.down -= 1;
-                if node.down == 0 {
+                node.down_faults -= 1;
+                if node.down_faults == 0 {
                     self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, sched);
                     for host in self.hosts_of(id) {
                         self.state.net.listen(host, false);
@@ -426,7 +426,7 @@ impl ActiveRun<'_> {
 
     /// Ends all active faults and blocks new ones. A process that was killed without a restart
     /// stays dead.
-    pub(super) fn heal(&mut self, sched: &mut Scheduler) {
+    pub(super) fn heal_all_faults(&mut self, sched: &mut Scheduler) {
         for index in 0..self.state.active.len() as u16 {
             self.end_fault(index, sched);
         }

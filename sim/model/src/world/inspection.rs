@@ -69,7 +69,7 @@ impl ActiveRun<'_> {
                     wait.lacking.push(id);
                 }
             }
-            state.recorder.checks.inspection(id).waits.push(wait);
+            state.recorder.checks.inspected_state_mut(id).waits.push(wait);
         }
     }
 }
@@ -80,7 +80,7 @@ impl WorldState {
         let checks = &mut self.recorder.checks;
         if let Some(real) = &mut self.real {
             for (id, node) in (0..).map(NodeId).zip(&mut real.finals) {
-                let inspection = checks.inspection(id);
+                let inspection = checks.inspected_state_mut(id);
                 inspection.data = node.inspection.data.take();
                 inspection.writes = std::mem::take(&mut node.inspection.writes);
                 inspection.slots = node.inspection.slots.take();
@@ -91,7 +91,7 @@ impl WorldState {
         let plan = &*self.plan;
         let alive = || living_servers(&self.nodes, &self.modelled_servers);
         for (id, node) in alive() {
-            let inspection = checks.inspection(id);
+            let inspection = checks.inspected_state_mut(id);
             if plan.checks.diverged_replica.enabled {
                 inspection.data = compare_with_primary(plan, node, alive());
             }
@@ -158,11 +158,11 @@ fn compare_with_primary<'a>(
     let both = [primary.server.data(), replica.data()];
     let only_at_replica = (both[1].keys()).filter(|key| both[0].get(*key) == StoredValue::Absent);
     let differences = (both[0].keys().chain(only_at_replica))
-        .filter(|key| value(both[0], *key) != value(both[1], *key))
+        .filter(|key| stored_value(both[0], *key) != stored_value(both[1], *key))
         .map(|key| {
             KeyDifference::new(
                 plan.names().key(key),
-                both.map(|data| describe(value(data, key))),
+                both.map(|data| describe(stored_value(data, key))),
             )
         });
     Some(ReplicaDataDiff {
@@ -175,7 +175,7 @@ fn compare_with_primary<'a>(
 }
 
 /// Returns a key's value. A list has its length in place of its index, which is local to a dataset.
-fn value(data: &Dataset, key: u32) -> StoredValue {
+fn stored_value(data: &Dataset, key: u32) -> StoredValue {
     let value = data.get(key);
     if matches!(value, StoredValue::List(_)) {
         StoredValue::List(data.list_len(key) as u32)

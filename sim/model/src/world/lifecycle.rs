@@ -74,7 +74,7 @@ impl ActiveRun<'_> {
     ) {
         let can_start = match process {
             InstanceId::Node(id) => {
-                !self.node(id).has_process(sched.now()) && self.node(id).down == 0
+                !self.node_mut(id).has_process(sched.now()) && self.node_mut(id).down_faults == 0
             }
             InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].can_start(),
         };

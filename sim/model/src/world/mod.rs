@@ -87,7 +87,7 @@ pub(crate) struct WorldState {
     /// The processes that have received `SIGTERM`, each with its generation.
     terminated: Vec<(sentinel_model::InstanceId, u32)>,
     /// The steps that wait for a state, each with the start of its wait.
-    probing: Vec<(u16, Time)>,
+    waiting_steps: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.
     names: Vec<names::DnsTargets>,
     /// Empty if the clients are external.
@@ -101,14 +101,14 @@ pub(crate) struct WorldState {
     leader: Option<SentinelId>,
     payloads: MessagePayloadStore,
     next_write: WriteId,
-    waiting: Vec<PendingTimelineStep>,
+    pending_steps: Vec<PendingTimelineStep>,
     active: Vec<InjectedFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
     /// `None` if the plan has a fixed event budget.
     load_budget: Option<EventBudgetBucket>,
     /// This seed's draws for each of the plan's random faults.
-    drawn: Vec<SampledFault>,
+    sampled_faults: Vec<SampledFault>,
     fault_streams: Vec<StreamId>,
     healed: bool,
     recorder: TraceRecorder,
@@ -116,7 +116,7 @@ pub(crate) struct WorldState {
     client_effects: Vec<client::Effect>,
     sentinel_effects: Vec<sentinel_model::Effect>,
     /// The slots for which the current client dialled an address that does not resolve.
-    unresolved: Vec<client::ConnSlot>,
+    unresolved_slots: Vec<client::ConnSlot>,
     /// The real processes of all nodes and Sentinels, unless the servers are modelled.
     real: Option<Box<RealServerDriver>>,
 }
@@ -187,7 +187,7 @@ impl ActiveRun<'_> {
 impl WorldState {
     /// Returns the commands and path changes so far. One event can cause any number of them.
     #[inline]
-    fn work(&self) -> u64 {
+    fn work_done(&self) -> u64 {
         self.recorder.counters.commands.issued + self.paths_changed
     }
 
@@ -211,10 +211,10 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     fn handle(&mut self, event: PackedEvent, sched: &mut Scheduler) {
         match event.unpack() {
             ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor)) => {
-                self.arrives::<true>(conn, sched)
+                self.deliver_arrivals_fast::<true>(conn, sched)
             }
             ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator)) => {
-                self.arrives::<false>(conn, sched)
+                self.deliver_arrivals_fast::<false>(conn, sched)
             }
             ScheduledEvent::Net(event) => self.net_event(event, sched),
             ScheduledEvent::NodeWake(node) => self.node_wake(node, sched),
@@ -239,7 +239,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
 
     fn enter(&mut self, phase: PostFaultPhase, sched: &mut Scheduler) {
         match phase {
-            PostFaultPhase::Healing => self.heal(sched),
+            PostFaultPhase::Healing => self.heal_all_faults(sched),
             PostFaultPhase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
                     self.client_input(ClientId(client), client::Input::Drain, sched);
@@ -284,7 +284,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn work(&self) -> u64 {
-        self.state.work()
+        self.state.work_done()
     }
 
     fn budget_check_stride(&self) -> u64 {

@@ -15,7 +15,7 @@ pub(super) struct DnsTargets {
 }
 
 impl DnsTargets {
-    pub(super) fn to(nodes: &[NodeId]) -> DnsTargets {
+    pub(super) fn from_nodes(nodes: &[NodeId]) -> DnsTargets {
         DnsTargets {
             to: nodes.to_vec(),
             connections: 0,
@@ -37,8 +37,8 @@ impl ActiveRun<'_> {
     }
 
     /// Repoints the name at `index` to `nodes`.
-    pub(super) fn point(&mut self, index: usize, nodes: &[NodeId], sched: &Scheduler) {
-        self.state.names[index] = DnsTargets::to(nodes);
+    pub(super) fn repoint_name(&mut self, index: usize, nodes: &[NodeId], sched: &Scheduler) {
+        self.state.names[index] = DnsTargets::from_nodes(nodes);
         let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
             let reached = ServerEvent::Process(ProcessEvent::ReachedBy { name });

@@ -22,15 +22,15 @@ pub(super) struct NodeHost {
     pub(super) role: Option<Role>,
     pub(super) readiness: NodeReadiness,
     /// The number of faults that keep the process stopped (`SIGSTOP`).
-    pub(super) stopped: u32,
+    pub(super) stop_faults: u32,
     /// The active `slow` faults.
-    pub(super) slowed: Vec<Slowdown>,
+    pub(super) slowdowns: Vec<Slowdown>,
     /// The generation of the process. Faults of an earlier generation are void.
     pub(super) generation: u32,
     /// The number of faults that make it refuse connections.
-    pub(super) refusing: u32,
+    pub(super) refuse_faults: u32,
     /// The number of faults that keep the host down.
-    pub(super) down: u32,
+    pub(super) down_faults: u32,
 }
 
 impl NodeHost {
@@ -42,18 +42,18 @@ impl NodeHost {
             begun: Time::NEVER,
             role: None,
             readiness: NodeReadiness::new(plan.root_of(id)),
-            stopped: 0,
-            slowed: Vec::new(),
+            stop_faults: 0,
+            slowdowns: Vec::new(),
             generation: 0,
-            refusing: 0,
-            down: 0,
+            refuse_faults: 0,
+            down_faults: 0,
         }
     }
 
     /// Returns whether the process is alive and not stopped.
     #[inline]
     pub(super) fn is_running(&self) -> bool {
-        self.alive && self.stopped == 0
+        self.alive && self.stop_faults == 0
     }
 
     /// Returns whether a process is running or booting.
@@ -64,24 +64,24 @@ impl NodeHost {
     /// Returns the length of a turn that begins `now` and usually `takes` this long.
     #[inline]
     pub(super) fn slow_down(&self, now: Time, takes: Duration) -> Duration {
-        if self.slowed.is_empty() {
+        if self.slowdowns.is_empty() {
             takes
         } else {
-            slowed_length(&self.slowed, now, takes)
+            slowed_length(&self.slowdowns, now, takes)
         }
     }
 }
 
 impl ActiveRun<'_> {
     #[inline]
-    pub(super) fn node(&mut self, node: NodeId) -> &mut NodeHost {
+    pub(super) fn node_mut(&mut self, node: NodeId) -> &mut NodeHost {
         &mut self.state.nodes[usize::from(node.0)]
     }
 
     /// Starts a node's process. One that is stopped while it boots starts when it continues.
     pub(super) fn boot(&mut self, id: NodeId, restarted: bool, sched: &mut Scheduler) {
-        let node = self.node(id);
-        if node.alive || node.down > 0 || node.stopped > 0 {
+        let node = self.node_mut(id);
+        if node.alive || node.down_faults > 0 || node.stop_faults > 0 {
             return;
         }
         node.alive = true;
@@ -94,15 +94,15 @@ impl ActiveRun<'_> {
 
     /// Starts a dead process, which accepts connections after its `boot` time.
     pub(super) fn restart(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let node = self.node(id);
-        if !node.has_process(sched.now()) && node.down == 0 {
+        let node = self.node_mut(id);
+        if !node.has_process(sched.now()) && node.down_faults == 0 {
             self.start_later(id, Duration::ZERO, sched);
         }
     }
 
     /// Schedules the launch of a process.
     pub(super) fn start_later(&mut self, id: NodeId, after: Duration, sched: &mut Scheduler) {
-        let node = self.node(id);
+        let node = self.node_mut(id);
         let begins = sched.now() + after;
         node.begun = node.begun.min(begins);
         sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
@@ -119,33 +119,33 @@ impl ActiveRun<'_> {
     }
 
     /// Handles a server's panic. The process is not restarted.
-    pub(super) fn panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
+    pub(super) fn on_server_panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
         self.kill(id, sched);
         self.trace_node(FaultKind::Crash, FaultKind::Crash, id, sched);
     }
 
     /// Handles an orderly exit. The process is not restarted.
-    pub(super) fn exits(&mut self, id: NodeId, sched: &mut Scheduler) {
+    pub(super) fn on_server_exited(&mut self, id: NodeId, sched: &mut Scheduler) {
         self.kill(id, sched);
         self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, sched);
     }
 
     /// Ends a process, and the faults that apply to it. The caller deals with its connections.
     pub(super) fn discard_node_process(&mut self, id: NodeId) {
-        let node = self.node(id);
+        let node = self.node_mut(id);
         let was_alive = std::mem::take(&mut node.alive);
         node.begun = Time::NEVER;
         node.role = None;
         node.readiness.forget_process();
-        node.stopped = 0;
-        node.slowed.clear();
+        node.stop_faults = 0;
+        node.slowdowns.clear();
         node.generation += 1;
         self.process(InstanceId::Node(id)).kill(self, was_alive);
     }
 
     /// Runs an operator's command on a node that is alive.
-    pub(super) fn operator(&mut self, id: NodeId, command: Command, sched: &mut Scheduler) {
-        if self.node(id).alive {
+    pub(super) fn run_operator_command(&mut self, id: NodeId, command: Command, sched: &mut Scheduler) {
+        if self.node_mut(id).alive {
             self.send_input(InstanceId::Node(id), Input::Command(command), sched);
         }
     }
@@ -160,17 +160,17 @@ impl ActiveRun<'_> {
         event: ServerEvent,
         sched: &mut Scheduler,
     ) {
-        self.node(node).readiness.observe(&event);
+        self.node_mut(node).readiness.observe(&event);
         if let ServerEvent::Failover { state, .. } = event {
-            self.trigger(Trigger::FailoverState(node, state), sched);
+            self.fire_trigger(Trigger::FailoverState(node, state), sched);
         } else if let ServerEvent::Role { role, .. } = event
-            && self.node(node).role.replace(role) != Some(role)
+            && self.node_mut(node).role.replace(role) != Some(role)
         {
             let trigger = match role {
                 Role::Primary => Trigger::Promoted(node),
                 Role::Replica => Trigger::Demoted(node),
             };
-            self.trigger(trigger, sched);
+            self.fire_trigger(trigger, sched);
         }
     }
 }

@@ -40,7 +40,7 @@ impl OutageScope {
 #[derive(Debug, Default)]
 pub(super) struct ClientOutageTracker {
     /// For each target that is failing, the issue time of its first failed command.
-    ongoing: Vec<(OutageScope, Time)>,
+    ongoing_outages: Vec<(OutageScope, Time)>,
     longest: OutagePeriod,
 }
 
@@ -72,7 +72,7 @@ impl OutagePeriod {
 
 impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
-        self.ongoing.clear();
+        self.ongoing_outages.clear();
         self.longest = OutagePeriod::default();
     }
 
@@ -94,14 +94,14 @@ impl ClientOutageTracker {
     }
 
     pub(super) fn is_ongoing(&self) -> bool {
-        !self.ongoing.is_empty()
+        !self.ongoing_outages.is_empty()
     }
 
     /// Records a served command. It ends the outage of its own target. It also ends that of keyless
     /// commands, which any node can serve.
-    pub(super) fn served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
+    pub(super) fn on_served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
         let mut since = (!prompt).then_some(issued);
-        self.ongoing.retain(|&(failing, start)| {
+        self.ongoing_outages.retain(|&(failing, start)| {
             let ends = failing == target || failing == OutageScope::Keyless;
             if ends {
                 since = Some(start.min(since.unwrap_or(issued)));
@@ -113,16 +113,16 @@ impl ClientOutageTracker {
         }
     }
 
-    pub(super) fn failed(&mut self, target: OutageScope, issued: Time) {
-        match self.ongoing.iter_mut().find(|(its, _)| *its == target) {
+    pub(super) fn on_failed(&mut self, target: OutageScope, issued: Time) {
+        match self.ongoing_outages.iter_mut().find(|(its, _)| *its == target) {
             Some((_, since)) => *since = issued.min(*since),
-            None => self.ongoing.push((target, issued)),
+            None => self.ongoing_outages.push((target, issued)),
         }
     }
 
     /// Ends the run, and with it every outage that is still going on.
     pub(super) fn end(&mut self, now: Time) {
-        for (scope, since) in self.ongoing.drain(..) {
+        for (scope, since) in self.ongoing_outages.drain(..) {
             self.longest.keep_longer(scope, [since, now], false);
         }
     }
@@ -138,11 +138,11 @@ mod tests {
     #[test]
     fn only_a_command_for_the_failing_shard_ends_its_outage() {
         let mut outages = ClientOutageTracker::default();
-        outages.failed(A, Time(10));
-        outages.served(B, Time(20), Time(21), true);
-        outages.served(OutageScope::Keyless, Time(30), Time(31), true);
+        outages.on_failed(A, Time(10));
+        outages.on_served(B, Time(20), Time(21), true);
+        outages.on_served(OutageScope::Keyless, Time(30), Time(31), true);
         assert!(outages.is_ongoing());
-        outages.served(A, Time(100), Time(101), true);
+        outages.on_served(A, Time(100), Time(101), true);
         assert!(!outages.is_ongoing());
         assert_eq!(outages.longest(), Duration(91));
     }
@@ -150,8 +150,8 @@ mod tests {
     #[test]
     fn any_served_command_ends_an_outage_of_keyless_commands() {
         let mut outages = ClientOutageTracker::default();
-        outages.failed(OutageScope::Keyless, Time(10));
-        outages.served(B, Time(20), Time(21), true);
+        outages.on_failed(OutageScope::Keyless, Time(10));
+        outages.on_served(B, Time(20), Time(21), true);
         outages.end(Time(500));
         assert_eq!(outages.longest(), Duration(11));
     }

@@ -26,7 +26,7 @@ struct RealProcessSchedule {
     /// The end of its current turn.
     busy_until: Time,
     /// The earliest pending wake-up.
-    armed: Time,
+    wake_at: Time,
     /// The number of times that it was killed. Effects of an earlier generation are void.
     generation: u32,
 }
@@ -34,7 +34,7 @@ struct RealProcessSchedule {
 impl RealProcessSchedule {
     const IDLE: RealProcessSchedule = RealProcessSchedule {
         busy_until: Time::ZERO,
-        armed: Time::NEVER,
+        wake_at: Time::NEVER,
         generation: 0,
     };
 }
@@ -46,7 +46,7 @@ pub(super) struct RealServerDriver {
     /// By the host of the process.
     timers: Vec<RealProcessSchedule>,
     /// The open connections, by socket.
-    ends: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
+    connections: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
     /// The nodes after the last run.
     pub(super) finals: Vec<FinalNodeState>,
     /// The error that is stopping the run.
@@ -62,7 +62,7 @@ impl RealServerDriver {
         RealServerDriver {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
             timers: vec![RealProcessSchedule::IDLE; plan.servers() as usize],
-            ends: BTreeMap::new(),
+            connections: BTreeMap::new(),
             finals: Vec::new(),
             error: None,
         }
@@ -71,7 +71,7 @@ impl RealServerDriver {
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
         self.timers.fill(RealProcessSchedule::IDLE);
-        self.ends.clear();
+        self.connections.clear();
         self.finals.clear();
     }
 
@@ -124,13 +124,13 @@ impl Process for RealProcess {
     }
 
     fn kill(&self, run: &mut ActiveRun<'_>, _was_alive: bool) {
-        let timers = run.timers(self.0);
+        let timers = run.process_schedule(self.0);
         *timers = RealProcessSchedule {
             generation: timers.generation + 1,
             ..RealProcessSchedule::IDLE
         };
-        let real = run.real();
-        real.ends.retain(|_, (owner, ..)| *owner != self.0);
+        let real = run.real_driver();
+        real.connections.retain(|_, (owner, ..)| *owner != self.0);
         if let Some(servers) = real.servers() {
             servers.kill(self.0);
         }
@@ -139,16 +139,16 @@ impl Process for RealProcess {
 
 impl SocketOwner for RealProcess {
     fn is_backlog_full(self, run: &mut ActiveRun<'_>, host: HostId) -> bool {
-        (run.real().servers()).is_some_and(|servers| servers.is_backlog_full(host))
+        (run.real_driver().servers()).is_some_and(|servers| servers.is_backlog_full(host))
     }
 
     #[inline(never)]
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
         let (host, peer, cookie) = run.state.net.receiver(conn, ConnectionSide::Initiator);
-        let (servers, side) = (run.real().servers(), ConnectionSide::Acceptor);
+        let (servers, side) = (run.real_driver().servers(), ConnectionSide::Acceptor);
         if let Some(socket) = servers.and_then(|servers| servers.accept(host, peer, cookie)) {
             run.state.net.set_cookie(conn, side, socket.0);
-            run.real().ends.insert(socket, (self.0, conn, side));
+            run.real_driver().connections.insert(socket, (self.0, conn, side));
             run.queue_input(self.0, Input::Connected(socket), sched);
         } else {
             run.state.net.abort(sched, sched.now(), conn, side);
@@ -167,7 +167,7 @@ impl SocketOwner for RealProcess {
         match outcome {
             Ok(()) => run.queue_input(self.0, Input::Connected(socket), sched),
             Err(why) => {
-                run.real().ends.remove(&socket);
+                run.real_driver().connections.remove(&socket);
                 run.queue_input(self.0, Input::ConnectFailed(socket, why), sched);
             }
         }
@@ -193,7 +193,7 @@ impl SocketOwner for RealProcess {
         sched: &mut Scheduler,
     ) {
         let socket = SocketId(end.cookie);
-        run.real().ends.remove(&socket);
+        run.real_driver().connections.remove(&socket);
         run.queue_input(self.0, Input::Closed(socket, how), sched);
     }
 
@@ -204,7 +204,7 @@ impl SocketOwner for RealProcess {
 }
 
 impl ActiveRun<'_> {
-    fn real(&mut self) -> &mut RealServerDriver {
+    fn real_driver(&mut self) -> &mut RealServerDriver {
         self.state.real.as_mut().expect("the servers are real")
     }
 
@@ -212,9 +212,9 @@ impl ActiveRun<'_> {
         self.state.plan.names().party_host(process)
     }
 
-    fn timers(&mut self, process: InstanceId) -> &mut RealProcessSchedule {
+    fn process_schedule(&mut self, process: InstanceId) -> &mut RealProcessSchedule {
         let host = self.host_of(process);
-        &mut self.real().timers[host.0 as usize]
+        &mut self.real_driver().timers[host.0 as usize]
     }
 
     /// Calls the servers, and returns the result and the effects.
@@ -262,7 +262,7 @@ impl ActiveRun<'_> {
             return Ok(());
         }
         self.with_servers(sched, |servers, context| servers.begin(seed, context));
-        self.real().error.take().map_or(Ok(()), Err)
+        self.real_driver().error.take().map_or(Ok(()), Err)
     }
 
     /// Inspects the real nodes, if there are any, and stops all processes.
@@ -276,10 +276,10 @@ impl ActiveRun<'_> {
         let ((finals, coverage), effects) = self.with_servers(sched, |servers, context| {
             Ok((servers.finish(context)?, servers.coverage()))
         });
-        if let Some(error) = self.real().error.take() {
+        if let Some(error) = self.real_driver().error.take() {
             return Err(error);
         }
-        self.real().finals = finals;
+        self.real_driver().finals = finals;
         self.sink.server_coverage(&coverage);
         for effect in effects {
             if let Effect::Crashed(why) = effect {
@@ -312,7 +312,7 @@ impl ActiveRun<'_> {
     fn real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
         let process = InstanceId::Node(node);
         self.queue_input(process, Input::Command(command), sched);
-        if self.timers(process).busy_until < sched.now() {
+        if self.process_schedule(process).busy_until < sched.now() {
             self.run_real(process, sched);
         } else {
             self.arm_real(process, sched);
@@ -329,7 +329,7 @@ impl ActiveRun<'_> {
 
     fn is_stopped(&self, process: InstanceId) -> bool {
         match process {
-            InstanceId::Node(node) => self.state.nodes[usize::from(node.0)].stopped > 0,
+            InstanceId::Node(node) => self.state.nodes[usize::from(node.0)].stop_faults > 0,
             InstanceId::Sentinel(sentinel) => {
                 self.state.sentinels[usize::from(sentinel.0)].is_stopped()
             }
@@ -337,20 +337,20 @@ impl ActiveRun<'_> {
     }
 
     /// Returns when a process can take its next turn.
-    fn due(&mut self, process: InstanceId) -> Time {
+    fn next_turn_time(&mut self, process: InstanceId) -> Time {
         if self.is_stopped(process) {
             return Time::NEVER;
         }
-        let next = (self.real().servers()).map_or(Time::NEVER, |it| it.next_turn(process));
-        next.max(self.timers(process).busy_until)
+        let next = (self.real_driver().servers()).map_or(Time::NEVER, |it| it.next_turn(process));
+        next.max(self.process_schedule(process).busy_until)
     }
 
     fn arm_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
-        let at = self.due(process).max(sched.now());
+        let at = self.next_turn_time(process).max(sched.now());
         let host = self.host_of(process);
-        let timers = self.timers(process);
-        if at < timers.armed {
-            timers.armed = at;
+        let timers = self.process_schedule(process);
+        if at < timers.wake_at {
+            timers.wake_at = at;
             sched.schedule(at, ScheduledEvent::RealWake(host).into());
         }
     }
@@ -359,9 +359,9 @@ impl ActiveRun<'_> {
     #[cold]
     pub(super) fn real_wake(&mut self, host: HostId, sched: &mut Scheduler) {
         if let HostOwner::Real(RealProcess(process)) = self.state.owner_of(host)
-            && self.timers(process).armed <= sched.now()
+            && self.process_schedule(process).wake_at <= sched.now()
         {
-            self.timers(process).armed = Time::NEVER;
+            self.process_schedule(process).wake_at = Time::NEVER;
             self.run_real(process, sched);
         }
     }
@@ -369,13 +369,13 @@ impl ActiveRun<'_> {
     /// Runs a turn if one is due. Its output leaves at its end, as with the model's servers.
     fn run_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let now = sched.now();
-        if self.due(process) <= now {
+        if self.next_turn_time(process) <= now {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
             if let InstanceId::Node(node) = process {
-                takes = self.node(node).slow_down(now, takes);
+                takes = self.node_mut(node).slow_down(now, takes);
             }
-            self.timers(process).busy_until = now + takes;
+            self.process_schedule(process).busy_until = now + takes;
             // A step that waits for a log line or a file runs now, and must find the output that
             // preceded its condition on the wire.
             let is_cut_short = effects.iter().any(|effect| self.starts_a_step(effect, now));
@@ -390,7 +390,7 @@ impl ActiveRun<'_> {
         let Effect::Trigger(trigger @ Trigger::Real(_)) = effect else {
             return false;
         };
-        (self.state.waiting.iter()).any(|step| step.trigger == *trigger && step.not_before <= now)
+        (self.state.pending_steps.iter()).any(|step| step.trigger == *trigger && step.not_before <= now)
     }
 
     /// Carries out a process's effects. Whatever they send leaves at `at`.
@@ -401,10 +401,10 @@ impl ActiveRun<'_> {
         at: Time,
         sched: &mut Scheduler,
     ) {
-        let generation = self.timers(process).generation;
+        let generation = self.process_schedule(process).generation;
         for effect in effects {
             // A step that waited for an earlier effect may have killed the process.
-            if self.timers(process).generation != generation {
+            if self.process_schedule(process).generation != generation {
                 return;
             }
             self.apply_real_effect(process, effect, at, sched);
@@ -423,7 +423,7 @@ impl ActiveRun<'_> {
             Effect::Listen(host, up) => {
                 // The first hosts are the nodes' client ports, which alone can refuse connections.
                 let node = self.state.nodes.get(host.0 as usize);
-                let refusing = node.is_some_and(|node| node.refusing > 0);
+                let refusing = node.is_some_and(|node| node.refuse_faults > 0);
                 self.state.net.listen(host, up && !refusing);
             }
             Effect::Dial { socket, from, to } => {
@@ -446,31 +446,31 @@ impl ActiveRun<'_> {
                     self.miss_if_vacated(conn, address, sched);
                 }
                 let end = (process, conn, ConnectionSide::Initiator);
-                self.real().ends.insert(socket, end);
+                self.real_driver().connections.insert(socket, end);
                 self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
             }
             Effect::Send(socket, message, after) => {
-                if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
+                if let Some(&(_, conn, side)) = self.real_driver().connections.get(&socket) {
                     self.transmit(at + after, (conn, side), message, sched);
                 }
             }
             Effect::Close(socket) => {
-                if let Some((_, conn, side)) = self.real().ends.remove(&socket) {
+                if let Some((_, conn, side)) = self.real_driver().connections.remove(&socket) {
                     self.state.net.close(sched, at, conn, side);
                 }
             }
             Effect::Abort(socket) => {
-                if let Some((_, conn, side)) = self.real().ends.remove(&socket) {
+                if let Some((_, conn, side)) = self.real_driver().connections.remove(&socket) {
                     self.state.net.abort(sched, at, conn, side);
                 }
             }
             Effect::Keepalive(socket, options) => {
-                if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
+                if let Some(&(_, conn, side)) = self.real_driver().connections.get(&socket) {
                     self.state.net.set_keepalive(sched, conn, side, options);
                 }
             }
             Effect::NoDelay(socket, nodelay) => {
-                if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
+                if let Some(&(_, conn, side)) = self.real_driver().connections.get(&socket) {
                     self.state.net.set_nodelay(sched, at, conn, side, nodelay);
                 }
             }
@@ -483,13 +483,13 @@ impl ActiveRun<'_> {
                 }
                 self.sink.log(now, host, &text);
             }
-            Effect::Trigger(trigger) => self.trigger(trigger, sched),
+            Effect::Trigger(trigger) => self.fire_trigger(trigger, sched),
             Effect::Crashed(why) => self.report_violation(now, Cause::ServerCrashed, why),
             Effect::Violation(cause, why) => self.report_violation(now, cause, why),
             Effect::Replied(reply) => {
                 self.state.recorder.steps.raw_reply(&reply);
                 if let InstanceId::Node(node) = process {
-                    (self.state.recorder.checks.inspection(node).replies).push(reply);
+                    (self.state.recorder.checks.inspected_state_mut(node).replies).push(reply);
                 }
             }
             Effect::SentinelError(command, error) => {
@@ -500,16 +500,16 @@ impl ActiveRun<'_> {
             }
             Effect::Restart => match process {
                 InstanceId::Node(node) => {
-                    if self.node(node).alive {
-                        self.panicked(node, sched);
+                    if self.node_mut(node).alive {
+                        self.on_server_panicked(node, sched);
                     }
                     self.restart(node, sched);
                 }
                 InstanceId::Sentinel(sentinel) => self.restart_sentinel(sentinel, sched),
             },
             Effect::Exited(orderly) => match process {
-                InstanceId::Node(node) if orderly => self.exits(node, sched),
-                InstanceId::Node(node) => self.panicked(node, sched),
+                InstanceId::Node(node) if orderly => self.on_server_exited(node, sched),
+                InstanceId::Node(node) => self.on_server_panicked(node, sched),
                 InstanceId::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
         }

@@ -115,7 +115,7 @@ impl TraceRecorder {
         self.hash.absorb_net(now, note);
         self.counters.observe_net(note);
         self.metrics.observe_net(now, note);
-        if sink.wants_records() || self.checks.wants(EventKind::of_net(note)) {
+        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_net(note)) {
             self.publish(sink, now, &Event::Net(*note));
         }
     }
@@ -132,7 +132,7 @@ impl TraceRecorder {
         self.hash.absorb_node(now, id, note);
         self.counters.observe_node(note);
         self.metrics.observe_node(now, id, note);
-        if sink.wants_records() || self.checks.wants(EventKind::of_node(note)) {
+        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_node(note)) {
             self.publish(sink, now, &Event::Node(id, *note));
         }
     }
@@ -150,7 +150,7 @@ impl TraceRecorder {
         self.hash.absorb_client(now, id, note);
         self.counters.observe_client(note);
         self.metrics.observe_client(now, id, note);
-        if sink.wants_records() || self.checks.wants(kind) {
+        if sink.wants_records() || self.checks.has_subscriber(kind) {
             let event = Event::Client(id, *note);
             sink.record(now, &event);
             self.checks.observe_kind(kind, now, &event);

@@ -50,7 +50,7 @@ impl ScenarioRunner {
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
     ) -> Result<ScenarioRunner, ServerError> {
-        let launcher = real::launcher(behaviour)?;
+        let launcher = real::launcher_for(behaviour)?;
         let mut sched = Scheduler::new(plan.tie_break);
         let state = WorldState::new(plan.clone(), behaviour, launcher, &mut sched.chooser);
         Ok(ScenarioRunner {
@@ -166,7 +166,7 @@ impl ScenarioRunner {
 
     /// Returns the indices of the timeline steps whose trigger never fired in the last run.
     pub fn missed(&self) -> impl Iterator<Item = usize> {
-        let waiting = self.state.waiting.iter();
+        let waiting = self.state.pending_steps.iter();
         waiting.map(|waiting| usize::from(waiting.item))
     }
 
@@ -177,7 +177,7 @@ impl ScenarioRunner {
 
     /// Returns each client's longest outage of `kind` in the last run, in nanoseconds.
     pub fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
-        self.state.recorder.metrics.outages(kind)
+        self.state.recorder.metrics.longest_outages(kind)
     }
 
     /// Runs `seed` with live external clients instead of those that the plan has recorded.
@@ -221,7 +221,7 @@ impl ScenarioRunner {
         sink: &'a mut dyn Sink,
     ) -> Result<StopReason, ServerError> {
         self.state.reset();
-        self.state.recorder.checks.keep(sink.findings());
+        self.state.recorder.checks.set_kept_findings(sink.findings());
         let limits = self.plan.limits;
         let mut run = ActiveRun {
             state: &mut self.state,
@@ -269,7 +269,7 @@ impl ScenarioRunner {
     }
 
     /// Returns the oldest open command of each client that has one.
-    fn unfinished(&self) -> Vec<UnfinishedCommand> {
+    fn unfinished_commands(&self) -> Vec<UnfinishedCommand> {
         let mut unfinished = Vec::new();
         for (id, simulated) in self.state.clients.iter().enumerate() {
             if let Some(pending) = simulated.client.oldest_open() {
@@ -321,7 +321,7 @@ impl ScenarioRunner {
         let mut unfinished = if stop == StopReason::Settled {
             Vec::new()
         } else {
-            self.unfinished()
+            self.unfinished_commands()
         };
         let visit = self.plan.visit.clone();
         if let Some(visit) = &visit {
@@ -367,9 +367,9 @@ impl ScenarioRunner {
             state.recorder.counters.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
-        let untriggered = state.waiting.iter().map(|step| usize::from(step.item));
+        let untriggered = state.pending_steps.iter().map(|step| usize::from(step.item));
         state.recorder.steps.end(untriggered);
-        for (step, since) in &state.probing {
+        for (step, since) in &state.waiting_steps {
             (state.recorder.steps).give_up(usize::from(*step), *since, self.sched.now());
         }
         if let Some(budget) = &budget {
@@ -424,7 +424,7 @@ impl ScenarioRunner {
         };
         let causes = state.recorder.checks.causes();
         let mut found = state.recorder.checks.take_findings();
-        found.sort_by_key(|found| harm::rank(found, self.sched.now()));
+        found.sort_by_key(|found| harm::finding_sort_key(found, self.sched.now()));
         let mut commands = state.recorder.counters.commands.clone();
         commands.unfinished = state.recorder.counters.open_commands();
         let groups = state.recorder.metrics.groups();
@@ -451,13 +451,13 @@ impl ScenarioRunner {
             },
             writes: WriteCounts {
                 lost: state.recorder.checks.total(CheckId::LostWrite),
-                duplicated: state.recorder.counters.repeated,
+                duplicated: state.recorder.counters.repeated_writes,
             },
             hops: state.recorder.counters.hops.clone(),
             bounces: state.recorder.counters.bounces.clone(),
             errors: ClientGroupTally::errors_of(groups),
             groups: groups.iter().map(ClientGroupTally::report).collect(),
-            resyncs: resyncs(
+            resyncs: resyncs_by_name(
                 &self.plan,
                 state.behaviour,
                 &state.recorder.counters.resyncs,
@@ -476,7 +476,7 @@ impl ScenarioRunner {
 }
 
 /// Rekeys the resync counts by node name.
-fn resyncs(
+fn resyncs_by_name(
     plan: &Plan,
     behaviour: &Behaviour,
     by_host: &BTreeMap<HostId, ResyncCounts>,

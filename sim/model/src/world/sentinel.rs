@@ -24,7 +24,7 @@ pub(super) struct ModelledSentinel {
     /// The outgoing connections, indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
     /// The accepted connections, indexed by [`IncomingConnSlot`].
-    accepted: Vec<Option<ConnId>>,
+    accepted_conns: Vec<Option<ConnId>>,
     /// The free indices in `accepted`. The lowest is reused first.
     vacant: BinaryHeap<Reverse<usize>>,
     /// The end of its current disk write.
@@ -54,7 +54,7 @@ impl ModelledSentinel {
         ModelledSentinel {
             sentinel: Sentinel::new(id, plan.config.clone(), plan.primary, known),
             slots: Vec::new(),
-            accepted: Vec::new(),
+            accepted_conns: Vec::new(),
             vacant: BinaryHeap::new(),
             busy_until: Time::ZERO,
             inbox: VecDeque::new(),
@@ -67,7 +67,7 @@ impl ModelledSentinel {
 
     /// Applies the Sentinel rule of the run's behaviour. A remedy applies to every release. Without
     /// one, a release that the scenario names takes precedence.
-    pub(super) fn follow(&mut self, behaviour: &Behaviour, names_release: bool) {
+    pub(super) fn apply_behaviour(&mut self, behaviour: &Behaviour, names_release: bool) {
         if !names_release || behaviour.remedies.has(Remedy::ExpireDownReports) {
             self.sentinel
                 .set_keeps_stale_down_reports(behaviour.stale_down_reports);
@@ -96,7 +96,7 @@ impl ModelledSentinel {
     fn connections_with_unread_input(&self) -> Vec<ConnId> {
         let unread = self.inbox.iter().filter_map(|input| match *input {
             Input::Reply(slot, ..) => *self.slots.get(slot.0 as usize)?,
-            Input::Request(peer, _) => *self.accepted.get(peer.0 as usize)?,
+            Input::Request(peer, _) => *self.accepted_conns.get(peer.0 as usize)?,
             Input::Start
             | Input::Wake
             | Input::Command(_)
@@ -111,7 +111,7 @@ impl ModelledSentinel {
         let ModelledSentinel {
             sentinel: _,
             slots,
-            accepted,
+            accepted_conns: accepted,
             vacant,
             busy_until,
             inbox,
@@ -220,7 +220,7 @@ impl Process for SentinelHandle {
 impl SocketOwner for SentinelHandle {
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
         let ModelledSentinel {
-            accepted, vacant, ..
+            accepted_conns: accepted, vacant, ..
         } = run.modelled_sentinel(self.0);
         let free = vacant.pop().map(|Reverse(index)| index);
         let index = free.unwrap_or_else(|| {
@@ -412,7 +412,7 @@ impl ActiveRun<'_> {
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self
                         .modelled_sentinel(id)
-                        .accepted
+                        .accepted_conns
                         .get(peer.0 as usize)
                         .copied();
                     if let Some(conn) = conn.flatten() {
@@ -487,7 +487,7 @@ impl ActiveRun<'_> {
     /// Handles the end of an accepted connection.
     fn sentinel_left(&mut self, id: SentinelId, peer: IncomingConnSlot, sched: &mut Scheduler) {
         let (model, index) = (self.modelled_sentinel(id), peer.0 as usize);
-        if let Some(conn) = model.accepted.get_mut(index)
+        if let Some(conn) = model.accepted_conns.get_mut(index)
             && conn.take().is_some()
         {
             model.vacant.push(Reverse(index));

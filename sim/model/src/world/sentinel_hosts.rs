@@ -15,15 +15,15 @@ pub(super) struct SentinelHost {
     /// The generation of the process. Faults and wake-ups of an earlier generation are void.
     pub(super) generation: u16,
     /// The number of faults that keep the process stopped (`SIGSTOP`).
-    stopped: u32,
+    stop_faults: u32,
     /// The number of faults that keep the host down.
-    down: u32,
+    down_faults: u32,
 }
 
 impl SentinelHost {
     /// Returns whether a fault holds the process stopped.
     pub(super) fn is_stopped(&self) -> bool {
-        self.stopped > 0
+        self.stop_faults > 0
     }
 
     /// Returns the generation of the running process, if there is one.
@@ -33,7 +33,7 @@ impl SentinelHost {
 
     /// Returns whether a process can be started.
     pub(super) fn can_start(&self) -> bool {
-        !self.alive && self.down == 0
+        !self.alive && self.down_faults == 0
     }
 }
 
@@ -91,7 +91,7 @@ impl ActiveRun<'_> {
                     self.process(InstanceId::Sentinel(id))
                         .pause(self, sched.now());
                     let host = self.sentinel_host(id);
-                    host.stopped += 1;
+                    host.stop_faults += 1;
                     let undo = FaultUndo::ContinueSentinel(id, host.generation);
                     self.schedule_undo(undo, lasts.unwrap_or(own), sched);
                 }
@@ -106,7 +106,7 @@ impl ActiveRun<'_> {
             SentinelAction::HostDown(own) => {
                 let host = self.state.plan.sentinel_host(id);
                 self.trace_sentinel(id, Note::HostDown, sched.now());
-                self.sentinel_host(id).down += 1;
+                self.sentinel_host(id).down_faults += 1;
                 self.state.net.set_host_up(sched, host, false);
                 self.state.net.abort_all(sched, host, |_, _| {});
                 self.discard_sentinel_process(id);
@@ -128,7 +128,7 @@ impl ActiveRun<'_> {
         if self.sentinel_host(id).generation != generation {
             return;
         }
-        self.sentinel_host(id).stopped -= 1;
+        self.sentinel_host(id).stop_faults -= 1;
         self.trace_sentinel(id, Note::GoesOn, sched.now());
         if !self.sentinel_host(id).is_stopped() {
             self.send_input(InstanceId::Sentinel(id), Input::Continue, sched);
@@ -138,8 +138,8 @@ impl ActiveRun<'_> {
     /// Brings a Sentinel's host back up and restarts its process.
     pub(super) fn sentinel_host_up(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
-        self.sentinel_host(id).down -= 1;
-        if self.sentinel_host(id).down == 0 {
+        self.sentinel_host(id).down_faults -= 1;
+        if self.sentinel_host(id).down_faults == 0 {
             self.trace_sentinel(id, Note::HostUp, sched.now());
             self.state.net.set_host_up(sched, host, true);
             self.restart_sentinel(id, sched);
@@ -169,7 +169,7 @@ impl ActiveRun<'_> {
         let host = self.sentinel_host(id);
         let was_alive = std::mem::take(&mut host.alive);
         host.generation = host.generation.wrapping_add(1);
-        host.stopped = 0;
+        host.stop_faults = 0;
         self.process(InstanceId::Sentinel(id)).kill(self, was_alive);
     }
 

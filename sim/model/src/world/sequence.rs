@@ -68,7 +68,7 @@ impl ActiveRun<'_> {
         let (StepTiming::Then(Some(wait)), may_fail) = (step.occasion, step.may_fail) else {
             return self.timeline_item(item, sched);
         };
-        let probing = &mut self.state.probing;
+        let probing = &mut self.state.waiting_steps;
         let earlier = probing.iter().position(|(other, _)| *other == item);
         let since = earlier.map_or(now, |index| probing.remove(index).1);
         let deadline = wait.within.map_or(Time::NEVER, |within| since + within);
@@ -81,12 +81,12 @@ impl ActiveRun<'_> {
                 None => true,
             }
         } else {
-            self.holds(wait, now)
+            self.is_wait_satisfied(wait, now)
         };
         if holds {
             self.timeline_item(item, sched);
         } else if now < deadline {
-            self.state.probing.push((item, since));
+            self.state.waiting_steps.push((item, since));
             sched.schedule(
                 deadline.min(now + PROBE_PERIOD),
                 ScheduledEvent::Probe(item).into(),
@@ -99,7 +99,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn holds(&self, wait: StepWait, now: Time) -> bool {
+    fn is_wait_satisfied(&self, wait: StepWait, now: Time) -> bool {
         let wants_stopped = wait.state == AwaitedState::Stopped;
         match wait.process {
             None => self.is_cluster_healthy(now),

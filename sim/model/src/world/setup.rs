@@ -124,7 +124,7 @@ fn modelled_sentinels(
         let known = nodes.chain(others.map(InstanceId::Sentinel));
         let known = known.filter(|_| !watching.new);
         let mut sentinel = ModelledSentinel::new(id, watching, known, chooser);
-        sentinel.follow(behaviour, !plan.written["sentinel"]["version"].is_null());
+        sentinel.apply_behaviour(behaviour, !plan.written["sentinel"]["version"].is_null());
         sentinel
     };
     plan.sentinels().map(create).collect()
@@ -220,8 +220,8 @@ impl WorldState {
             addresses: plan.addresses.clone(),
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
-            probing: Vec::new(),
-            names: plan.names.iter().map(|to| DnsTargets::to(to)).collect(),
+            waiting_steps: Vec::new(),
+            names: plan.names.iter().map(|to| DnsTargets::from_nodes(to)).collect(),
             clients,
             specs,
             sentinels: vec![SentinelHost::default(); plan.sentinels().count()],
@@ -230,18 +230,18 @@ impl WorldState {
             leader: None,
             payloads: MessagePayloadStore::default(),
             next_write: WriteId(0),
-            waiting: Vec::new(),
+            pending_steps: Vec::new(),
             active: Vec::new(),
             paths_changed: 0,
             load_budget: plan.event_allowance().map(EventBudgetBucket::new),
-            drawn: Vec::new(),
+            sampled_faults: Vec::new(),
             fault_streams,
             healed: false,
             recorder: TraceRecorder::new(&plan, Checks::new(&plan, judged)),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             sentinel_effects: Vec::new(),
-            unresolved: Vec::new(),
+            unresolved_slots: Vec::new(),
             real,
             plan,
         }
@@ -260,7 +260,7 @@ impl WorldState {
             addresses,
             refusing_addresses,
             terminated,
-            probing,
+            waiting_steps: probing,
             nodes,
             modelled_servers,
             names,
@@ -272,18 +272,18 @@ impl WorldState {
             leader,
             payloads,
             next_write,
-            waiting,
+            pending_steps: waiting,
             active,
             paths_changed,
             load_budget,
-            drawn,
+            sampled_faults: drawn,
             fault_streams: _,
             healed,
             recorder,
             node_effects,
             client_effects,
             sentinel_effects,
-            unresolved,
+            unresolved_slots: unresolved,
             real,
         } = self;
         net.reset();
@@ -298,7 +298,7 @@ impl WorldState {
         terminated.clear();
         probing.clear();
         names.clear();
-        names.extend(plan.names.iter().map(|to| DnsTargets::to(to)));
+        names.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);
         sentinels.fill(SentinelHost::default());
         modelled_sentinels

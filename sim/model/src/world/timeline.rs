@@ -34,7 +34,7 @@ impl ActiveRun<'_> {
                     trigger,
                     not_before,
                 } => {
-                    self.state.waiting.push(PendingTimelineStep {
+                    self.state.pending_steps.push(PendingTimelineStep {
                         item: index,
                         trigger,
                         not_before,
@@ -46,15 +46,15 @@ impl ActiveRun<'_> {
 
     /// Fires a trigger. A step without a delay runs inside this call, so the caller must expect any
     /// process to have taken a turn or died by the time it returns.
-    pub(super) fn trigger(&mut self, trigger: Trigger, sched: &mut Scheduler) {
+    pub(super) fn fire_trigger(&mut self, trigger: Trigger, sched: &mut Scheduler) {
         let now = sched.now();
         while let Some(index) = self
             .state
-            .waiting
+            .pending_steps
             .iter()
             .position(|waiting| waiting.trigger == trigger && waiting.not_before <= now)
         {
-            let item = self.state.waiting.remove(index).item;
+            let item = self.state.pending_steps.remove(index).item;
             let after = self.state.plan.timeline[usize::from(item)].after;
             if after.0 == 0 {
                 self.timeline_item(item, sched);
@@ -73,8 +73,8 @@ impl ActiveRun<'_> {
             if what == SentinelEvent::ElectedLeader {
                 self.state.leader = Some(by);
             }
-            self.trigger(Trigger::Says(Some(by), what), sched);
-            self.trigger(Trigger::Says(None, what), sched);
+            self.fire_trigger(Trigger::Says(Some(by), what), sched);
+            self.fire_trigger(Trigger::Says(None, what), sched);
         }
     }
 
@@ -107,7 +107,7 @@ impl ActiveRun<'_> {
             None
         };
         let fault_active = self.has_active_fault();
-        match self.obstacle(action, sentinel, now) {
+        match self.why_ineffective(action, sentinel, now) {
             Some(problem) => self.state.recorder.steps.skip(step, problem),
             None => self
                 .state
@@ -118,7 +118,7 @@ impl ActiveRun<'_> {
     }
 
     /// Returns the reason why `action` would change nothing now, if there is one.
-    fn obstacle(
+    fn why_ineffective(
         &self,
         action: &TimelineAction,
         sentinel: Option<SentinelId>,
@@ -158,7 +158,7 @@ impl ActiveRun<'_> {
         let is_started = match process {
             InstanceId::Node(id) => {
                 let node = &self.state.nodes[usize::from(id.0)];
-                if required == RequiredProcessState::Dead && node.down > 0 {
+                if required == RequiredProcessState::Dead && node.down_faults > 0 {
                     return Some(TimelineStepProblem::HostIsDown(id));
                 }
                 if required == RequiredProcessState::Serving && !node.alive && node.has_process(now)

@@ -18,7 +18,7 @@ const MIN_RETRY: Duration = Duration::micros(500);
 
 pub(super) struct ClientStartBarrier {
     /// The replicas that have not connected yet.
-    connecting: Vec<NodeId>,
+    connecting_replicas: Vec<NodeId>,
     deadline: Time,
 }
 
@@ -34,7 +34,7 @@ impl ClientStartBarrier {
             .map(|(id, _)| id)
             .collect();
         ClientStartBarrier {
-            connecting,
+            connecting_replicas: connecting,
             deadline: Time(plan.limits.load_until.nanos() / 2).min(Time::ZERO + MAX_WAIT),
         }
     }
@@ -42,11 +42,11 @@ impl ClientStartBarrier {
     pub(super) fn observe(&mut self, event: &Event) {
         if let Event::Fault { .. } = event {
             // From here on, errors may be the fault's doing, and clients must see them.
-            self.connecting.clear();
+            self.connecting_replicas.clear();
         } else if let Event::Node(node, ServerEvent::Role { role, link, .. }) = *event
             && (link == LinkState::Up || role == Role::Primary)
         {
-            self.connecting.retain(|replica| *replica != node);
+            self.connecting_replicas.retain(|replica| *replica != node);
         }
     }
 
@@ -54,6 +54,6 @@ impl ClientStartBarrier {
     pub(super) fn postpone(&self, now: Time) -> Option<Time> {
         // The interval grows with the time waited, which keeps the number of events small.
         let retry = now + MIN_RETRY.max(Duration(now.nanos() / 4));
-        (!self.connecting.is_empty() && now < self.deadline).then(|| retry.min(self.deadline))
+        (!self.connecting_replicas.is_empty() && now < self.deadline).then(|| retry.min(self.deadline))
     }
 }

@@ -28,7 +28,7 @@ pub(super) struct SegmentTiming {
     /// The time of the write.
     pub sent_at: Time,
     /// The first transmission. It equals `sent_at` unless Nagle's algorithm held the segment back.
-    pub first_at: Time,
+    pub first_transmitted_at: Time,
     /// The transmission that gets through.
     pub transmitted_at: Time,
     /// The arrival of that transmission, ignoring order. [`Time::NEVER`] while a cut blocks it.
@@ -48,11 +48,11 @@ impl SegmentTiming {
     pub fn new(at: Time, drawn: SegmentRandomDraws, timers: &TcpTimers) -> SegmentTiming {
         let transmitted_at = match drawn.losses {
             0 => at,
-            n => at + timers.retransmission(drawn.latency, n),
+            n => at + timers.nth_retransmission_time(drawn.latency, n),
         };
         SegmentTiming {
             sent_at: at,
-            first_at: at,
+            first_transmitted_at: at,
             transmitted_at,
             arrives_at: transmitted_at + drawn.latency,
             latency: drawn.latency,
@@ -71,12 +71,12 @@ impl SegmentTiming {
     /// faults.
     #[inline]
     pub fn is_late(&self, limit: Duration) -> bool {
-        self.is_stuck() || self.transmitted_at.since(self.first_at) > limit
+        self.is_stuck() || self.transmitted_at.since(self.first_transmitted_at) > limit
     }
 
     /// Returns whether Nagle's algorithm still holds it back at `at`.
     pub fn waits(&self, at: Time) -> bool {
-        self.first_at > self.sent_at && self.first_at > at
+        self.first_transmitted_at > self.sent_at && self.first_transmitted_at > at
     }
 }
 
@@ -96,8 +96,8 @@ pub(super) type PipeItems<M> = ListArena<InFlightTcpItem<M>>;
 /// One direction of a connection.
 pub(super) struct TcpHalfConnection {
     /// The ends of the list of items in flight, oldest first.
-    pub first: ListIndex,
-    last: ListIndex,
+    pub oldest_item: ListIndex,
+    newest_item: ListIndex,
     /// The stream and profile for its segments. It is set by the handshake.
     pub route: Option<CachedPathParameters>,
     /// The time of the pending arrival event, or [`Time::NEVER`].
@@ -121,8 +121,8 @@ pub(super) struct TcpHalfConnection {
 impl Default for TcpHalfConnection {
     fn default() -> Self {
         TcpHalfConnection {
-            first: ListIndex::END,
-            last: ListIndex::END,
+            oldest_item: ListIndex::END,
+            newest_item: ListIndex::END,
             route: None,
             armed_at: Time::NEVER,
             last_sent_at: Time::ZERO,
@@ -145,7 +145,7 @@ impl TcpHalfConnection {
 
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.first == ListIndex::END
+        self.oldest_item == ListIndex::END
     }
 
     /// Iterates over the items, oldest first.
@@ -153,26 +153,26 @@ impl TcpHalfConnection {
         &self,
         items: &'a PipeItems<M>,
     ) -> impl Iterator<Item = &'a InFlightTcpItem<M>> {
-        items.iter(self.first).map(|(_, item)| item)
+        items.iter(self.oldest_item).map(|(_, item)| item)
     }
 
     /// Returns the oldest item.
     #[inline]
     pub fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
-        items.get(self.first).map(|link| &link.value)
+        items.get(self.oldest_item).map(|link| &link.value)
     }
 
     /// Returns the newest item.
     #[inline]
     pub fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
-        items.get(self.last).map(|link| &link.value)
+        items.get(self.newest_item).map(|link| &link.value)
     }
 
     /// Drops the items after `kept`, or all of them, and returns their number.
     fn drop_after<M>(&mut self, items: &mut PipeItems<M>, kept: Option<ListIndex>) -> usize {
-        let rest = kept.map_or(&mut self.first, |kept| &mut items[kept].next);
+        let rest = kept.map_or(&mut self.oldest_item, |kept| &mut items[kept].next);
         let mut next = std::mem::replace(rest, ListIndex::END);
-        self.last = kept.unwrap_or(ListIndex::END);
+        self.newest_item = kept.unwrap_or(ListIndex::END);
         let mut count = 0;
         while next != ListIndex::END {
             next = items.remove(next);
@@ -215,9 +215,9 @@ impl TcpHalfConnection {
             deliver_at,
             content: content(),
         });
-        let last = std::mem::replace(&mut self.last, new);
+        let last = std::mem::replace(&mut self.newest_item, new);
         if self.is_empty() {
-            self.first = new;
+            self.oldest_item = new;
             if self.clogged || deliver_at >= self.armed_at {
                 return None;
             }
@@ -237,15 +237,15 @@ impl TcpHalfConnection {
     /// Removes and returns the head, which must exist.
     #[inline]
     pub fn pop<'a, M>(&mut self, items: &'a mut PipeItems<M>) -> &'a InFlightTcpItem<M> {
-        let head = self.first;
+        let head = self.oldest_item;
         let item = &items[head].value;
         assert!(
             item.timing.sent_at <= item.deliver_at,
             "something arrives before it was sent"
         );
-        self.first = items.remove(head);
+        self.oldest_item = items.remove(head);
         if self.is_empty() {
-            self.last = ListIndex::END;
+            self.newest_item = ListIndex::END;
         }
         // The slot is free, and the borrow keeps a send from reusing it while it is read.
         &items[head].value
@@ -264,7 +264,7 @@ impl TcpHalfConnection {
     /// successor.
     #[inline]
     pub(crate) fn due_after_single<M>(&self, items: &PipeItems<M>, now: Time) -> Option<Time> {
-        let head = items.get(self.first)?;
+        let head = items.get(self.oldest_item)?;
         let is_due = self.armed_at == now && head.value.deliver_at == now && !self.clogged;
         let next_at = items
             .get(head.next)
@@ -285,15 +285,15 @@ impl TcpHalfConnection {
     #[cold]
     pub(super) fn release<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> bool {
         let Some((first, _)) = items
-            .iter(self.first)
+            .iter(self.oldest_item)
             .find(|(_, item)| item.timing.waits(at))
         else {
             return false;
         };
         items.for_each(first, |InFlightTcpItem { timing, .. }| {
             let begins = at.max(timing.sent_at);
-            let earlier = timing.first_at.since(begins);
-            timing.first_at = begins;
+            let earlier = timing.first_transmitted_at.since(begins);
+            timing.first_transmitted_at = begins;
             for time in [&mut timing.transmitted_at, &mut timing.arrives_at] {
                 if *time != Time::NEVER {
                     *time = Time(time.0 - earlier.0);
@@ -307,7 +307,7 @@ impl TcpHalfConnection {
     /// Recomputes delivery times, each no earlier than the one before.
     fn recompute_delivery<M>(&mut self, items: &mut PipeItems<M>) {
         let mut earliest = Time::ZERO;
-        items.for_each(self.first, |item| {
+        items.for_each(self.oldest_item, |item| {
             earliest = earliest.max(item.timing.arrives_at);
             item.deliver_at = earliest;
         });
@@ -316,7 +316,7 @@ impl TcpHalfConnection {
     /// Cuts this direction at `now`: later transmissions never arrive. With `all`, neither do those
     /// in flight.
     pub(crate) fn block<M>(&mut self, items: &mut PipeItems<M>, now: Time, all: bool) {
-        items.for_each(self.first, |item| {
+        items.for_each(self.oldest_item, |item| {
             if all || item.timing.transmitted_at > now {
                 item.timing.arrives_at = Time::NEVER;
             }
@@ -328,15 +328,15 @@ impl TcpHalfConnection {
     /// those behind it follow at once.
     pub(crate) fn unblock<M>(&mut self, items: &mut PipeItems<M>, now: Time, timers: &TcpTimers) {
         let mut resumed_at = None;
-        items.for_each(self.first, |item| {
+        items.for_each(self.oldest_item, |item| {
             let timing = &mut item.timing;
             if !timing.is_stuck() {
                 return;
             }
             if timing.transmitted_at < now {
-                let elapsed = now.since(timing.first_at);
+                let elapsed = now.since(timing.first_transmitted_at);
                 timing.transmitted_at = resumed_at.unwrap_or_else(|| {
-                    timing.first_at + timers.retransmission_after(timing.latency, elapsed)
+                    timing.first_transmitted_at + timers.retransmission_after(timing.latency, elapsed)
                 });
             }
             timing.arrives_at = timing.transmitted_at + timing.latency;
@@ -369,7 +369,7 @@ impl TcpHalfConnection {
         is_lost: impl Fn(&InFlightTcpItem<M>) -> bool,
     ) -> usize {
         let before = items
-            .iter(self.first)
+            .iter(self.oldest_item)
             .take_while(|(_, item)| !is_lost(item));
         let kept = before.last().map(|(id, _)| id);
         let count = self.drop_after(items, kept);
@@ -401,7 +401,7 @@ pub(super) struct TcpEndpointState {
     /// The process's cookie for the connection.
     pub cookie: u32,
     /// The process has closed it, or has learned that it is closed.
-    pub done: bool,
+    pub is_closed: bool,
     /// The kernel has no state for it, and answers with a reset.
     pub forgotten: bool,
     /// Retransmissions ran out, and the process does not know yet.
@@ -411,7 +411,7 @@ pub(super) struct TcpEndpointState {
 impl TcpEndpointState {
     /// Returns whether nothing more can be delivered to this end.
     pub(crate) fn is_gone(&self) -> bool {
-        self.done || (self.forgotten && !self.timed_out)
+        self.is_closed || (self.forgotten && !self.timed_out)
     }
 }
 
@@ -420,7 +420,7 @@ impl TcpEndpointState {
 pub(super) struct KeepaliveTimer {
     pub options: Option<TcpKeepalive>,
     /// The probes sent since `heard_at`.
-    pub unanswered: u8,
+    pub unanswered_probes: u8,
     /// The start of the idle time. It is brought up to date only at a cut and when the timer fires.
     pub heard_at: Time,
     /// The time of the pending event, or [`Time::NEVER`].
@@ -430,7 +430,7 @@ pub(super) struct KeepaliveTimer {
 impl KeepaliveTimer {
     pub const OFF: KeepaliveTimer = KeepaliveTimer {
         options: None,
-        unanswered: 0,
+        unanswered_probes: 0,
         heard_at: Time::ZERO,
         fires_at: Time::NEVER,
     };
@@ -504,7 +504,7 @@ pub(super) struct Connection {
     /// The next older connection of the path.
     pub previous: u32,
     /// The next newer connection of the path.
-    pub next: u32,
+    pub next_on_path: u32,
 }
 
 impl Default for Connection {
@@ -514,7 +514,7 @@ impl Default for Connection {
             phase: TcpState::Free,
             path: NONE,
             previous: NONE,
-            next: NONE,
+            next_on_path: NONE,
             hosts: [HostId(NONE); 2],
             ends: [TcpEndpointState::default(); 2],
             pipes: [TcpHalfConnection::default(), TcpHalfConnection::default()],

@@ -88,7 +88,7 @@ impl NagleState {
     ) -> bool {
         let released = pipe.release(items, at);
         if released && let Some(last) = pipe.back(items) {
-            self.expect(last.deliver_at, last.timing, timers);
+            self.schedule_ack(last.deliver_at, last.timing, timers);
         }
         released
     }
@@ -113,14 +113,14 @@ impl NagleState {
         if let Some(last) = pipe.back(items)
             && last.deliver_at != Time::NEVER
         {
-            self.expect(last.deliver_at, last.timing, timers);
+            self.schedule_ack(last.deliver_at, last.timing, timers);
         }
     }
 
     /// Computes the ACK of the latest segment, which is delivered at `arrives_at`.
-    fn expect(&mut self, arrives_at: Time, timing: SegmentTiming, timers: &TcpTimers) {
+    fn schedule_ack(&mut self, arrives_at: Time, timing: SegmentTiming, timers: &TcpTimers) {
         let (arrives_at, back) = if timers.proxied {
-            (timing.first_at, Duration::ZERO)
+            (timing.first_transmitted_at, Duration::ZERO)
         } else {
             (arrives_at, timing.latency)
         };
@@ -189,13 +189,13 @@ impl Connection {
         }
         if side == nagle.sender {
             nagle.previous_arrives_at = nagle.arrives_at;
-            nagle.expect(arrives_at, timing, timers);
+            nagle.schedule_ack(arrives_at, timing, timers);
             return false;
         }
         let at = if timers.proxied {
             arrives_at
         } else {
-            timing.first_at
+            timing.first_transmitted_at
         };
         let delayed = &mut self.pipes[nagle.sender.sends().index()];
         nagle.on_piggybacked_ack(delayed, items, at, arrives_at, timers)

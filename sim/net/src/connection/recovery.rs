@@ -19,33 +19,33 @@ impl SegmentTiming {
 
     /// Returns the transmission from which the timeouts count.
     fn timer_start(&self) -> Time {
-        self.first_at + Duration::micros(self.timer_start_micros.into())
+        self.first_transmitted_at + Duration::micros(self.timer_start_micros.into())
     }
 
     /// Returns whether it is still missing at `at`, and its timeout has passed.
     fn has_timed_out(&self, at: Time, timers: &TcpTimers) -> bool {
         self.transmitted_at > at
-            && at >= self.timer_start() + timers.retransmission(self.latency, 1)
+            && at >= self.timer_start() + timers.nth_retransmission_time(self.latency, 1)
     }
 
     /// Moves the next retransmission forward to `at`, and returns whether that is earlier. If it is
     /// lost too, the timeouts count from there.
     fn retransmit(&mut self, at: Time, timers: &TcpTimers) -> bool {
-        let timeout = self.timer_start() + timers.retransmission(self.latency, 1);
+        let timeout = self.timer_start() + timers.nth_retransmission_time(self.latency, 1);
         if at >= timeout.min(self.transmitted_at) {
             return false;
         }
         if self.losses == 1 {
             self.transmitted_at = at;
         } else {
-            let Ok(micros) = u32::try_from(at.since(self.first_at).as_nanos().div_ceil(1_000))
+            let Ok(micros) = u32::try_from(at.since(self.first_transmitted_at).as_nanos().div_ceil(1_000))
             else {
                 return false;
             };
             self.timer_start_micros = micros;
             self.losses -= 1;
             self.transmitted_at =
-                self.timer_start() + timers.retransmission(self.latency, self.losses.into());
+                self.timer_start() + timers.nth_retransmission_time(self.latency, self.losses.into());
         }
         self.arrives_at = self.transmitted_at + self.latency;
         true
@@ -55,7 +55,7 @@ impl SegmentTiming {
     /// earlier than drawn.
     fn cancel_losses(&mut self, now: Time, timers: &TcpTimers) -> bool {
         let (start, latency) = (self.timer_start(), self.latency);
-        let after = |losses: u8| start + timers.retransmission(latency, losses.into());
+        let after = |losses: u8| start + timers.nth_retransmission_time(latency, losses.into());
         let pending = now..self.transmitted_at;
         let Some(losses) = (0..self.losses).find(|losses| pending.contains(&after(*losses))) else {
             return false;
@@ -81,7 +81,7 @@ impl Connection {
     ) -> bool {
         let pipe = &mut self.pipes[direction.index()];
         let mut changed = false;
-        items.for_each(pipe.first, |item| {
+        items.for_each(pipe.oldest_item, |item| {
             changed |= item.timing.cancel_losses(now, timers);
         });
         if !changed {
@@ -114,14 +114,14 @@ impl Connection {
         let (Some(oldest), Some(newest)) = (pipe.front(items), pipe.back(items)) else {
             return false;
         };
-        if oldest.timing.has_timed_out(new.first_at, timers) {
+        if oldest.timing.has_timed_out(new.first_transmitted_at, timers) {
             return false;
         }
         let round_trip = new.round_trip();
         if new.losses > 0 {
             // The probe resends the last segment. If that is the only one missing, the probe waits
             // as long as the timeout.
-            let probe_at = new.first_at + round_trip.times(2) + PROBE_SLACK;
+            let probe_at = new.first_transmitted_at + round_trip.times(2) + PROBE_SLACK;
             let last_loss = new.losses == 1;
             if !(newest.deliver_at > probe_at && new.retransmit(probe_at, timers) && last_loss) {
                 return false;
@@ -132,7 +132,7 @@ impl Connection {
         let reorder_timeout = round_trip + Duration(round_trip.as_nanos() / 4);
         let acknowledged_at = new.transmitted_at + round_trip;
         let (mut changed, mut until) = (false, Time::ZERO);
-        items.for_each(pipe.first, |item| {
+        items.for_each(pipe.oldest_item, |item| {
             let lost = &mut item.timing;
             if lost.losses == 0 {
                 return;

@@ -28,7 +28,7 @@ impl FindingSignature {
         FindingSignature {
             check: finding.check,
             cause: finding.cause.clone(),
-            hops: hops(finding),
+            hops: hops_signature(finding),
         }
     }
 
@@ -39,7 +39,7 @@ impl FindingSignature {
     }
 }
 
-fn hops(finding: &Finding) -> Option<String> {
+fn hops_signature(finding: &Finding) -> Option<String> {
     let mut nodes: Vec<&str> = Vec::new();
     let mut letters: Vec<String> = Vec::new();
     for hop in &finding.chain {

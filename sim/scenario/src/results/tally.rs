@@ -114,7 +114,7 @@ impl SweepTally {
         }
         add_counts(&mut self.findings, &run.findings_total);
         for check in run.found() {
-            bump(&mut self.finding_seeds, check, 1);
+            add_count(&mut self.finding_seeds, check, 1);
             keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
@@ -128,7 +128,7 @@ impl SweepTally {
         self.add_writes(&run.writes);
         self.events += run.events;
         add_buckets(&mut self.chains, [(chain_bucket(run.hops.max_chain), 1)]);
-        self.digest = self.digest.wrapping_add(fingerprint(seed, run));
+        self.digest = self.digest.wrapping_add(digest_term(seed, run));
     }
 
     /// Adds the client groups of one or more runs.
@@ -329,7 +329,7 @@ pub struct SweepIdentity<'a> {
 }
 
 /// Returns one run's term of the digest. The digest is a sum, so the order of runs does not matter.
-fn fingerprint(seed: u64, run: &RunReport) -> u128 {
+fn digest_term(seed: u64, run: &RunReport) -> u128 {
     let mut bytes = Vec::with_capacity(48);
     bytes.extend_from_slice(&seed.to_le_bytes());
     bytes.push(match run.verdict {
@@ -392,11 +392,11 @@ fn keep_worst(
 
 fn add_counts(sums: &mut BTreeMap<String, u64>, more: &BTreeMap<String, u64>) {
     for (key, count) in more {
-        bump(sums, key, *count);
+        add_count(sums, key, *count);
     }
 }
 
-fn bump(sums: &mut BTreeMap<String, u64>, key: &str, count: u64) {
+fn add_count(sums: &mut BTreeMap<String, u64>, key: &str, count: u64) {
     if count == 0 {
         return;
     }

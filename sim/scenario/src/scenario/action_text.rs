@@ -23,7 +23,7 @@ impl TimelineAction {
             self.target().name(plan)
         };
         let words = [verb].into_iter().chain(object);
-        let words: Vec<String> = words.chain(details(plan, &self.parts()[0])).collect();
+        let words: Vec<String> = words.chain(detail_phrases(plan, &self.parts()[0])).collect();
         words.join(" ")
     }
 }
@@ -67,7 +67,7 @@ fn command_texts(plan: &Plan, action: &TimelineAction) -> Option<Vec<String>> {
 }
 
 /// Returns the phrases that follow the target. Most actions have none.
-fn details(plan: &Plan, action: &TimelineAction) -> Vec<String> {
+fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
     if let TimelineAction::Point(_, nodes) = action {
         let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
         vec![format!("to {}", nodes.join(", "))]

@@ -98,8 +98,8 @@ pub fn reword_serde_error(serde: &str) -> String {
         Some(end) => &serde[..end],
         None => serde,
     };
-    let text = unknown(text, "unknown field `", "field", "fields")
-        .or_else(|| unknown(text, "unknown variant `", "value", "values"))
+    let text = reword_unknown_name(text, "unknown field `", "field", "fields")
+        .or_else(|| reword_unknown_name(text, "unknown variant `", "value", "values"))
         .or_else(|| wrong_type(text))
         .or_else(|| reword_field_error(text, "missing field `", "missing field"))
         .or_else(|| reword_field_error(text, "duplicate field `", "duplicate field"))
@@ -123,7 +123,7 @@ fn shorten_quotes(text: &str) -> String {
 }
 
 /// Rewords ``unknown field `x`, expected one of `a`, `b` ``.
-fn unknown(text: &str, start: &str, kind: &str, plural: &str) -> Option<String> {
+fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Option<String> {
     let rest = text.strip_prefix(start)?;
     // The name may itself contain the separator, so split at the last one.
     let (found, expected) = rest

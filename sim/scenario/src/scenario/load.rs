@@ -69,7 +69,7 @@ pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
     let text = if path.is_dir() {
         Err("is a directory: expected a scenario file".to_owned())
     } else {
-        File::open(path).map_err(unreadable).and_then(decode)
+        File::open(path).map_err(describe_read_error).and_then(decode)
     };
     text.map_err(|why| file_error(&path.display().to_string(), why))
 }
@@ -83,13 +83,13 @@ pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError>
         .map_err(|mut all| all.swap_remove(0))
 }
 
-fn unreadable(error: std::io::Error) -> String {
+fn describe_read_error(error: std::io::Error) -> String {
     format!("cannot be read: {error}")
 }
 
 fn decode(input: impl Read) -> Result<String, String> {
     let mut bytes = Vec::new();
-    (input.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)).map_err(unreadable)?;
+    (input.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)).map_err(describe_read_error)?;
     check_size(bytes.len())?;
     decode_text(&bytes)
 }

@@ -37,7 +37,7 @@ pub(super) const SENTINEL_SETTINGS: [(&str, &str, bool); 5] = [
 #[derive(Default)]
 pub(super) struct NormalizationResult {
     /// The canonical and the written path of each renamed field.
-    renamed: Vec<(String, String)>,
+    renamed_paths: Vec<(String, String)>,
     /// The errors, at written paths.
     pub errors: Vec<FieldError>,
     pub removed_password: bool,
@@ -53,18 +53,18 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     let Some(root) = document.as_object_mut() else {
         return state;
     };
-    state.servers("", root);
-    for (path, node) in entries(root, "nodes") {
-        state.servers(&path, node);
+    state.normalize_server_fields("", root);
+    for (path, node) in list_entries(root, "nodes") {
+        state.normalize_server_fields(&path, node);
         let slots = node.get_mut("slots").and_then(Value::as_array_mut);
         slots.into_iter().flatten().for_each(number_to_text);
     }
-    for (path, expectation) in entries(root, "expect") {
+    for (path, expectation) in list_entries(root, "expect") {
         state.rename(&path, expectation, "behaviors", "behaviours");
         let names = expectation.get_mut("behaviours");
         (names.and_then(Value::as_array_mut).into_iter().flatten()).for_each(version);
     }
-    for (_, group) in entries(root, "clients") {
+    for (_, group) in list_entries(root, "clients") {
         let preset = match group.get_mut("policy") {
             Some(Value::Object(policy)) => policy.get_mut("preset"),
             policy => policy,
@@ -79,7 +79,7 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
         (root.get_mut(list).into_iter()).for_each(|steps| state.step_versions(list, steps));
     }
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
-        state.sentinel(sentinel);
+        state.normalize_sentinel(sentinel);
     }
     match shards::expand(root) {
         Ok(origins) => state.node_origins = origins,
@@ -92,7 +92,7 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
 }
 
 /// Returns the objects in the list `key`, with their paths.
-fn entries<'d>(
+fn list_entries<'d>(
     root: &'d mut JsonObject,
     key: &'d str,
 ) -> impl Iterator<Item = (String, &'d mut JsonObject)> {
@@ -106,7 +106,7 @@ impl NormalizationResult {
     pub fn written_path(&self, path: &str) -> String {
         let unexpanded = self.node_origins.written_path(path);
         let path = unexpanded.as_deref().unwrap_or(path);
-        let mut renamed = self.renamed.iter();
+        let mut renamed = self.renamed_paths.iter();
         let written = renamed.find_map(|(canonical, written)| {
             Some(format!("{written}{}", strip_key(path, canonical)?))
         });
@@ -129,12 +129,12 @@ impl NormalizationResult {
                 .push(FieldError::new(join(path, written), message));
         } else {
             object.insert(canonical.to_owned(), value);
-            self.renamed
+            self.renamed_paths
                 .push((join(path, canonical), join(path, written)));
         }
     }
 
-    fn behaviour(&mut self, path: &str, object: &mut JsonObject) {
+    fn normalize_behaviour(&mut self, path: &str, object: &mut JsonObject) {
         self.rename(path, object, "behavior", "behaviour");
         object.get_mut("behaviour").into_iter().for_each(version);
     }
@@ -146,7 +146,7 @@ impl NormalizationResult {
                 self.step_versions(&format!("{path}[{index}]"), item);
             }
         } else if let Value::Object(fields) = value {
-            self.behaviour(path, fields);
+            self.normalize_behaviour(path, fields);
             for (key, inner) in fields {
                 self.step_versions(&join(path, key), inner);
             }
@@ -154,8 +154,8 @@ impl NormalizationResult {
     }
 
     /// Normalizes the fields that a scenario and a node have in common.
-    fn servers(&mut self, path: &str, section: &mut JsonObject) {
-        self.behaviour(path, section);
+    fn normalize_server_fields(&mut self, path: &str, section: &mut JsonObject) {
+        self.normalize_behaviour(path, section);
         for key in ["config", "server_config"] {
             // Validation would quote the text, which is probably a valkey.conf with its passwords.
             if section.get(key).is_some_and(Value::is_string) {
@@ -186,7 +186,7 @@ impl NormalizationResult {
         }
     }
 
-    fn sentinel(&mut self, sentinel: &mut JsonObject) {
+    fn normalize_sentinel(&mut self, sentinel: &mut JsonObject) {
         for (setting, field, is_millis) in SENTINEL_SETTINGS {
             if let Some(value) = sentinel.get_mut(setting)
                 && let Some(number) = scalar_text(value).and_then(|it| it.parse::<u64>().ok())

@@ -251,7 +251,7 @@ impl ScenarioOverride {
     }
 
     /// Returns the entries of the document's `list` that the target selects.
-    fn selected<'d>(
+    fn selected_entries<'d>(
         &self,
         document: &'d mut Value,
         list: &str,
@@ -281,7 +281,7 @@ impl ScenarioOverride {
         path: &[&str],
         value: Value,
     ) -> Result<(), String> {
-        let nodes = self.selected(document, "nodes", ("node", "nodes"))?;
+        let nodes = self.selected_entries(document, "nodes", ("node", "nodes"))?;
         if self.target.is_some() {
             (nodes.into_iter()).for_each(|node| set(node, path, value.clone()));
         } else {
@@ -300,7 +300,7 @@ impl ScenarioOverride {
     ) -> Result<(), String> {
         let preset = default_preset(!document["cluster"].is_null());
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
-        for group in self.selected(document, "clients", ("client group", "client groups"))? {
+        for group in self.selected_entries(document, "clients", ("client group", "client groups"))? {
             match path[..] {
                 ["policy", _, ..] if !group["policy"].is_object() => {
                     let policy = json!({"preset": group["policy"].as_str().unwrap_or(preset)});

@@ -431,7 +431,7 @@ impl Plan {
 
     /// Returns the host of a Sentinel.
     pub fn sentinel_host(&self, sentinel: SentinelId) -> HostId {
-        HostId(self.ends() + u32::from(sentinel.0))
+        HostId(self.endpoint_count() + u32::from(sentinel.0))
     }
 
     /// Returns the Sentinel on a host.
@@ -504,11 +504,11 @@ impl Plan {
     /// Returns the number of hosts that accept connections. Host IDs run through the nodes, their
     /// ends of the cluster bus, the Sentinels, and then the clients.
     pub fn servers(&self) -> u32 {
-        self.ends() + self.sentinels().count() as u32
+        self.endpoint_count() + self.sentinels().count() as u32
     }
 
     /// Returns the number of nodes plus their ends of the cluster bus.
-    fn ends(&self) -> u32 {
+    fn endpoint_count(&self) -> u32 {
         (self.nodes.len() + self.buses().count()) as u32
     }
 
@@ -531,7 +531,7 @@ impl Plan {
     /// Returns the node that owns a host, which may be its end of the cluster bus.
     pub fn node_at(&self, host: HostId) -> Option<NodeId> {
         let nodes = self.nodes.len() as u32;
-        (host.0 < self.ends()).then(|| NodeId((host.0 % nodes) as u16))
+        (host.0 < self.endpoint_count()).then(|| NodeId((host.0 % nodes) as u16))
     }
 
     /// Returns the index in [`Plan::names`] of the name with this address.

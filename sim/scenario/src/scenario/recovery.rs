@@ -57,7 +57,7 @@ const DEPENDENTS: [(&str, &[&str]); 22] = [
 ];
 
 /// Returns the paths at which an error may be due to the removal of `path`.
-fn dependents(path: &str) -> Vec<String> {
+fn dependent_paths(path: &str) -> Vec<String> {
     let mut paths = Vec::new();
     let mut pattern = path.to_owned();
     if let (Some(open), Some(close)) = (path.find('['), path.find(']'))
@@ -138,7 +138,7 @@ pub(super) fn independent_errors(
         match removed {
             Some(removed) => {
                 incomplete.push(original_path(&removed.parent, &removals));
-                doubtful.extend(dependents(&original_path(&removed.path, &removals)));
+                doubtful.extend(dependent_paths(&original_path(&removed.path, &removals)));
                 removals.push(removed);
             }
             None if lacks_name => {}

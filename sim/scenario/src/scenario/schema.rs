@@ -22,17 +22,17 @@ pub fn schema() -> Value {
     let number = r"(v?[0-9]+(\.[0-9]+){0,2}|latest)";
     let pattern = format!(r"^({product}[ :_-]?)?{number}(-[a-z0-9.-]+)?(\+[a-z+-]+)?$");
     let version = json!({"type": ["string", "number"], "pattern": pattern});
-    widen(&mut types["Behaviour"], version.clone());
-    widen(&mut types["Release"], version);
+    add_alternative(&mut types["Behaviour"], version.clone());
+    add_alternative(&mut types["Release"], version);
     for (setting, field, _) in SENTINEL_SETTINGS {
         add_alias(&mut types["Sentinel"], field, setting);
-        widen(&mut types["Sentinel"]["properties"][setting], digits());
+        add_alternative(&mut types["Sentinel"]["properties"][setting], digits_schema());
     }
     widen_config(&mut types["Config"]);
     schema
 }
 
-fn digits() -> Value {
+fn digits_schema() -> Value {
     json!({"type": ["string", "integer"], "pattern": "^[0-9]+$", "minimum": 0})
 }
 
@@ -42,14 +42,14 @@ fn widen_config(config: &mut Value) {
         let property = &mut config["properties"][&key];
         let is_parameter = Parameter::ALL.iter().any(|it| it.name() == key);
         if PASSWORD_SETTINGS.contains(&&*key) {
-            widen(property, json!({"type": "string"}));
+            add_alternative(property, json!({"type": "string"}));
         } else if property["type"] == "boolean" || property["type"][0] == "boolean" {
-            widen(property, json!({"enum": ["yes", "no"]}));
+            add_alternative(property, json!({"enum": ["yes", "no"]}));
         } else if property["type"] == "integer" {
             let size = "^[0-9]+ ?[kKmMgG]?[bB]?$";
-            widen(property, json!({"type": "string", "pattern": size}));
+            add_alternative(property, json!({"type": "string", "pattern": size}));
         } else if is_parameter {
-            widen(property, digits());
+            add_alternative(property, digits_schema());
         }
         let old = match key.as_str() {
             "primaryauth" => "masterauth".to_owned(),
@@ -65,7 +65,7 @@ fn add_alias(object: &mut Value, field: &str, alias: &str) {
 }
 
 /// Makes `schema` accept `alternative` too.
-fn widen(schema: &mut Value, alternative: Value) {
+fn add_alternative(schema: &mut Value, alternative: Value) {
     if let Some(Value::Array(alternatives)) = schema.get_mut("anyOf") {
         return alternatives.push(alternative);
     }

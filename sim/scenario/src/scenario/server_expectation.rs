@@ -40,7 +40,7 @@ impl ReleaseRange {
             None => (text, Vec::new(), Vec::new()),
             Some((product, versions)) => {
                 let (first, last) = versions.split_once(" to ").unwrap_or((versions, versions));
-                (product, numbers(first)?, numbers(last)?)
+                (product, version_numbers(first)?, version_numbers(last)?)
             }
         };
         let is_valid = matches!(product, "valkey" | "redis") && is_up_to(&first, &last);
@@ -53,13 +53,13 @@ impl ReleaseRange {
 
     fn contains(&self, product: &str, version: &str) -> bool {
         // A release candidate counts as its release.
-        let version = version.split(['-', '+']).next().and_then(numbers);
+        let version = version.split(['-', '+']).next().and_then(version_numbers);
         product == self.product
             && version.is_some_and(|it| self.first <= it && is_up_to(&it, &self.last))
     }
 }
 
-fn numbers(version: &str) -> Option<Vec<u32>> {
+fn version_numbers(version: &str) -> Option<Vec<u32>> {
     let numbers: Option<Vec<u32>> = version.split('.').map(|it| it.parse().ok()).collect();
     numbers.filter(|numbers| numbers.len() <= 3)
 }

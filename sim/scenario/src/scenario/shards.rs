@@ -45,9 +45,9 @@ pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices,
             ))
         });
     };
-    let shards = number("cluster.shards", &shards, 1, MAX_NODES)?;
+    let shards = parse_bounded_number("cluster.shards", &shards, 1, MAX_NODES)?;
     let replicas = replicas.map_or(Ok(1), |it| {
-        number("cluster.replicas", &it, 0, MAX_NODES - 1)
+        parse_bounded_number("cluster.replicas", &it, 0, MAX_NODES - 1)
     })?;
     let zones = zones.map_or(Ok(Vec::new()), zone_names)?;
     let total = shards * (1 + replicas);
@@ -70,7 +70,7 @@ pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices,
     Ok(origins)
 }
 
-fn number(path: &str, value: &Value, least: usize, most: usize) -> Result<usize, FieldError> {
+fn parse_bounded_number(path: &str, value: &Value, least: usize, most: usize) -> Result<usize, FieldError> {
     let number = value.as_u64().and_then(|it| usize::try_from(it).ok());
     let problem = || FieldError::new(path, format!("expected a number from {least} to {most}"));
     (number.filter(|it| (least..=most).contains(it))).ok_or_else(problem)
@@ -78,7 +78,7 @@ fn number(path: &str, value: &Value, least: usize, most: usize) -> Result<usize,
 
 fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
     let Value::Array(listed) = zones else {
-        let count = number("cluster.zones", &zones, 1, ZONE_LETTERS.len()).map_err(|error| {
+        let count = parse_bounded_number("cluster.zones", &zones, 1, ZONE_LETTERS.len()).map_err(|error| {
             FieldError::new(error.path, format!("{}, or a list of names", error.message))
         })?;
         return Ok(ZONE_LETTERS.chars().take(count).map(String::from).collect());

@@ -29,11 +29,11 @@ pub(super) struct InFlightReplyContent {
 impl<O: RealClientIo> RealClientBridge<'_, O> {
     pub(super) fn prepare(&mut self, call: ExternalRequestId, frame: RespFrame) {
         self.size += frame.size();
-        self.prepared.entry(call).or_default().frame = Some(frame);
+        self.prepared_replies.entry(call).or_default().frame = Some(frame);
     }
 
     pub(super) fn take_prepared(&mut self, call: ExternalRequestId) -> InFlightReplyContent {
-        let prepared = self.prepared.remove(&call).unwrap_or_default();
+        let prepared = self.prepared_replies.remove(&call).unwrap_or_default();
         self.size -= prepared.frame.as_ref().map_or(0, RespFrame::size);
         prepared
     }
@@ -56,7 +56,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
-    fn settle(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ExternalCommandOutcome {
+    fn store_result(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ExternalCommandOutcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
             Err(CommandError::Usage(text)) => (RespFrame::Error(text), Reply::Module(call)),
@@ -90,7 +90,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return Some(ErrorKind::UnknownCommand);
         }
         let failure = call.admit(spec).err()?;
-        let ExternalCommandOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure))
+        let ExternalCommandOutcome::Reply(Reply::Error(error)) = self.store_result(id, Err(failure))
         else {
             unreachable!("a refusal is an error");
         };
@@ -113,8 +113,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             act(&mut call, spec.expect("it was admitted"))
         };
         let mode = Some(call.client.mode.clone()).filter(|mode| *mode != before);
-        self.prepared.entry(id).or_default().mode.clone_from(&mode);
-        (self.settle(id, answer), mode)
+        self.prepared_replies.entry(id).or_default().mode.clone_from(&mode);
+        (self.store_result(id, answer), mode)
     }
 
     pub(super) fn execute_on_sentinel(
@@ -155,7 +155,7 @@ impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
         node: &mut ExternalCommandContext,
     ) -> ExternalCommandOutcome {
         if self.transcript.exchange(id).kind == CommandKind::Exec {
-            self.prepared.entry(id).or_default().queued = node.queued();
+            self.prepared_replies.entry(id).or_default().queued = node.queued();
         }
         let first = self.transcript.store.next_write();
         let changes = self.transcript.store.changes;

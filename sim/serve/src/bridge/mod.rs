@@ -48,7 +48,7 @@ const ADMINISTRATIVE: [&str; 11] = [
 /// (8.0.1, server.c:3829, `processCommand`).
 fn is_http(args: &[Arg]) -> bool {
     args.first()
-        .is_some_and(|name| name.is("post") || name.is("host:"))
+        .is_some_and(|name| name.is_keyword("post") || name.is_keyword("host:"))
 }
 
 /// The source of steps and the destination of bytes: live sockets or a recording.
@@ -86,7 +86,7 @@ pub(crate) struct RealClientBridge<'a, O> {
     pub frontend: O,
     pub transcript: ClientTrafficTranscript,
     /// Replies that are crossing the simulated network.
-    prepared: BTreeMap<ExternalRequestId, InFlightReplyContent>,
+    prepared_replies: BTreeMap<ExternalRequestId, InFlightReplyContent>,
     /// The connections to real servers.
     relays: BTreeMap<u32, RealServerConnectionState>,
     /// True if the servers are real binaries.
@@ -94,7 +94,7 @@ pub(crate) struct RealClientBridge<'a, O> {
     /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
     /// The number of requests that make the session [busy](SimStateForClientIo::is_busy).
-    awaited: usize,
+    awaited_requests: usize,
     digest: Xxh3,
 }
 
@@ -109,11 +109,11 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             reconstruction,
             frontend,
             transcript: ClientTrafficTranscript::default(),
-            prepared: BTreeMap::new(),
+            prepared_replies: BTreeMap::new(),
             relays: BTreeMap::new(),
             is_real: config.behaviour.binaries().is_some(),
             size: 0,
-            awaited: 0,
+            awaited_requests: 0,
             digest: Xxh3::new(),
         }
     }
@@ -148,7 +148,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
     fn advance(&mut self, at: Time, effects: &mut Effects) {
         let number = self.transcript.latest.number + 1;
         self.transcript.latest = TranscriptPosition { number, at };
-        let events = self.reconstruction.events(number);
+        let events = self.reconstruction.events_of_moment(number);
         effects.extend(events.map(|(client, event)| (client, Effect::Note(event))));
     }
 
@@ -203,7 +203,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             && spec.is_none()
             && connection.server_kind == ServerKind::Node
             && args.len() > 1
-            && !ADMINISTRATIVE.iter().any(|name| args[0].is(name));
+            && !ADMINISTRATIVE.iter().any(|name| args[0].is_keyword(name));
         exchanges.push(RequestReplyExchange {
             is_other_data,
             connection: conn,
@@ -220,7 +220,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         if connection.is_connected {
             self.forward(call, effects);
         }
-        self.awaited += usize::from(self.is_awaited(call));
+        self.awaited_requests += usize::from(self.is_awaited(call));
         Some(call)
     }
 
@@ -250,7 +250,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         let unanswered = std::mem::take(&mut connection.unanswered);
         self.emit(conn, Effect::Close(ConnSlot(conn)), effects);
         for call in unanswered {
-            self.awaited -= usize::from(self.is_awaited(call));
+            self.awaited_requests -= usize::from(self.is_awaited(call));
             self.take_prepared(call);
         }
         let gone = match by {
@@ -291,7 +291,7 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         self.transcript.latest.at = now;
         let status = SimStateForClientIo {
             listening,
-            is_busy: self.awaited > 0,
+            is_busy: self.awaited_requests > 0,
             is_full: self.is_full(),
         };
         self.frontend.next_step(now, until, &status)

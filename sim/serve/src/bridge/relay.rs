@@ -83,7 +83,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 .front()
                 .and_then(|(_, call)| self.transcript.exchange(*call).args.first());
             let is =
-                |names: &[&str]| asked.is_some_and(|arg| names.iter().any(|name| arg.is(name)));
+                |names: &[&str]| asked.is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)));
             let subscribes = is(&["subscribe", "psubscribe", "ssubscribe"]);
             let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
             let pushed = is_pushed(&tokens, asked, relay.is_subscriber);
@@ -93,7 +93,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 .then(|| (server.read_error)(&String::from_utf8_lossy(&tokens[0].text)));
             // Values that merely look like an address belong to the application.
             if names_servers || error.is_some() {
-                self.readdress(&mut tokens);
+                self.rewrite_addresses(&mut tokens);
             }
             self.size += length;
             relay.in_flight.push_back((join(&tokens), summary(&tokens)));
@@ -110,7 +110,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         replies
     }
 
-    fn readdress(&self, tokens: &mut [RespToken]) {
+    fn rewrite_addresses(&self, tokens: &mut [RespToken]) {
         for (address, _) in self.config.listeners() {
             let simulated_port = self.config.plan.addresses.entry(address).port;
             let readdress = AddressRewrite {
@@ -139,7 +139,7 @@ fn is_pushed(tokens: &[RespToken], asked: Option<&Arg>, is_subscriber: bool) -> 
     let name = String::from_utf8_lossy(&first.text);
     let may_be_pushed = header.kind == b'>' || (is_subscriber && header.kind == b'*');
     // `SUBSCRIBE a b` is confirmed twice. The first confirmation counts as its reply.
-    let confirms = asked.is_some_and(|arg| arg.is(&name));
+    let confirms = asked.is_some_and(|arg| arg.is_keyword(&name));
     let of_pub_sub = name.ends_with("message") || name.ends_with("subscribe");
     may_be_pushed && !confirms && (header.kind == b'>' || of_pub_sub)
 }

@@ -104,7 +104,7 @@ impl RecordedClients for ClientRecordingReplayer {
     }
 
     fn stored(&self, write: WriteId) -> Option<WriteId> {
-        self.reconstruction.history.stored(write)
+        self.reconstruction.history.to_server_write_id(write)
     }
 
     fn key(&self, key: u32) -> Option<&str> {

@@ -69,11 +69,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     pub(super) fn deliver_reply(&mut self, conn: u32, reply: Reply, effects: &mut Effects) {
         let unanswered = &mut self.transcript.connections[conn as usize].unanswered;
         let call = unanswered.pop_front().expect("each reply has a request");
-        self.awaited -= usize::from(self.is_awaited(call));
+        self.awaited_requests -= usize::from(self.is_awaited(call));
         let summary = if let Some(summary) = self.deliver_relayed(conn) {
             summary
         } else {
-            let frame = self.frame(conn, call, reply);
+            let frame = self.build_reply_frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {
                 return self.hang_up(conn, CloseReason::Reset, effects);
             }
@@ -99,7 +99,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     /// Builds the frame of a reply, and applies the change of mode that takes effect with it.
-    fn frame(&mut self, conn: u32, call: ExternalRequestId, reply: Reply) -> RespFrame {
+    fn build_reply_frame(&mut self, conn: u32, call: ExternalRequestId, reply: Reply) -> RespFrame {
         if reply == Reply::Queued {
             // `EXEC` may have prepared its result already.
             return RespFrame::Status("QUEUED");

@@ -90,7 +90,7 @@ fn attribute(what: &str, value: &Arg) -> Result<Option<Arg>, CommandError> {
 }
 
 pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
-    let protocol = match call.args.get(1).map(Arg::integer) {
+    let protocol = match call.args.get(1).map(Arg::to_integer) {
         None => call.client.mode.protocol,
         Some(Some(2)) => RespVersion::Resp2,
         Some(Some(3)) => RespVersion::Resp3,
@@ -109,16 +109,16 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
     let mut options = call.args.get(2..).unwrap_or_default();
     while let [option, rest @ ..] = options {
         options = match rest {
-            [user, password, rest @ ..] if option.is("auth") => {
+            [user, password, rest @ ..] if option.is_keyword("auth") => {
                 login = Some((user, password));
                 rest
             }
-            [given, rest @ ..] if option.is("setname") => {
+            [given, rest @ ..] if option.is_keyword("setname") => {
                 name = Some(attribute("Client names", given)?);
                 rest
             }
             _ => {
-                let option = option.quoted();
+                let option = option.for_error_message();
                 return Err(CommandError::err(format!(
                     "Syntax error in HELLO option '{option}'"
                 )));
@@ -225,8 +225,8 @@ pub(super) fn getname(call: &mut CommandCall) -> HandlerResult {
 }
 
 pub(super) fn setinfo(call: &mut CommandCall) -> HandlerResult {
-    let what = call.args[2].quoted();
-    let field = match &*call.args[2].keyword() {
+    let what = call.args[2].for_error_message();
+    let field = match &*call.args[2].to_keyword() {
         "lib-name" => &mut call.client.library,
         "lib-ver" => &mut call.client.version,
         _ => return Err(CommandError::err(format!("Unrecognized option '{what}'"))),
@@ -239,7 +239,7 @@ pub(super) fn setinfo(call: &mut CommandCall) -> HandlerResult {
 pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let client = &*call.client;
     let [name, library, version] = [&client.name, &client.library, &client.version]
-        .map(|arg| arg.as_ref().map(Arg::quoted).unwrap_or_default());
+        .map(|arg| arg.as_ref().map(Arg::for_error_message).unwrap_or_default());
     Ok(RespFrame::Verbatim(format!(
         "id={} addr={HOST}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
          lib-ver={version}\n",
@@ -252,7 +252,7 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
 }
 
 pub(super) fn capa(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    if call.args[2..].iter().any(|name| name.is("redirect")) {
+    if call.args[2..].iter().any(|name| name.is_keyword("redirect")) {
         native(node, Command::ClientCapa)
     } else {
         native(node, Command::ClientCapaUnknown)

@@ -71,7 +71,7 @@ impl CommandCall<'_> {
         let asked = &self.args[1..];
         let wanted = sections.iter().filter(|(title, _)| {
             let names = [title, "all", "default", "everything"];
-            let means = |arg: &Arg| names.iter().any(|name| arg.is(name));
+            let means = |arg: &Arg| names.iter().any(|name| arg.is_keyword(name));
             asked.is_empty() || asked.iter().any(means)
         });
         let texts = wanted.map(|(title, lines)| format!("# {title}\r\n{}\r\n", lines.join("\r\n")));

@@ -25,7 +25,7 @@ fn requested_commands(call: &CommandCall) -> Vec<Option<&'static str>> {
     }
     known.extend(call.commands().map(|spec| spec.name));
     let args = call.args[2..].iter();
-    args.map(|arg| known.iter().copied().find(|name| arg.is(name)))
+    args.map(|arg| known.iter().copied().find(|name| arg.is_keyword(name)))
         .collect()
 }
 

@@ -34,7 +34,7 @@ impl ExpiryFormat {
         let base = if self.absolute { 0 } else { call.unix_ms(node) };
         let time = Some(integer(time)?).filter(|time| *time >= least);
         let instant = time.and_then(|time| time.checked_mul(self.unit)?.checked_add(base));
-        let name = call.args[0].keyword();
+        let name = call.args[0].to_keyword();
         instant.ok_or_else(|| CommandError::err(format!("invalid expire time in '{name}' command")))
     }
 }
@@ -69,13 +69,13 @@ pub(super) fn type_of(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
 pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     const OPTIONS: [&str; 4] = ["nx", "xx", "gt", "lt"];
     let (key, given) = (&call.args[1], &call.args[3..]);
-    if let Some(other) = given.iter().find(|arg| !OPTIONS.contains(&&*arg.keyword())) {
+    if let Some(other) = given.iter().find(|arg| !OPTIONS.contains(&&*arg.to_keyword())) {
         return Err(CommandError::err(format!(
             "Unsupported option {}",
-            other.quoted()
+            other.for_error_message()
         )));
     }
-    let [nx, xx, gt, lt] = OPTIONS.map(|option| given.iter().any(|arg| arg.is(option)));
+    let [nx, xx, gt, lt] = OPTIONS.map(|option| given.iter().any(|arg| arg.is_keyword(option)));
     if (nx && (xx || gt || lt)) || (gt && lt) {
         let which = if nx {
             "NX and XX, GT or LT"
@@ -87,7 +87,7 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         )));
     }
     let at =
-        ExpiryFormat::of(&call.args[0].keyword()).instant(call, node, &call.args[2], i64::MIN)?;
+        ExpiryFormat::of(&call.args[0].to_keyword()).instant(call, node, &call.args[2], i64::MIN)?;
     let entry = call.get(node, key).filter(|entry| match entry.expires {
         None => !xx && !gt,
         Some(before) => !nx && (!gt || at > before) && (!lt || at < before),
@@ -116,7 +116,7 @@ fn set_expiry(
 
 /// `TTL` and `PTTL`
 pub(super) fn ttl(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let unit = ExpiryFormat::of(&call.args[0].keyword()).unit;
+    let unit = ExpiryFormat::of(&call.args[0].to_keyword()).unit;
     let expires = call.get(node, &call.args[1]).map(|entry| entry.expires);
     Ok(RespFrame::Integer(match expires {
         None => -2,
@@ -134,7 +134,7 @@ fn matching(
     let mut keys = call.all_keys(node);
     keys.retain(|key| {
         let entry = call.get(node, key).filter(|_| glob::matches(pattern, key));
-        entry.is_some() && of_type.is_none_or(|wanted| wanted.is(type_name(entry)))
+        entry.is_some() && of_type.is_none_or(|wanted| wanted.is_keyword(type_name(entry)))
     });
     RespFrame::array(keys.into_iter().map(RespFrame::Bulk))
 }
@@ -145,15 +145,15 @@ pub(super) fn keys(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 /// Returns all keys in one step, which is valid because `COUNT` is only a hint.
 pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    if call.args[1].quoted().parse::<u64>().is_err() {
+    if call.args[1].for_error_message().parse::<u64>().is_err() {
         return Err(CommandError::err("invalid cursor"));
     }
     let (mut pattern, mut of_type) = (&b"*"[..], None);
     for pair in call.args[2..].chunks(2) {
         match pair {
-            [option, value] if option.is("match") => pattern = value,
-            [option, value] if option.is("type") => of_type = Some(value),
-            [option, value] if option.is("count") && integer(value)? > 0 => {}
+            [option, value] if option.is_keyword("match") => pattern = value,
+            [option, value] if option.is_keyword("type") => of_type = Some(value),
+            [option, value] if option.is_keyword("count") && integer(value)? > 0 => {}
             _ => return Err(ErrorKind::Syntax.into()),
         }
     }
@@ -169,10 +169,10 @@ pub(super) fn dbsize(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     match &call.args[1..] {
         [] => {}
-        [how] if how.is("sync") || how.is("async") => {}
+        [how] if how.is_keyword("sync") || how.is_keyword("async") => {}
         _ => return Err(ErrorKind::Syntax.into()),
     }
-    let (own, all) = (call.client.database, call.args[0].is("flushall"));
+    let (own, all) = (call.client.database, call.args[0].is_keyword("flushall"));
     for database in (0..DATABASES).filter(|database| all || *database == own) {
         call.client.database = database;
         for key in call.all_keys(node) {

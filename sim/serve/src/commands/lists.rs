@@ -19,7 +19,7 @@ enum ListEnd {
 impl ListEnd {
     /// Derives the end from the command's name, such as `LPUSH` or `BRPOP`.
     fn of(call: &CommandCall) -> ListEnd {
-        if call.args[0].keyword().contains('l') {
+        if call.args[0].to_keyword().contains('l') {
             ListEnd::Left
         } else {
             ListEnd::Right
@@ -27,7 +27,7 @@ impl ListEnd {
     }
 
     fn named(arg: &Arg) -> Result<ListEnd, ErrorKind> {
-        match &*arg.keyword() {
+        match &*arg.to_keyword() {
             "left" => Ok(ListEnd::Left),
             "right" => Ok(ListEnd::Right),
             _ => Err(ErrorKind::Syntax),
@@ -67,7 +67,7 @@ fn position_range(list: &List, from: i64, to: i64) -> Range<i64> {
 
 /// `getTimeoutFromObjectOrReply` (timeout.c): parses seconds and returns milliseconds.
 fn timeout(arg: &Arg) -> Result<u32, CommandError> {
-    match arg.quoted().parse::<f64>() {
+    match arg.for_error_message().parse::<f64>() {
         Ok(seconds) if seconds < 0.0 => Err(CommandError::err("timeout is negative")),
         Ok(seconds) if seconds.is_finite() => Ok((seconds * 1e3).ceil() as u32),
         Ok(_) | Err(_) => Err(CommandError::err("timeout is not a float or out of range")),
@@ -118,7 +118,7 @@ pub(super) fn pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     match call.args {
         [_, key] => Ok(take(call, node, key, end, 1)?.pop().into()),
         [_, key, count] => {
-            let Some(count @ 0..) = count.integer() else {
+            let Some(count @ 0..) = count.to_integer() else {
                 return Err(CommandError::err("value is out of range, must be positive"));
             };
             if call.get(node, key).is_none() {
@@ -127,7 +127,7 @@ pub(super) fn pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             let taken = take(call, node, key, end, count)?;
             Ok(RespFrame::array(taken.into_iter().map(RespFrame::Bulk)))
         }
-        args => Err(CommandError::Usage(wrong_arity(&args[0].keyword()))),
+        args => Err(CommandError::Usage(wrong_arity(&args[0].to_keyword()))),
     }
 }
 

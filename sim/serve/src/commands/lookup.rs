@@ -31,7 +31,7 @@ impl ServerKind {
     ) -> impl Iterator<Item = (&'static str, &'static CommandTableEntry)> {
         self.commands().filter_map(|spec| {
             let (container, own) = spec.name.split_once('|')?;
-            name.is(container).then_some((own, spec))
+            name.is_keyword(container).then_some((own, spec))
         })
     }
 }
@@ -39,13 +39,13 @@ impl ServerKind {
 /// Returns the table entry for a request.
 pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static CommandTableEntry> {
     let name = args.first().filter(|name| !name.contains(&b'|'))?;
-    let plain = server_kind.commands().find(|spec| name.is(spec.name));
+    let plain = server_kind.commands().find(|spec| name.is_keyword(spec.name));
     match args.get(1) {
         // Only COMMAND is both a command and a container.
         Some(second) if plain.is_none_or(|spec| spec.kind == CommandKind::Command) => {
             let found = server_kind
                 .subcommands(name)
-                .find(|(own, _)| second.is(own));
+                .find(|(own, _)| second.is_keyword(own));
             found.map(|(_, spec)| spec)
         }
         Some(_) | None => plain,
@@ -116,14 +116,14 @@ impl CommandCall<'_> {
         let mut what = name.to_string().to_ascii_uppercase();
         let text = if self.server.server_kind().subcommands(name).next().is_some() {
             let Some(second) = arguments.first() else {
-                return CommandError::Refused(ErrorKind::Arity, wrong_arity(&name.keyword()));
+                return CommandError::Refused(ErrorKind::Arity, wrong_arity(&name.to_keyword()));
             };
             let problem = if is_6_2 {
                 "Unknown subcommand or wrong number of arguments for"
             } else {
                 "unknown subcommand"
             };
-            let text = format!("ERR {problem} '{}'. Try {what} HELP.", second.quoted());
+            let text = format!("ERR {problem} '{}'. Try {what} HELP.", second.for_error_message());
             what = format!("{what} {second}").to_ascii_uppercase();
             text
         } else {
@@ -133,9 +133,9 @@ impl CommandCall<'_> {
                 let Some(room @ 1..) = 128_usize.checked_sub(listed.len()) else {
                     break;
                 };
-                listed += &format!("{quote}{:.room$}{quote}{gap}", argument.quoted());
+                listed += &format!("{quote}{:.room$}{quote}{gap}", argument.for_error_message());
             }
-            let name = name.quoted();
+            let name = name.for_error_message();
             format!("ERR unknown command {quote}{name}{quote}, with args beginning with: {listed}")
         };
         CommandError::Unknown { what, text }

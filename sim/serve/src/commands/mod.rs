@@ -125,7 +125,7 @@ impl From<ErrorKind> for CommandError {
 
 /// `getLongLongFromObjectOrReply`
 fn integer(arg: &Arg) -> Result<i64, CommandError> {
-    arg.integer().ok_or(ErrorKind::NotAnInteger.into())
+    arg.to_integer().ok_or(ErrorKind::NotAnInteger.into())
 }
 
 /// Runs one of the model's own commands, whose reply is `+OK`, an integer or an error.

@@ -42,7 +42,7 @@ impl ProtocolAndSubscriptions {
 
 /// Returns the patterns or the channels, depending on the command's name.
 fn subscription_set<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Arg> {
-    if call.args[0].keyword().starts_with('p') {
+    if call.args[0].to_keyword().starts_with('p') {
         &mut call.client.mode.patterns
     } else {
         &mut call.client.mode.channels
@@ -52,7 +52,7 @@ fn subscription_set<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Ar
 fn confirmation(call: &CommandCall, name: Option<Arg>) -> RespFrame {
     let left = RespFrame::number(call.client.mode.subscriptions());
     RespFrame::Push(vec![
-        RespFrame::text(call.args[0].keyword()),
+        RespFrame::text(call.args[0].to_keyword()),
         name.into(),
         left,
     ])
@@ -71,7 +71,7 @@ pub(super) fn subscribe(call: &mut CommandCall) -> HandlerResult {
 pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
     // Recorded from 8.0.1. 8.1.1 sends a confirmation, as Redis does.
     if call.server.behaviour.base == BaseVersion::V8_0_1 && !call.client.mode.is_subscriber() {
-        let name = call.args[0].keyword();
+        let name = call.args[0].to_keyword();
         return Err(CommandError::Usage(format!(
             "NOSUB '{name}' command executed not in subscribed mode"
         )));

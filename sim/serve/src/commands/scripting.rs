@@ -16,13 +16,13 @@ impl KeyspaceForRealClients {
         let (CommandKind::Eval, Some(script)) = (spec.kind, args.get(1)) else {
             return spec.kind;
         };
-        let known = self.scripts.get(&script.keyword());
+        let known = self.scripts.get(&script.to_keyword());
         declared_kind(known.map_or(script, |(source, _)| source))
     }
 }
 
 fn declared_kind(source: &Arg) -> CommandKind {
-    let source = source.quoted();
+    let source = source.for_error_message();
     match source.lines().next().filter(|line| line.starts_with("#!")) {
         Some(line) if line.contains("no-writes") => CommandKind::EvalNoWrites,
         Some(_) => CommandKind::EvalShebang,
@@ -36,7 +36,7 @@ fn process(node: &Node) -> (NodeId, u32) {
 }
 
 fn cached_script(call: &CommandCall, node: &Node, sha: &Arg) -> Option<Arg> {
-    let (source, processes) = call.store.scripts.get(&sha.keyword())?;
+    let (source, processes) = call.store.scripts.get(&sha.to_keyword())?;
     processes.contains(&process(node)).then(|| source.clone())
 }
 
@@ -89,7 +89,7 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             "Number of keys can't be greater than number of args",
         ));
     };
-    let (name, base) = (call.args[0].keyword(), call.server.behaviour.base);
+    let (name, base) = (call.args[0].to_keyword(), call.server.behaviour.base);
     let source = if name.contains("sha") {
         cached_script(call, node, &call.args[1]).ok_or_else(|| {
             let advice = if base < BaseVersion::V8_0_0Rc1 {

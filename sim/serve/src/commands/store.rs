@@ -44,7 +44,7 @@ pub(crate) struct KeyspaceForRealClients {
     writes: Vec<(u32, Option<KeyEntry>)>,
     /// An estimate of the tree nodes that list versions do not share: one path from the root for
     /// each.
-    copied: usize,
+    copied_nodes: usize,
     /// The number of writes that changed their key.
     pub changes: u64,
     channels: BTreeMap<Arg, u32>,
@@ -98,7 +98,7 @@ impl KeyspaceForRealClients {
     /// Returns the value of a write, if it is a number.
     pub(crate) fn counter_value(&self, write: WriteId) -> Option<u32> {
         match &self.writes[write.0 as usize].1.as_ref()?.object {
-            ValueObject::String(value) => value.integer()?.try_into().ok(),
+            ValueObject::String(value) => value.to_integer()?.try_into().ok(),
             ValueObject::List(_) => None,
         }
     }
@@ -112,7 +112,7 @@ impl KeyspaceForRealClients {
     /// Estimates the memory used here and in the servers, in bytes, excluding the arguments
     /// themselves.
     pub(crate) fn size(&self) -> usize {
-        300 * (self.keys.len() + self.writes.len()) + 64 * self.copied
+        300 * (self.keys.len() + self.writes.len()) + 64 * self.copied_nodes
     }
 }
 
@@ -130,7 +130,7 @@ impl CommandCall<'_> {
     /// For a `GET`, `SET`, `DEL` or `INCR` without options, returns the key and its current write.
     pub(crate) fn subject(&mut self, node: &mut Node) -> Option<(u32, Option<WriteId>)> {
         let (("get" | "del" | "incr", [_, key]) | ("set", [_, key, _])) =
-            (&*self.args[0].keyword(), self.args)
+            (&*self.args[0].to_keyword(), self.args)
         else {
             return None;
         };
@@ -186,7 +186,7 @@ impl CommandCall<'_> {
         let number = self.key(key)?;
         self.store.changes += u64::from(self.get(node, key).as_ref() != Some(&entry));
         if let ValueObject::List(list) = &entry.object {
-            self.store.copied += 2 * list.size().ilog2() as usize;
+            self.store.copied_nodes += 2 * list.size().ilog2() as usize;
             node.signal_ready(number);
         }
         // The model need not track an expiry beyond the end of the run.

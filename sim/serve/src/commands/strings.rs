@@ -36,7 +36,7 @@ impl<'a> SetOptions<'a> {
     fn parse(args: &'a [Arg], base: BaseVersion) -> Option<SetOptions<'a>> {
         let (mut options, mut args) = (SetOptions::default(), args.iter());
         while let Some(arg) = args.next() {
-            match (&*arg.keyword(), options.condition, options.lifetime) {
+            match (&*arg.to_keyword(), options.condition, options.lifetime) {
                 ("get", ..) => options.get = true,
                 ("nx", None | Some(SetCondition::Absent), _) => {
                     options.condition = Some(SetCondition::Absent)
@@ -109,7 +109,7 @@ pub(super) fn setnx(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 /// `SETEX` and `PSETEX`
 pub(super) fn setex(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let unit = ExpiryFormat::of(&call.args[0].keyword());
+    let unit = ExpiryFormat::of(&call.args[0].to_keyword());
     let options = SetOptions {
         lifetime: Some(SetExpiry::Given(unit, &call.args[2])),
         ..SetOptions::default()

@@ -67,7 +67,7 @@ impl KeySpec {
             KeySpec::ButLast => (args.get(1..args.len() - 1), 1),
             KeySpec::Pairs => (args.get(1..), 2),
             KeySpec::Counted => {
-                let count = args.get(2).and_then(Arg::integer);
+                let count = args.get(2).and_then(Arg::to_integer);
                 let keys = count.and_then(|count| args[3..].get(..count.try_into().ok()?));
                 (keys, 1)
             }

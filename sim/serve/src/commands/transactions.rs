@@ -33,7 +33,7 @@ pub(super) fn unwatch(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
 pub(super) fn wait(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let command = Command::Wait {
         replicas: integer(&call.args[1])?.clamp(0, u8::MAX.into()) as u8,
-        timeout_ms: match call.args[2].integer() {
+        timeout_ms: match call.args[2].to_integer() {
             Some(ms @ 0..) => ms.try_into().unwrap_or(u32::MAX),
             Some(_) => return Err(CommandError::err("timeout is negative")),
             None => {

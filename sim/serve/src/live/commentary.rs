@@ -64,7 +64,7 @@ pub(super) struct RateLimitedReplyPrinter {
 }
 
 impl RateLimitedReplyPrinter {
-    pub(super) fn line(
+    pub(super) fn story_line(
         &mut self,
         config: &SessionConfig,
         connection: &TranscriptConnection,

@@ -173,8 +173,8 @@ impl SimServersOnLoopback {
             options,
             sockets,
             line_sink: &line_sink,
-            ends,
-            started: (Instant::now(), start_time),
+            should_end: ends,
+            started_at: (Instant::now(), start_time),
             progress: RealTimePacingState::default(),
         };
         let mut printer = ServerEventPrinter::new(&config, &line_sink, start_time);
@@ -189,7 +189,7 @@ impl SimServersOnLoopback {
                 digest,
             },
             turned_away: live.sockets.turned_away,
-            late: live.progress.late,
+            late: live.progress.max_lag,
         })
     }
 }

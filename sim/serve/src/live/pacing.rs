@@ -31,9 +31,9 @@ pub(super) struct SocketClientIo<'a> {
     pub options: ServeOptions,
     pub sockets: SocketTable,
     pub line_sink: &'a LineSink<'a>,
-    pub ends: &'a mut dyn FnMut() -> Option<ServeEndReason>,
+    pub should_end: &'a mut dyn FnMut() -> Option<ServeEndReason>,
     /// The wall-clock and virtual times of the first connection.
-    pub started: (Instant, Time),
+    pub started_at: (Instant, Time),
     pub progress: RealTimePacingState,
 }
 
@@ -45,21 +45,21 @@ pub(super) struct RealTimePacingState {
     /// The arrival time of the actions that are not yet steps.
     arrived_at: Time,
     /// The time of the last request of each connection that awaits a reply.
-    waiting: BTreeMap<u32, Time>,
+    waiting_since: BTreeMap<u32, Time>,
     lingering: BTreeSet<(Time, u32)>,
     /// The reason for the end, and its time, which is delayed so that replies in flight can arrive.
     ending: Option<(ServeEndReason, Time)>,
     commentary: RateLimitedReplyPrinter,
     pub steps: Vec<TimedClientSocketAction>,
     /// The largest lag of virtual time behind the wall clock.
-    pub late: rebound_engine::Duration,
+    pub max_lag: rebound_engine::Duration,
     pub failure: Option<io::Error>,
 }
 
 impl SocketClientIo<'_> {
     /// Returns the wall clock as virtual time.
     fn clock(&self) -> Time {
-        let (started, start_time) = self.started;
+        let (started, start_time) = self.started_at;
         Time(start_time.nanos() + started.elapsed().mul_f64(self.options.pace).as_nanos() as u64)
     }
 
@@ -88,9 +88,9 @@ impl SocketClientIo<'_> {
             .poll(wait.div_f64(self.options.pace).min(MAX_SLEEP))?;
         let (clock, progress) = (self.clock(), &mut self.progress);
         (progress.arrived_at, progress.last_poll) = (clock, Some(Instant::now()));
-        for conn in self.sockets.finished.drain(..) {
+        for conn in self.sockets.half_closed.drain(..) {
             let due = progress
-                .waiting
+                .waiting_since
                 .remove(&conn)
                 .map_or(Time::ZERO, |sent| sent + LINGER);
             progress.lingering.insert((due, conn));
@@ -119,7 +119,7 @@ impl SocketClientIo<'_> {
         let progress = &mut self.progress;
         let ending = progress
             .ending
-            .or_else(|| Some(((self.ends)()?, reached + LINGER)));
+            .or_else(|| Some(((self.should_end)()?, reached + LINGER)));
         let (end, due) = *progress.ending.insert(ending?);
         (due <= reached).then_some(end)
     }
@@ -127,7 +127,7 @@ impl SocketClientIo<'_> {
 
 impl RealClientIo for SocketClientIo<'_> {
     fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time> {
-        let now = now.max(self.started.1);
+        let now = now.max(self.started_at.1);
         if now >= until {
             return None;
         }
@@ -136,7 +136,7 @@ impl RealClientIo for SocketClientIo<'_> {
                 return Some(self.progress.arrived_at.clamp(now, Time(until.0 - 1)));
             }
             let clock = self.clock();
-            self.progress.late = self.progress.late.max(clock.since(until));
+            self.progress.max_lag = self.progress.max_lag.max(clock.since(until));
             let last_poll = self.progress.last_poll;
             if clock >= until && last_poll.is_none_or(|at| at.elapsed() < MAX_CATCH_UP) {
                 return None;
@@ -153,7 +153,7 @@ impl RealClientIo for SocketClientIo<'_> {
     fn take_step(&mut self, now: Time) -> ClientAction {
         let action = self.sockets.actions.pop_front().expect("it was announced");
         match action {
-            ClientAction::Send { on: conn, .. } => drop(self.progress.waiting.insert(conn, now)),
+            ClientAction::Send { on: conn, .. } => drop(self.progress.waiting_since.insert(conn, now)),
             ClientAction::End(_) => self.line_sink.set(None),
             ClientAction::Open { .. }
             | ClientAction::Garble { .. }
@@ -177,11 +177,11 @@ impl RealClientIo for SocketClientIo<'_> {
 
     fn on_reply(&mut self, connection: &TranscriptConnection, exchange: &RequestReplyExchange) {
         if connection.unanswered.is_empty() {
-            self.progress.waiting.remove(&exchange.connection);
+            self.progress.waiting_since.remove(&exchange.connection);
         }
         let commentary = &mut self.progress.commentary;
         if let Some(emit_line) = self.line_sink.get()
-            && let Some(line) = commentary.line(self.config, connection, exchange)
+            && let Some(line) = commentary.story_line(self.config, connection, exchange)
         {
             emit_line(line);
         }

@@ -61,8 +61,8 @@ pub(super) struct SocketTable {
     events: Events,
     listeners: Vec<PortHoldingListener>,
     peers: BTreeMap<u32, AcceptedConnection>,
-    opened: u32,
-    most: usize,
+    opened_count: u32,
+    max_connections: usize,
     behaviour: &'static Behaviour,
     /// The number of connections rejected because of the connection limit.
     pub turned_away: u64,
@@ -72,11 +72,11 @@ pub(super) struct SocketTable {
     readable: BTreeSet<u32>,
     writable: BTreeSet<u32>,
     /// Bytes added to buffers since their total was last checked.
-    uncounted: usize,
+    uncounted_bytes: usize,
     /// Client actions that are not yet steps.
     pub actions: VecDeque<ClientAction>,
     /// Connections whose clients have sent a FIN.
-    pub finished: Vec<u32>,
+    pub half_closed: Vec<u32>,
 }
 
 impl SocketTable {
@@ -95,16 +95,16 @@ impl SocketTable {
             poll,
             events: Events::with_capacity(1_024),
             peers: BTreeMap::new(),
-            opened: 0,
-            most,
+            opened_count: 0,
+            max_connections: most,
             behaviour,
             turned_away: 0,
             acceptable: BTreeSet::new(),
             readable: BTreeSet::new(),
             writable: BTreeSet::new(),
-            uncounted: 0,
+            uncounted_bytes: 0,
             actions: VecDeque::new(),
-            finished: Vec::new(),
+            half_closed: Vec::new(),
         })
     }
 
@@ -160,9 +160,9 @@ impl SocketTable {
                 // poll.
                 Err(_) => break,
             };
-            let token = Token(self.listeners.len() + self.opened as usize);
+            let token = Token(self.listeners.len() + self.opened_count as usize);
             let both = Interest::READABLE | Interest::WRITABLE;
-            let (is_full, registry) = (self.peers.len() >= self.most, self.poll.registry());
+            let (is_full, registry) = (self.peers.len() >= self.max_connections, self.poll.registry());
             if is_full || registry.register(&mut stream, token, both).is_err() {
                 self.turned_away += 1;
                 let _ = stream.write(format!("{}\r\n", MaxClients.text()).as_bytes());
@@ -176,8 +176,8 @@ impl SocketTable {
                 output: VecDeque::new(),
                 closing: None,
             };
-            self.peers.insert(self.opened, peer);
-            self.opened += 1;
+            self.peers.insert(self.opened_count, peer);
+            self.opened_count += 1;
             self.actions.push_back(ClientAction::Open {
                 to: listener as u16,
                 port: from.port(),
@@ -197,7 +197,7 @@ impl SocketTable {
         match peer.stream.read(&mut bytes) {
             Ok(0) => {
                 peer.reader = None;
-                return self.finished.push(conn);
+                return self.half_closed.push(conn);
             }
             Ok(read) => reader.feed(&bytes[..read]),
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
@@ -226,11 +226,11 @@ impl SocketTable {
     /// Accounts for buffer growth. Periodically closes the largest connections while the total
     /// exceeds the limit.
     fn count(&mut self, grown: usize) {
-        self.uncounted += grown;
-        if self.uncounted < MAX_BUFFERED_BYTES / 16 {
+        self.uncounted_bytes += grown;
+        if self.uncounted_bytes < MAX_BUFFERED_BYTES / 16 {
             return;
         }
-        self.uncounted = 0;
+        self.uncounted_bytes = 0;
         while self
             .peers
             .values()

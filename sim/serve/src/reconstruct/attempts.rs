@@ -76,7 +76,7 @@ impl RequestAttemptOutcome {
 }
 
 /// Returns all attempts in the order in which they began.
-pub(super) fn attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttempt<'_>> {
+pub(super) fn collect_attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttempt<'_>> {
     use CommandKind::{Discard, Exec, Multi, Reset};
     let mut attempts = Vec::new();
     let mut transactions: BTreeMap<u32, Vec<ExternalRequestId>> = BTreeMap::new();
@@ -86,22 +86,22 @@ pub(super) fn attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttem
             calls.push(call);
             if matches!(exchange.kind, Exec | Discard | Reset) {
                 let finished = transactions.remove(&conn);
-                attempts.extend(finished.map(|calls| attempt(transcript, calls, Exec)));
+                attempts.extend(finished.map(|calls| build_attempt(transcript, calls, Exec)));
             }
         } else if exchange.kind == Multi && exchange.error_code().is_none() {
             transactions.insert(conn, vec![call]);
         } else if exchange.is_data_command() {
-            attempts.push(attempt(transcript, vec![call], exchange.kind));
+            attempts.push(build_attempt(transcript, vec![call], exchange.kind));
         }
     }
     let unfinished = transactions.into_values();
-    attempts.extend(unfinished.map(|calls| attempt(transcript, calls, Exec)));
+    attempts.extend(unfinished.map(|calls| build_attempt(transcript, calls, Exec)));
     for &(moment, _, what) in &transcript.subscriptions {
         if let SubscriptionEvent::Joined(channel, call) = what {
             attempts.push(RequestAttempt {
                 channel,
                 ended: Some((moment, RequestAttemptOutcome::Served)),
-                ..attempt(transcript, vec![call], CommandKind::Subscribe)
+                ..build_attempt(transcript, vec![call], CommandKind::Subscribe)
             });
         }
     }
@@ -109,7 +109,7 @@ pub(super) fn attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttem
     attempts
 }
 
-fn attempt(
+fn build_attempt(
     transcript: &ClientTrafficTranscript,
     calls: Vec<ExternalRequestId>,
     kind: CommandKind,

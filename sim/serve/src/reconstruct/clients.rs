@@ -19,7 +19,7 @@ const OTHERS: &str = "others";
 /// Connections with the same label belong to one client. An unlabelled connection belongs to the
 /// client whose command it resends, or else is named after its port. A connection without commands,
 /// such as one to a Sentinel, belongs to the only client, or to the only client with its library.
-pub(super) fn clients(
+pub(super) fn assign_clients(
     transcript: &ClientTrafficTranscript,
     commands: &[CommandWithRetries],
 ) -> (Vec<String>, Vec<ClientId>) {
@@ -95,7 +95,7 @@ fn connection_names(
 /// Converts a label to a name that is safe on a shell's command line.
 pub(crate) fn name(label: &Arg) -> String {
     let is_odd = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
-    let name = label.quoted().replace(is_odd, "_");
+    let name = label.for_error_message().replace(is_odd, "_");
     // On a command line, these would select an option or a Sentinel.
     if name.starts_with('-') || name == "sentinel" {
         format!("_{name}")

@@ -27,7 +27,7 @@ pub(super) struct KeyHistoryOperation {
 pub(crate) struct SessionOperationHistory {
     operations: BTreeMap<ExternalRequestId, KeyHistoryOperation>,
     /// The servers' ID of each operation's write.
-    stored: Vec<Option<WriteId>>,
+    server_write_ids: Vec<Option<WriteId>>,
     /// The name of each key.
     pub keys: Vec<String>,
     /// The number of keys that are excluded.
@@ -49,7 +49,7 @@ impl SessionOperationHistory {
         commands: &[CommandWithRetries],
     ) -> SessionOperationHistory {
         let simple = commands.iter().filter_map(|command| {
-            let call = command.last().calls[0];
+            let call = command.last_attempt().calls[0];
             let exchange = transcript.exchange(call);
             let (key, value) = exchange
                 .subject
@@ -75,7 +75,7 @@ impl SessionOperationHistory {
             .filter(|it| it.exchange.kind != CommandKind::Get);
         let (mut numbers, mut values) = (BTreeMap::new(), BTreeMap::new());
         for (first, it) in (0..).map(WriteId).zip(writing) {
-            history.stored.push(it.write);
+            history.server_write_ids.push(it.write);
             numbers.insert(it.call, WriteRange { first, count: 1 });
             if let Some(write) = it.write {
                 let counted = transcript.store.counter_value(write);
@@ -101,22 +101,22 @@ impl SessionOperationHistory {
     }
 
     pub(super) fn operation(&self, command: &CommandWithRetries) -> Option<KeyHistoryOperation> {
-        self.operations.get(&command.last().calls[0]).copied()
+        self.operations.get(&command.last_attempt().calls[0]).copied()
     }
 
     /// Converts the servers' IDs of writes that belong to no operation to the IDs in trace events.
     pub(super) fn other_writes(&self, stored: &Range<u32>) -> WriteRange {
         WriteRange {
-            first: WriteId(self.stored.len() as u32 + stored.start),
+            first: WriteId(self.server_write_ids.len() as u32 + stored.start),
             count: stored.len().try_into().unwrap_or(u16::MAX),
         }
     }
 
     /// Converts a write ID in a trace event back to the servers' ID.
-    pub(crate) fn stored(&self, write: WriteId) -> Option<WriteId> {
-        match write.0.checked_sub(self.stored.len() as u32) {
+    pub(crate) fn to_server_write_id(&self, write: WriteId) -> Option<WriteId> {
+        match write.0.checked_sub(self.server_write_ids.len() as u32) {
             Some(other) => Some(WriteId(other)),
-            None => self.stored[write.0 as usize],
+            None => self.server_write_ids[write.0 as usize],
         }
     }
 }

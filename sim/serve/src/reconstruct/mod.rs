@@ -20,7 +20,7 @@ use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTa
 
 use self::attempts::RequestAttemptOutcome;
 use self::history::SessionOperationHistory;
-use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows};
+use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows_redirect};
 use crate::step::ServeEndReason;
 use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPosition};
 
@@ -56,9 +56,9 @@ impl ReconstructedCommands {
         transcript: &ClientTrafficTranscript,
         digest: String,
     ) -> ReconstructedCommands {
-        let attempts = attempts::attempts(transcript);
-        let commands = resends::commands(transcript, &attempts);
-        let (names, owners) = clients::clients(transcript, &commands);
+        let attempts = attempts::collect_attempts(transcript);
+        let commands = resends::group_into_commands(transcript, &attempts);
+        let (names, owners) = clients::assign_clients(transcript, &commands);
         let mut departures = vec![ClientExitState::default(); names.len()];
         for (connection, owner) in transcript.connections.iter().zip(&owners) {
             let closed = connection
@@ -84,7 +84,7 @@ impl ReconstructedCommands {
         };
         let mut own: BTreeMap<ClientId, Vec<&CommandWithRetries>> = BTreeMap::new();
         for command in &commands {
-            own.entry(known.owner(command.last().connection))
+            own.entry(known.owner(command.last_attempt().connection))
                 .or_default()
                 .push(command);
         }
@@ -113,7 +113,7 @@ impl ReconstructedCommands {
     }
 
     /// Returns the events of the moment with this number.
-    pub(crate) fn events(&self, number: u64) -> impl Iterator<Item = (ClientId, ClientEvent)> {
+    pub(crate) fn events_of_moment(&self, number: u64) -> impl Iterator<Item = (ClientId, ClientEvent)> {
         let first = self.events.partition_point(|(at, ..)| at.number < number);
         let later = self.events[first..].iter();
         let own = later.take_while(move |(at, ..)| at.number == number);
@@ -127,7 +127,7 @@ impl ReconstructedCommands {
         command: &CommandWithRetries,
         last_issue: TranscriptPosition,
     ) {
-        let (last, issued) = (command.last(), command.attempts[0].begun);
+        let (last, issued) = (command.last_attempt(), command.attempts[0].begun);
         let (kind, operation) = (last.kind, self.history.operation(command));
         let key = operation.map_or(last.channel, |operation| operation.key);
         let writes = operation.map_or(self.history.other_writes(&last.writes), |it| it.writes);
@@ -200,7 +200,7 @@ impl ReconstructedCommands {
             let [from, to] = [0, 1].map(|n| transcript.connection(pair[n].connection).node);
             if let (Some((moment, RequestAttemptOutcome::Redirected(redirect))), Some(from)) =
                 (pair[0].ended, from)
-                && follows(transcript, pair[1], redirect)
+                && follows_redirect(transcript, pair[1], redirect)
             {
                 redirected_by.insert(from);
                 let bounce = to.is_some_and(|to| redirected_by.contains(&to));
@@ -238,7 +238,7 @@ impl ReconstructedCommands {
         let certain = command
             .attempts
             .iter()
-            .filter(|attempt| args(&attempt.calls) == args(&command.last().calls));
+            .filter(|attempt| args(&attempt.calls) == args(&command.last_attempt().calls));
         let mut earlier = Vec::new();
         for attempt in certain {
             let wrote = |call: &&ExternalRequestId| !transcript.exchange(**call).writes.is_empty();
@@ -286,7 +286,7 @@ fn is_cut_off(
     last_issue: TranscriptPosition,
 ) -> bool {
     let (Some((first, _)), Some((last, outcome))) =
-        (command.attempts[0].ended, command.last().ended)
+        (command.attempts[0].ended, command.last_attempt().ended)
     else {
         return false;
     };

@@ -29,7 +29,7 @@ pub(super) struct CommandWithRetries<'a> {
 }
 
 impl<'a> CommandWithRetries<'a> {
-    pub(super) fn last(&self) -> &'a RequestAttempt<'a> {
+    pub(super) fn last_attempt(&self) -> &'a RequestAttempt<'a> {
         self.attempts[self.attempts.len() - 1]
     }
 }
@@ -39,7 +39,7 @@ impl<'a> CommandWithRetries<'a> {
 type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
 
 /// Returns the commands in order of issue.
-pub(super) fn commands<'a>(
+pub(super) fn group_into_commands<'a>(
     transcript: &'a ClientTrafficTranscript,
     attempts: &'a [RequestAttempt<'a>],
 ) -> Vec<CommandWithRetries<'a>> {
@@ -69,16 +69,16 @@ pub(super) fn commands<'a>(
                 .is_some_and(|at| *at > ended);
             let is_prompt = attempt.begun.at.since(ended.at) <= MAX_RESEND_DELAY;
             let followed = matches!(outcome, RequestAttemptOutcome::Redirected(to)
-                if follows(transcript, attempt, to));
+                if follows_redirect(transcript, attempt, to));
             !is_repetitive
                 || !went_on
                 || (is_prompt && (followed || concurrent.contains(&sender(earlier))))
         };
         let resent = failed.get_mut(&signature(attempt)).and_then(|failed| {
             let latest = failed.iter().enumerate().rev().take(MAX_CANDIDATES);
-            let fitting = latest.filter(|(_, place)| is_resent(commands[**place].last()));
+            let fitting = latest.filter(|(_, place)| is_resent(commands[**place].last_attempt()));
             // Prefer a failed attempt of the same sender.
-            let is_foreign = |place: usize| sender(commands[place].last()) != sender(attempt);
+            let is_foreign = |place: usize| sender(commands[place].last_attempt()) != sender(attempt);
             let (index, _) = fitting.min_by_key(|(_, place)| is_foreign(**place))?;
             Some(failed.remove(index))
         });
@@ -115,7 +115,7 @@ fn repetitive_kinds<'a>(
 }
 
 /// Returns true if an attempt goes to a redirect's target.
-pub(super) fn follows(
+pub(super) fn follows_redirect(
     transcript: &ClientTrafficTranscript,
     attempt: &RequestAttempt,
     redirect: Redirect,

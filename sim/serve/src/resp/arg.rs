@@ -51,28 +51,28 @@ impl Arg {
     }
 
     /// Returns true if it equals `keyword`, ignoring ASCII case.
-    pub(crate) fn is(&self, keyword: &str) -> bool {
+    pub(crate) fn is_keyword(&self, keyword: &str) -> bool {
         self.eq_ignore_ascii_case(keyword.as_bytes())
     }
 
     /// Returns the first 128 bytes, which is what Valkey's errors quote.
-    pub(crate) fn quoted(&self) -> Cow<'_, str> {
+    pub(crate) fn for_error_message(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self[..self.len().min(128)])
     }
 
     /// Returns the first 128 bytes in lower case, for comparison with keywords.
-    pub(crate) fn keyword(&self) -> String {
-        self.quoted().to_ascii_lowercase()
+    pub(crate) fn to_keyword(&self) -> String {
+        self.for_error_message().to_ascii_lowercase()
     }
 
     /// Parses the argument as an integer.
-    pub(crate) fn integer(&self) -> Option<i64> {
-        integer(self)
+    pub(crate) fn to_integer(&self) -> Option<i64> {
+        parse_integer(self)
     }
 }
 
 /// `string2ll` (8.0.1, util.c): an integer has one spelling, without `+` or leading zeros.
-pub(super) fn integer(bytes: &[u8]) -> Option<i64> {
+pub(super) fn parse_integer(bytes: &[u8]) -> Option<i64> {
     let number: i64 = str::from_utf8(bytes).ok()?.parse().ok()?;
     (number.to_string().as_bytes() == bytes).then_some(number)
 }

@@ -71,7 +71,7 @@ impl RespFrame {
     /// Appends the encoded frame to `out`.
     pub(crate) fn encode(&self, protocol: RespVersion, out: &mut Vec<u8>) {
         let mut many = |sign: char, items: &[RespFrame]| {
-            line(out, sign, items.len());
+            write_line(out, sign, items.len());
             items.iter().for_each(|item| item.encode(protocol, out));
         };
         match (self, protocol) {
@@ -81,27 +81,27 @@ impl RespFrame {
             }
             (RespFrame::Set(items), RespVersion::Resp3) => many('~', items),
             (RespFrame::Push(items), RespVersion::Resp3) => many('>', items),
-            (RespFrame::Status(text), _) => line(out, '+', text),
-            (RespFrame::Error(text), _) => line(out, '-', text.replace(['\r', '\n'], " ")),
-            (RespFrame::Integer(number), _) => line(out, ':', number),
-            (RespFrame::Bulk(arg), _) => blob(out, '$', arg),
-            (RespFrame::Verbatim(text), RespVersion::Resp2) => blob(out, '$', text.as_bytes()),
+            (RespFrame::Status(text), _) => write_line(out, '+', text),
+            (RespFrame::Error(text), _) => write_line(out, '-', text.replace(['\r', '\n'], " ")),
+            (RespFrame::Integer(number), _) => write_line(out, ':', number),
+            (RespFrame::Bulk(arg), _) => write_blob(out, '$', arg),
+            (RespFrame::Verbatim(text), RespVersion::Resp2) => write_blob(out, '$', text.as_bytes()),
             (RespFrame::Verbatim(text), RespVersion::Resp3) => {
-                blob(out, '=', format!("txt:{text}").as_bytes());
+                write_blob(out, '=', format!("txt:{text}").as_bytes());
             }
-            (RespFrame::Null, RespVersion::Resp2) => line(out, '$', -1),
-            (RespFrame::NullArray, RespVersion::Resp2) => line(out, '*', -1),
-            (RespFrame::Null | RespFrame::NullArray, RespVersion::Resp3) => line(out, '_', ""),
+            (RespFrame::Null, RespVersion::Resp2) => write_line(out, '$', -1),
+            (RespFrame::NullArray, RespVersion::Resp2) => write_line(out, '*', -1),
+            (RespFrame::Null | RespFrame::NullArray, RespVersion::Resp3) => write_line(out, '_', ""),
             (RespFrame::Several(items), _) => {
                 items.iter().for_each(|item| item.encode(protocol, out))
             }
             (RespFrame::Map(pairs), _) => {
                 match protocol {
-                    RespVersion::Resp2 => line(out, '*', 2 * pairs.len()),
-                    RespVersion::Resp3 => line(out, '%', pairs.len()),
+                    RespVersion::Resp2 => write_line(out, '*', 2 * pairs.len()),
+                    RespVersion::Resp3 => write_line(out, '%', pairs.len()),
                 }
                 for (key, value) in pairs {
-                    blob(out, '$', key.as_bytes());
+                    write_blob(out, '$', key.as_bytes());
                     value.encode(protocol, out);
                 }
             }
@@ -133,12 +133,12 @@ impl From<Option<Arg>> for RespFrame {
     }
 }
 
-fn line(out: &mut Vec<u8>, sign: char, text: impl Display) {
+fn write_line(out: &mut Vec<u8>, sign: char, text: impl Display) {
     out.extend_from_slice(format!("{sign}{text}\r\n").as_bytes());
 }
 
-fn blob(out: &mut Vec<u8>, sign: char, bytes: &[u8]) {
-    line(out, sign, bytes.len());
+fn write_blob(out: &mut Vec<u8>, sign: char, bytes: &[u8]) {
+    write_line(out, sign, bytes.len());
     out.extend_from_slice(bytes);
     out.extend_from_slice(b"\r\n");
 }

@@ -3,7 +3,7 @@
 
 use rebound_sim::valkey::{BaseVersion, Behaviour};
 
-use super::arg::{Arg, integer};
+use super::arg::{Arg, parse_integer};
 
 /// `PROTO_INLINE_MAX_SIZE`
 const MAX_LINE_BYTES: usize = 64 << 10;
@@ -62,8 +62,8 @@ impl RequestReader {
             let used = match (self.missing, self.buffer.get(self.read)) {
                 (_, None) => None,
                 (0, Some(b'*')) => self.count()?,
-                (0, Some(_)) => self.inline()?,
-                (_, Some(_)) => self.bulk()?,
+                (0, Some(_)) => self.read_inline()?,
+                (_, Some(_)) => self.read_bulk()?,
             };
             let Some(used) = used else {
                 if self.read > 0 {
@@ -78,7 +78,7 @@ impl RequestReader {
     }
 
     /// Returns the bytes before `end`, once `end` and `more` further bytes have arrived.
-    fn line(&self, (end, more): (u8, usize), what: &str) -> Result<Option<&[u8]>, String> {
+    fn read_line(&self, (end, more): (u8, usize), what: &str) -> Result<Option<&[u8]>, String> {
         let rest = &self.buffer[self.read..];
         let mut searched = rest.iter().take(MAX_LINE_BYTES);
         match searched.position(|byte| *byte == end) {
@@ -91,19 +91,19 @@ impl RequestReader {
     /// Parses an array header such as `*3`. Like `bulk` and `inline`, returns the bytes consumed,
     /// or `None` if the input is incomplete.
     fn count(&mut self) -> Result<Option<usize>, String> {
-        let Some(line) = self.line((b'\r', 1), "mbulk count string")? else {
+        let Some(line) = self.read_line((b'\r', 1), "mbulk count string")? else {
             return Ok(None);
         };
         self.check_crlf(line.len())?;
         let used = line.len() + 2;
-        let count = integer(&line[1..]).filter(|count| *count <= i32::MAX.into());
+        let count = parse_integer(&line[1..]).filter(|count| *count <= i32::MAX.into());
         self.missing = count.ok_or("invalid multibulk length")?.max(0) as usize;
         Ok(Some(used))
     }
 
     /// Parses a bulk string.
-    fn bulk(&mut self) -> Result<Option<usize>, String> {
-        let Some(line) = self.line((b'\r', 1), "bulk count string")? else {
+    fn read_bulk(&mut self) -> Result<Option<usize>, String> {
+        let Some(line) = self.read_line((b'\r', 1), "bulk count string")? else {
             return Ok(None);
         };
         let Some(length) = line.strip_prefix(b"$") else {
@@ -111,7 +111,7 @@ impl RequestReader {
             return Err(format!("expected '$', got '{found}'"));
         };
         self.check_crlf(line.len())?;
-        let length = integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
+        let length = parse_integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
         let length = length.ok_or("invalid bulk length")? as usize;
         let start = line.len() + 2;
         let Some(bytes) = self.buffer[self.read + start..].get(..length + 2) else {
@@ -126,8 +126,8 @@ impl RequestReader {
     }
 
     /// Parses an inline command.
-    fn inline(&mut self) -> Result<Option<usize>, String> {
-        let Some(line) = self.line((b'\n', 0), "inline request")? else {
+    fn read_inline(&mut self) -> Result<Option<usize>, String> {
+        let Some(line) = self.read_line((b'\n', 0), "inline request")? else {
             return Ok(None);
         };
         let used = line.len() + 1;

@@ -96,7 +96,7 @@ impl RealClientRecording {
     /// Serialises the session as a [`ClientRecordingFile`], with one line for each step.
     pub fn json(&self) -> String {
         let (config, plan) = (&self.setting, &self.setting.plan);
-        let mut text = json(&ClientRecordingFile {
+        let mut text = to_json(&ClientRecordingFile {
             schema: ClientRecordingFile::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
             scenario: Value::clone(&plan.written),
@@ -115,12 +115,12 @@ impl RealClientRecording {
         let closing_brackets = text.split_off(text.len() - "]}".len());
         for (place, step) in self.steps.iter().enumerate() {
             text += if place == 0 { "\n" } else { ",\n" };
-            text += &json(step);
+            text += &to_json(step);
         }
         text + "\n" + &closing_brackets + "\n"
     }
 }
 
-fn json(value: &impl Serialize) -> String {
+fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("all keys are strings")
 }

@@ -117,8 +117,8 @@ impl RealClientRecording {
 #[derive(Default)]
 struct LastPromotionFinder {
     replicas: BTreeSet<NodeId>,
-    promoted: Option<(Time, NodeId)>,
-    disturbed: Option<Time>,
+    last_promotion: Option<(Time, NodeId)>,
+    disturbed_at: Option<Time>,
 }
 
 impl Sink for LastPromotionFinder {
@@ -127,12 +127,12 @@ impl Sink for LastPromotionFinder {
             if role == Role::Replica {
                 self.replicas.insert(node);
             } else if self.replicas.remove(&node) {
-                self.promoted = Some((record.at, node));
+                self.last_promotion = Some((record.at, node));
             }
         } else if let Event::Fault { .. } | Event::Node(_, ServerEvent::Operator { .. }) =
             record.event
         {
-            self.disturbed.get_or_insert(record.at);
+            self.disturbed_at.get_or_insert(record.at);
         }
     }
 }
@@ -140,10 +140,10 @@ impl Sink for LastPromotionFinder {
 impl LastPromotionFinder {
     /// Describes the event, if clients that left at `left` missed it.
     fn describe_missed(&self, plan: &Plan, left: Time) -> Option<String> {
-        let (at, what) = match self.promoted {
+        let (at, what) = match self.last_promotion {
             Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
             None => (
-                self.disturbed?,
+                self.disturbed_at?,
                 "the first fault or operator command occurred".to_owned(),
             ),
         };

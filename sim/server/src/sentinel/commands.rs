@@ -47,7 +47,7 @@ impl Sentinel {
                 candidate,
             } => {
                 let known = self.monitors && asked == self.primary;
-                let down = known && primary.down && self.tilt.is_none();
+                let down = known && primary.is_sdown && self.tilt.is_none();
                 let vote = match candidate.filter(|_| known) {
                     Some(candidate) => self.vote_for(epoch, candidate, ctx),
                     None => None,
@@ -61,7 +61,7 @@ impl Sentinel {
             },
             SentinelQuery::Primaries => SentinelReply::Primary {
                 node: self.primary,
-                down: primary.down || self.objectively_down,
+                down: primary.is_sdown || self.objectively_down,
                 failing_over: self.failover.is_in_progress(),
             },
         }
@@ -89,7 +89,7 @@ impl Sentinel {
         });
         let peers = self
             .subscribers
-            .of(EVENTS)
+            .clients_of(EVENTS)
             .map(|slot| IncomingConnSlot(slot.0));
         ctx.effects
             .extend(peers.map(|peer| Effect::Answer(peer, RequestTag::PUSHED, event)));

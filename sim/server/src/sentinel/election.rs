@@ -27,7 +27,7 @@ impl Sentinel {
     /// There is no consensus.
     pub(super) fn check_objectively_down(&mut self, ctx: &mut Context<'_>) {
         let primary = self.primary_index();
-        let down = self.instances[primary].down && self.count_down_reports() >= self.config.quorum;
+        let down = self.instances[primary].is_sdown && self.count_down_reports() >= self.config.quorum;
         if down == self.objectively_down {
             return;
         }
@@ -53,7 +53,7 @@ impl Sentinel {
     /// 9.1 returns early while the primary is up (9.1.2, sentinel.c:4583), so nothing expires then.
     /// The next `sentinelCheckObjectivelyDown` runs first, and counts reports of any age.
     pub(super) fn ask_peers(&mut self, forced: bool, ctx: &mut Context<'_>) {
-        let down = self.instances[self.primary_index()].down;
+        let down = self.instances[self.primary_index()].is_sdown;
         if !down && self.keeps_stale_down_reports {
             return;
         }
@@ -131,7 +131,7 @@ impl Sentinel {
             let leader = InstanceId::Sentinel(candidate);
             self.emit(SentinelEvent::VoteForLeader, leader, ctx);
             if candidate != self.id {
-                self.failover.started = Some(self.desynced_now(ctx));
+                self.failover.started_at = Some(self.desynced_now(ctx));
             }
         }
         let epoch = self.vote.epoch;

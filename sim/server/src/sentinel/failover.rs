@@ -50,14 +50,14 @@ pub(super) struct SentinelFailoverProgress {
     /// `failover_state_change_time`
     since: Time,
     /// `failover_start_time`, or `None` if the next failover may start at once.
-    pub(super) started: Option<Time>,
+    pub(super) started_at: Option<Time>,
     /// `failover_epoch`
     pub(super) epoch: u32,
     pub(super) mode: FailoverMode,
     /// `SRI_FORCE_FAILOVER`: an operator asked for the failover, so it needs no election.
     forced: bool,
     /// `promoted_replica`
-    pub(super) promoted: Option<NodeId>,
+    pub(super) promoted_replica: Option<NodeId>,
 }
 
 impl SentinelFailoverProgress {
@@ -83,7 +83,7 @@ impl SentinelFailoverProgress {
     }
 
     pub(super) fn has_selected(&self, id: InstanceId) -> bool {
-        self.promoted.map(InstanceId::Node) == Some(id)
+        self.promoted_replica.map(InstanceId::Node) == Some(id)
     }
 
     /// Returns whether the failover is waiting for this replica to report that it is a primary.
@@ -93,7 +93,7 @@ impl SentinelFailoverProgress {
 
     /// Returns the promoted replica, once it has reported that it is a primary.
     pub(super) fn confirmed_primary(&self) -> Option<NodeId> {
-        self.promoted
+        self.promoted_replica
             .filter(|_| self.stage >= SentinelFailoverStage::ReconfReplicas)
     }
 
@@ -125,7 +125,7 @@ impl Sentinel {
         if self.config.release.coordinates() {
             let index = self.primary_index();
             let primary = &mut self.instances[index];
-            primary.down = true;
+            primary.is_sdown = true;
             primary.down_at = Some(ctx.now);
         }
         match mode {
@@ -139,7 +139,7 @@ impl Sentinel {
     pub(super) fn start_failover_if_needed(&mut self, ctx: &mut Context<'_>) -> bool {
         let pause = self.config.failover_timeout.times(2);
         let recent =
-            (self.failover.started).is_some_and(|at| ctx.now < at || ctx.now.since(at) < pause);
+            (self.failover.started_at).is_some_and(|at| ctx.now < at || ctx.now.since(at) < pause);
         let needed = self.objectively_down && !self.failover.is_in_progress() && !recent;
         if needed {
             self.start_failover(FailoverMode::Classic, ctx);
@@ -158,7 +158,7 @@ impl Sentinel {
             .enter(SentinelFailoverStage::WaitStart, ctx.now);
         self.emit(SentinelEvent::NewEpoch, primary, ctx);
         self.emit(SentinelEvent::TryFailover, primary, ctx);
-        self.failover.started = Some(self.desynced_now(ctx));
+        self.failover.started_at = Some(self.desynced_now(ctx));
     }
 
     /// Runs one step of the state machine. Called in every tick.
@@ -169,7 +169,7 @@ impl Sentinel {
             SentinelFailoverStage::SelectReplica => match self.select_replica(ctx.now) {
                 None => self.abort_failover(SentinelEvent::NoGoodReplica, ctx),
                 Some(node) => {
-                    self.failover.promoted = Some(node);
+                    self.failover.promoted_replica = Some(node);
                     self.failover
                         .enter(SentinelFailoverStage::SendCommand, ctx.now);
                     self.emit(SentinelEvent::Selected, InstanceId::Node(node), ctx);
@@ -201,7 +201,7 @@ impl Sentinel {
         }
         let config = &self.config;
         let timeout = config.failover_timeout.min(config.timers.election_timeout);
-        let began = self.failover.started.unwrap_or(ctx.now);
+        let began = self.failover.started_at.unwrap_or(ctx.now);
         if ctx.now > began && elapsed_exceeds(ctx.now, began, timeout) {
             self.abort_failover(SentinelEvent::NotElected, ctx);
         }
@@ -242,7 +242,7 @@ impl Sentinel {
     }
 
     fn promoted_index(&self) -> Option<(usize, NodeId)> {
-        let node = self.failover.promoted?;
+        let node = self.failover.promoted_replica?;
         Some((self.index_of(InstanceId::Node(node))?, node))
     }
 
@@ -250,7 +250,7 @@ impl Sentinel {
     /// primary to which it has sent `FAILOVER`.
     fn abort_failover(&mut self, why: SentinelEvent, ctx: &mut Context<'_>) {
         self.emit(why, InstanceId::Node(self.primary), ctx);
-        self.failover.promoted = None;
+        self.failover.promoted_replica = None;
         self.failover.mode = FailoverMode::Classic;
         self.failover.forced = false;
         self.failover.enter(SentinelFailoverStage::None, ctx.now);
@@ -263,7 +263,7 @@ impl Sentinel {
     /// A Sentinel that starts long after the primary died finds every link down for too long.
     fn select_replica(&self, now: Time) -> Option<NodeId> {
         let primary = &self.instances[self.primary_index()];
-        let down_since = primary.down_at.filter(|_| primary.down);
+        let down_since = primary.down_at.filter(|_| primary.is_sdown);
         let info_age = match down_since {
             Some(_) => self.config.timers.ping_period.times(5),
             None => self.config.timers.info_period.times(3),
@@ -272,7 +272,7 @@ impl Sentinel {
         let link_down = self.config.down_after.times(10) + down_for;
         let good = self.replicas().filter(|replica| {
             let seconds = replica.link_down_seconds.max(0) as u64;
-            !replica.down
+            !replica.is_sdown
                 && replica.is_connected()
                 && now.since(replica.available_at) <= self.config.timers.ping_period.times(5)
                 && replica.priority != 0
@@ -299,7 +299,7 @@ impl Sentinel {
     /// `sentinelFailoverReconfNextReplica`: reconfigures the other replicas, `parallel-syncs` at a
     /// time.
     fn reconfigure_replicas(&mut self, ctx: &mut Context<'_>) {
-        let Some(promoted) = self.failover.promoted else {
+        let Some(promoted) = self.failover.promoted_replica else {
             return;
         };
         let busy = |reconf| {
@@ -343,11 +343,11 @@ impl Sentinel {
     /// which the switch in the same tick discards.
     fn detect_end(&mut self, promoted: NodeId, ctx: &mut Context<'_>) {
         let promoted_down = self.index_of(InstanceId::Node(promoted));
-        if promoted_down.is_some_and(|index| self.instances[index].down) {
+        if promoted_down.is_some_and(|index| self.instances[index].is_sdown) {
             return;
         }
         let mut others = self.instances.iter().filter(|each| self.needs_reconf(each));
-        let missing = others.any(|each| !each.down && !each.is_reconf_done());
+        let missing = others.any(|each| !each.is_sdown && !each.is_reconf_done());
         let late = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
         let primary = InstanceId::Node(self.primary);
         if late {

@@ -43,7 +43,7 @@ impl Sentinel {
         self.detect_reboot(index, particulars.run_id, ctx);
         if self.is_primary(index) {
             for node in particulars.replicas.iter() {
-                let replica = InstanceId::Node(self.moved.get(&node).copied().unwrap_or(node));
+                let replica = InstanceId::Node(self.moved_replicas.get(&node).copied().unwrap_or(node));
                 if self.index_of(replica).is_none() {
                     self.add_instance(replica, SentinelEvent::MetReplica, ctx);
                 }
@@ -148,7 +148,7 @@ impl Sentinel {
 
     /// Tracks the progress of a replica that was pointed to the new primary.
     fn track_reconfiguration(&mut self, index: usize, link: LinkState, ctx: &mut Context<'_>) {
-        let target = self.failover.promoted.map(AddressBook::of);
+        let target = self.failover.promoted_replica.map(AddressBook::of);
         let instance = &mut self.instances[index];
         let id = instance.id;
         if matches!(instance.reconf, ReplicaReconfState::Sent(_)) && instance.follows == target {
@@ -166,7 +166,7 @@ impl Sentinel {
     fn primary_looks_sane(&self, now: Time) -> bool {
         let primary = &self.instances[self.primary_index()];
         primary.role == Role::Primary
-            && !primary.down
+            && !primary.is_sdown
             && !self.objectively_down
             && (primary.info_at)
                 .is_some_and(|at| now.since(at) < self.config.timers.info_period.times(2))

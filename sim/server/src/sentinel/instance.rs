@@ -63,7 +63,7 @@ pub(super) struct MonitoredInstance {
     /// Requests that wait for the command connection.
     pub(super) queued: Vec<Request>,
     /// Requests that have no reply yet (`pending_commands`).
-    pub(super) pending: u32,
+    pub(super) pending_commands: u32,
     /// `last_reconn_time`
     pub(super) dialled_at: Option<Time>,
     /// The next connection stands for one that was made before time zero.
@@ -105,7 +105,7 @@ pub(super) struct MonitoredInstance {
     pub(super) failing_over: bool,
     pub(super) failing_over_since: Time,
     /// `SRI_S_DOWN`, and the time when it was last set (`s_down_since_time`).
-    pub(super) down: bool,
+    pub(super) is_sdown: bool,
     pub(super) down_at: Option<Time>,
     pub(super) reconf: ReplicaReconfState,
     /// The timeout has set `SRI_RECONF_DONE`, which stays set when `REPLICAOF` is sent again
@@ -122,7 +122,7 @@ impl MonitoredInstance {
             commands: InstanceLinkState::Closed,
             subscription: InstanceLinkState::Closed,
             queued: Vec::new(),
-            pending: 0,
+            pending_commands: 0,
             dialled_at: None,
             was_connected: false,
             ping_since: None,
@@ -144,7 +144,7 @@ impl MonitoredInstance {
             offset: 0,
             failing_over: false,
             failing_over_since: Time::ZERO,
-            down: false,
+            is_sdown: false,
             down_at: None,
             reconf: ReplicaReconfState::No,
             reconf_timed_out: false,
@@ -193,7 +193,7 @@ impl MonitoredInstance {
             self.subscription = InstanceLinkState::Closed;
         } else {
             self.commands = InstanceLinkState::Closed;
-            self.pending = 0;
+            self.pending_commands = 0;
             self.queued.clear();
         }
     }

@@ -105,11 +105,11 @@ pub struct Sentinel {
     /// `false` from `SENTINEL REMOVE` until `SENTINEL MONITOR`.
     monitors: bool,
     /// The addresses under which a primary's `INFO` lists replicas that have moved.
-    moved: BTreeMap<NodeId, NodeId>,
+    moved_replicas: BTreeMap<NodeId, NodeId>,
     /// The primary in the initial configuration file.
-    configured: NodeId,
+    configured_primary: NodeId,
     /// The file's `known-replica` and `known-sentinel` lines. A new Sentinel has none.
-    known: Vec<InstanceId>,
+    known_instances: Vec<InstanceId>,
     /// The node that this Sentinel considers the primary.
     primary: NodeId,
     /// The primary's `config_epoch`.
@@ -146,10 +146,10 @@ impl Sentinel {
             keeps_stale_down_reports: config.release.keeps_stale_down_reports(),
             initial: (config.clone(), config.release.keeps_stale_down_reports()),
             monitors: true,
-            moved: BTreeMap::new(),
+            moved_replicas: BTreeMap::new(),
             config,
-            configured: primary,
-            known: known.into_iter().collect(),
+            configured_primary: primary,
+            known_instances: known.into_iter().collect(),
             primary,
             config_epoch: 0,
             epoch: 0,
@@ -178,14 +178,14 @@ impl Sentinel {
         self.config.clone_from(&self.initial.0);
         self.keeps_stale_down_reports = self.initial.1;
         self.monitors = true;
-        self.moved.clear();
-        self.primary = self.configured;
+        self.moved_replicas.clear();
+        self.primary = self.configured_primary;
         self.config_epoch = 0;
         self.epoch = 0;
         self.vote = SentinelVoteState::default();
         self.instances.clear();
         let all =
-            std::iter::once(InstanceId::Node(self.configured)).chain(self.known.iter().copied());
+            std::iter::once(InstanceId::Node(self.configured_primary)).chain(self.known_instances.iter().copied());
         self.instances.extend(all.map(MonitoredInstance::new));
         self.clear_volatile_state();
     }
@@ -203,10 +203,10 @@ impl Sentinel {
             id: _,
             config: _,
             keeps_stale_down_reports: _,
-            configured: _,
+            configured_primary: _,
             initial: _,
-            moved: _,
-            known: _,
+            moved_replicas: _,
+            known_instances: _,
             // Persisted in the configuration file.
             primary: _,
             monitors: _,
@@ -237,7 +237,7 @@ impl Sentinel {
                     instance.reinit(role_of(instance.id, self.primary), ctx.now);
                 }
                 self.reshuffle(ctx);
-                if ctx.now == Time::ZERO && !self.known.is_empty() {
+                if ctx.now == Time::ZERO && !self.known_instances.is_empty() {
                     self.randomize_phases(ctx);
                     for instance in &mut self.instances {
                         instance.was_connected = true;

@@ -112,7 +112,7 @@ impl Sentinel {
         }
         if instance.commands == InstanceLinkState::Closed {
             instance.commands = InstanceLinkState::Connecting(now);
-            instance.pending = 0;
+            instance.pending_commands = 0;
             instance.record_ping(now);
             ctx.effects.push(Effect::Dial(ConnSlot::commands(id)));
             self.send(index, SentinelRequestKind::Ping, Command::Ping, ctx);
@@ -151,7 +151,7 @@ impl Sentinel {
     fn send_periodic_commands(&mut self, index: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
         let instance = &self.instances[index];
-        if !instance.is_connected() || instance.pending >= MAX_PENDING {
+        if !instance.is_connected() || instance.pending_commands >= MAX_PENDING {
             return;
         }
         let needs_frequent_info = self.objectively_down
@@ -214,13 +214,13 @@ impl Sentinel {
         if slot.is_subscription() {
             instance.heard_at = Some(ctx.now);
             if let Reply::Published(message) = reply
-                && let Some(hello) = message.hello()
+                && let Some(hello) = message.hello_id()
             {
                 self.process_hello(ctx.hellos.get(hello), ctx);
             }
             return;
         }
-        instance.pending = instance.pending.saturating_sub(1);
+        instance.pending_commands = instance.pending_commands.saturating_sub(1);
         if tag == SentinelRequestKind::Ping.tag() {
             // `sentinelPingReplyCallback`
             let pong = reply == Reply::Pong;
@@ -283,8 +283,8 @@ impl Sentinel {
         let loads = (instance.rebooted_at.zip(self.config.reboot_down_after))
             .is_some_and(|(at, allowed)| elapsed_exceeds(now, at, allowed));
         let down = silent > down_after || demoted || loads;
-        if down != instance.down {
-            instance.down = down;
+        if down != instance.is_sdown {
+            instance.is_sdown = down;
             let id = instance.id;
             if down {
                 instance.down_at = Some(now);

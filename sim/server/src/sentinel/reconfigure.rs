@@ -100,7 +100,7 @@ impl Sentinel {
 
     /// Records that a primary's `INFO` lists `node` under `address` from here on.
     pub fn set_replica_address(&mut self, node: NodeId, address: Addr) {
-        self.moved.insert(node, NodeId(address.0));
+        self.moved_replicas.insert(node, NodeId(address.0));
     }
 
     /// Returns the error reply if this release does not accept the arguments of `command`

@@ -72,7 +72,7 @@ impl Sentinel {
         let primary = instance.id == InstanceId::Node(self.primary);
         let (reconf, failing_over) = (instance.reconf, self.failover.is_in_progress());
         let flags = [
-            ("s_down", instance.down),
+            ("s_down", instance.is_sdown),
             ("o_down", primary && self.objectively_down),
             ("master", primary),
             ("slave", !primary && !instance.is_sentinel()),
@@ -90,7 +90,7 @@ impl Sentinel {
             who: instance.id,
             run_id: instance.run_id,
             flags: set.map(|(flag, _)| flag).collect(),
-            pending: instance.pending,
+            pending: instance.pending_commands,
             silent_for: now.since(instance.available_at),
             role: instance.role,
             follows: instance.follows,

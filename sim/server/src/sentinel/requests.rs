@@ -19,7 +19,7 @@ impl Sentinel {
         ctx: &mut Context<'_>,
     ) {
         let instance = &mut self.instances[index];
-        instance.pending += 1;
+        instance.pending_commands += 1;
         let request = Request {
             tag: kind.tag(),
             command,
@@ -36,7 +36,7 @@ impl Sentinel {
     }
 
     /// Sends `commands` inside MULTI and EXEC. Returns `false` if the node is not connected.
-    fn transaction(
+    fn send_transaction(
         &mut self,
         index: usize,
         commands: impl IntoIterator<Item = Command>,
@@ -76,7 +76,7 @@ impl Sentinel {
             Command::ClientKill(ClientType::Normal),
             Command::ClientKill(ClientType::PubSub),
         ]);
-        self.transaction(index, commands, ctx)
+        self.send_transaction(index, commands, ctx)
     }
 
     /// `sentinelFailoverTo` (9.0.5): sends `FAILOVER` under a write pause that outlasts it, so that
@@ -97,7 +97,7 @@ impl Sentinel {
                 timeout_ms: Some(ms),
             },
         ];
-        self.transaction(index, commands, ctx)
+        self.send_transaction(index, commands, ctx)
     }
 
     /// `sentinelKillClients` (9.0.5), sent to both nodes after a coordinated failover. Postponed
@@ -109,6 +109,6 @@ impl Sentinel {
             Command::ClientKill(ClientType::PubSub),
             Command::ClientUnpause,
         ];
-        self.transaction(index, commands, ctx)
+        self.send_transaction(index, commands, ctx)
     }
 }

@@ -9,7 +9,7 @@ use crate::valkey::NodeId;
 impl Sentinel {
     /// `sentinelFailoverSwitchToPromotedReplica`: the leader's last step of a failover.
     pub(super) fn switch_to_promoted(&mut self, ctx: &mut Context<'_>) {
-        if let Some(promoted) = self.failover.promoted {
+        if let Some(promoted) = self.failover.promoted_replica {
             self.switch_to(promoted, ctx);
         }
     }

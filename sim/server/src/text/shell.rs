@@ -18,7 +18,7 @@ pub fn shell_word(text: &str) -> String {
         text.to_owned()
     } else if text.chars().any(is_unprintable) {
         // Consumers read the output line by line, so a line break in a name must be escaped.
-        let escaped: String = text.chars().map(escaped).collect();
+        let escaped: String = text.chars().map(escape_char).collect();
         format!("$'{escaped}'")
     } else {
         format!("'{}'", text.replace('\'', r"'\''"))
@@ -26,7 +26,7 @@ pub fn shell_word(text: &str) -> String {
 }
 
 /// Escapes a character for use between `$'` and `'`.
-fn escaped(char: char) -> String {
+fn escape_char(char: char) -> String {
     match char {
         '\\' | '\'' => format!("\\{char}"),
         char if is_unprintable(char) => {

@@ -71,15 +71,15 @@ impl MgetValueTable {
 pub struct Dataset {
     values: Vec<StoredValue>,
     /// The keys of real clients, whose numbers are sparse.
-    named: BTreeMap<u32, StoredValue>,
+    external_keys: BTreeMap<u32, StoredValue>,
     lists: Vec<Vec<WriteId>>,
     free_lists: Vec<u32>,
     /// One bit per write of the run.
-    applied: Vec<u64>,
+    applied_writes: Vec<u64>,
     expires: KeyExpiryTable,
     /// Slots that are being imported. Their source still serves clients (`kvstoreSetIsImporting`,
     /// 9.0).
-    importing: Vec<SlotRange>,
+    importing_slots: Vec<SlotRange>,
     /// The key of each write. Tracked only if slots can migrate, so that writes move with their
     /// keys.
     by_key: Option<Vec<(u32, WriteId)>>,
@@ -93,10 +93,10 @@ impl Dataset {
     /// Removes all data and keeps the allocations.
     pub fn clear(&mut self) {
         self.values.clear();
-        self.named.clear();
-        self.applied.clear();
+        self.external_keys.clear();
+        self.applied_writes.clear();
         self.expires = KeyExpiryTable::default();
-        self.importing.clear();
+        self.importing_slots.clear();
         if let Some(writes) = &mut self.by_key {
             writes.clear();
         }
@@ -114,13 +114,13 @@ impl Dataset {
         let elements = if self.lists.is_empty() {
             0
         } else {
-            self.applied.len() * 64
+            self.applied_writes.len() * 64
         };
         memory::of_list::<StoredValue>(self.values.len())
-            + memory::of_list::<(u32, StoredValue)>(self.named.len())
+            + memory::of_list::<(u32, StoredValue)>(self.external_keys.len())
             + memory::of_list::<Vec<WriteId>>(self.lists.len())
             + memory::of_list::<WriteId>(elements)
-            + memory::of_list::<u64>(self.applied.len())
+            + memory::of_list::<u64>(self.applied_writes.len())
             + self.expires.memory()
             + memory::of_list::<(u32, WriteId)>(self.by_key.as_ref().map_or(0, Vec::len))
     }
@@ -128,12 +128,12 @@ impl Dataset {
     /// Makes this a copy of `other`, reusing its allocations.
     pub(crate) fn copy_from(&mut self, other: &Dataset) {
         self.values.clone_from(&other.values);
-        self.named.clone_from(&other.named);
+        self.external_keys.clone_from(&other.external_keys);
         self.lists.clone_from(&other.lists);
         self.free_lists.clone_from(&other.free_lists);
-        self.applied.clone_from(&other.applied);
+        self.applied_writes.clone_from(&other.applied_writes);
         self.expires.clone_from(&other.expires);
-        self.importing.clone_from(&other.importing);
+        self.importing_slots.clone_from(&other.importing_slots);
         self.by_key.clone_from(&other.by_key);
     }
 
@@ -144,7 +144,7 @@ impl Dataset {
 
     /// Returns the slots that are being imported.
     pub(super) fn importing(&self) -> &[SlotRange] {
-        &self.importing
+        &self.importing_slots
     }
 
     /// Copies the selected keys from `from`, with the writes that produced them.
@@ -172,14 +172,14 @@ impl Dataset {
         }
         let writes = from.by_key.iter().flatten();
         for (key, write) in writes.filter(|(key, _)| is_selected(*key)) {
-            self.mark(*write);
+            self.mark_applied(*write);
             self.by_key.get_or_insert_default().push((*key, *write));
         }
     }
 
     /// Returns the writes to the selected keys, as a bitmap.
     pub(super) fn writes_on(&self, is_selected: impl Fn(u32) -> bool) -> Vec<u64> {
-        let mut writes = vec![0; self.applied.len()];
+        let mut writes = vec![0; self.applied_writes.len()];
         let all = self.by_key.iter().flatten();
         for (_, write) in all.filter(|(key, _)| is_selected(*key)) {
             writes[(write.0 / 64) as usize] |= 1 << (write.0 % 64);
@@ -192,7 +192,7 @@ impl Dataset {
         let Some(writes) = &mut self.by_key else {
             return;
         };
-        let applied = &mut self.applied;
+        let applied = &mut self.applied_writes;
         writes.retain(|(of, write)| {
             if *of == key {
                 applied[(write.0 / 64) as usize] &= !(1 << (write.0 % 64));
@@ -205,13 +205,13 @@ impl Dataset {
     #[inline]
     pub fn get(&self, key: u32) -> StoredValue {
         let value = self.values.get(key as usize);
-        let value = value.or_else(|| self.named.get(&key));
+        let value = value.or_else(|| self.external_keys.get(&key));
         value.copied().unwrap_or_default()
     }
 
     /// Returns all keys, including expired ones.
     pub fn keys(&self) -> impl Iterator<Item = u32> + '_ {
-        let named = self.named.iter().map(|(key, value)| (*key, value));
+        let named = self.external_keys.iter().map(|(key, value)| (*key, value));
         let all = (0..).zip(&self.values).chain(named);
         all.filter_map(|(key, value)| (*value != StoredValue::Absent).then_some(key))
     }
@@ -241,19 +241,19 @@ impl Dataset {
     /// Returns whether `write` has been applied.
     #[inline]
     pub fn has(&self, write: WriteId) -> bool {
-        let word = self.applied.get((write.0 / 64) as usize);
+        let word = self.applied_writes.get((write.0 / 64) as usize);
         word.is_some_and(|word| word & (1 << (write.0 % 64)) != 0)
     }
 
     /// Returns the writes that this dataset has and `other` lacks, as a bitmap.
-    pub(super) fn without(&self, other: &Dataset) -> Vec<u64> {
-        let theirs = other.applied.iter().copied().chain(std::iter::repeat(0));
-        let pairs = self.applied.iter().zip(theirs);
+    pub(super) fn writes_missing_from(&self, other: &Dataset) -> Vec<u64> {
+        let theirs = other.applied_writes.iter().copied().chain(std::iter::repeat(0));
+        let pairs = self.applied_writes.iter().zip(theirs);
         pairs.map(|(own, theirs)| own & !theirs).collect()
     }
 
-    fn execution(&mut self, write: WriteId, changed: bool) -> WriteDuplicateStatus {
-        if self.mark(write) {
+    fn record_execution(&mut self, write: WriteId, changed: bool) -> WriteDuplicateStatus {
+        if self.mark_applied(write) {
             WriteDuplicateStatus::Again { changed }
         } else {
             WriteDuplicateStatus::First
@@ -262,16 +262,16 @@ impl Dataset {
 
     /// Marks `write` as applied, and returns whether it already was.
     #[inline]
-    fn mark(&mut self, write: WriteId) -> bool {
+    fn mark_applied(&mut self, write: WriteId) -> bool {
         if write == WriteId::NONE {
             return false;
         }
         let (word, bit) = ((write.0 / 64) as usize, 1 << (write.0 % 64));
-        if word >= self.applied.len() {
-            self.applied.resize(word + 1, 0);
+        if word >= self.applied_writes.len() {
+            self.applied_writes.resize(word + 1, 0);
         }
-        let before = self.applied[word] & bit != 0;
-        self.applied[word] |= bit;
+        let before = self.applied_writes[word] & bit != 0;
+        self.applied_writes[word] |= bit;
         before
     }
 
@@ -286,7 +286,7 @@ impl Dataset {
     #[cold]
     fn grow_for_key(&mut self, key: u32) -> &mut StoredValue {
         if key >= NAMED_KEYS {
-            return self.named.entry(key).or_default();
+            return self.external_keys.entry(key).or_default();
         }
         self.values.resize(key as usize + 1, StoredValue::Absent);
         &mut self.values[key as usize]
@@ -350,7 +350,7 @@ impl Dataset {
                 let old = std::mem::replace(self.value_mut(key), StoredValue::Text(write));
                 self.drop_list(old);
                 self.expires.remove(key);
-                Ok(self.execution(write, old != StoredValue::Text(write)))
+                Ok(self.record_execution(write, old != StoredValue::Text(write)))
             }
             ReplOp::Incr(key, write) => {
                 let value = self.value_mut(key);
@@ -363,16 +363,16 @@ impl Dataset {
                         return Err(WrongType);
                     }
                 };
-                Ok(self.execution(write, true))
+                Ok(self.record_execution(write, true))
             }
             ReplOp::Del(key, write) => {
                 let changed = self.get(key) != StoredValue::Absent;
                 self.remove(key);
-                Ok(self.execution(write, changed))
+                Ok(self.record_execution(write, changed))
             }
             ReplOp::LPush(key, write) => {
                 self.list(key)?.push(write);
-                Ok(self.execution(write, true))
+                Ok(self.record_execution(write, true))
             }
             ReplOp::LPop(key, write) => {
                 let changed = self.get(key) != StoredValue::Absent;
@@ -384,11 +384,11 @@ impl Dataset {
                         self.expires.remove(key);
                     }
                 }
-                Ok(self.execution(write, changed))
+                Ok(self.record_execution(write, changed))
             }
             ReplOp::RPush(key, write) => {
                 self.list(key)?.insert(0, write);
-                Ok(self.execution(write, true))
+                Ok(self.record_execution(write, true))
             }
             ReplOp::XAdd(key, write) => {
                 let value = self.value_mut(key);
@@ -399,16 +399,16 @@ impl Dataset {
                         return Err(WrongType);
                     }
                 };
-                Ok(self.execution(write, true))
+                Ok(self.record_execution(write, true))
             }
             ReplOp::FlushAll(write) => {
                 let changed = self.keys().next().is_some();
                 for key in 0..self.values.len() as u32 {
                     self.remove(key);
                 }
-                self.named.clear();
+                self.external_keys.clear();
                 self.expires = KeyExpiryTable::default();
-                Ok(self.execution(write, changed))
+                Ok(self.record_execution(write, changed))
             }
             ReplOp::ExpireAt(key, at) => {
                 if self.get(key) != StoredValue::Absent {
@@ -421,11 +421,11 @@ impl Dataset {
                 Ok(WriteDuplicateStatus::First)
             }
             ReplOp::ImportBegins(slots) => {
-                self.importing.push(slots);
+                self.importing_slots.push(slots);
                 Ok(WriteDuplicateStatus::First)
             }
             ReplOp::ImportEnds(slots) => {
-                self.importing.retain(|importing| *importing != slots);
+                self.importing_slots.retain(|importing| *importing != slots);
                 Ok(WriteDuplicateStatus::First)
             }
             // The keys of an `Import` are in a snapshot, and `import` copies them.

@@ -41,7 +41,7 @@ impl DroppedWrites {
         old: (u64, &Dataset),
         new: (u64, &Dataset),
     ) -> Option<DroppedWrites> {
-        DroppedWrites::new(at, how, old.0, new.0, old.1.without(new.1))
+        DroppedWrites::new(at, how, old.0, new.0, old.1.writes_missing_from(new.1))
     }
 
     /// Returns `None` if the bitmap `writes` is empty.

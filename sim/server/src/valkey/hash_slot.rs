@@ -130,9 +130,9 @@ const fn crc16_step(crc: u16, byte: u8) -> u16 {
     (crc << 8) ^ CRC16[((crc >> 8) as u8 ^ byte) as usize]
 }
 
-static CRC16: [u16; 256] = table();
+static CRC16: [u16; 256] = crc16_table();
 
-const fn table() -> [u16; 256] {
+const fn crc16_table() -> [u16; 256] {
     let mut table = [0; 256];
     let mut byte = 0;
     while byte < 256 {

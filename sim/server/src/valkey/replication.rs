@@ -126,7 +126,7 @@ impl MessageId {
     }
 
     /// Returns the hello message that this ID stands for, if any.
-    pub(crate) const fn hello(self) -> Option<SentinelHelloId> {
+    pub(crate) const fn hello_id(self) -> Option<SentinelHelloId> {
         if self.0 >= MessageId::HELLO {
             Some(SentinelHelloId(self.0 & !MessageId::HELLO))
         } else {
@@ -251,7 +251,7 @@ impl SnapshotId {
     const PART: u32 = 1 << 31;
 
     /// Returns the ID that stands for some of this snapshot's bytes, after which more follow.
-    pub(crate) const fn part(self) -> SnapshotId {
+    pub(crate) const fn partial_id(self) -> SnapshotId {
         SnapshotId(self.0 | SnapshotId::PART)
     }
 

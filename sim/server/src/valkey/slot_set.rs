@@ -86,7 +86,7 @@ impl SlotSet {
         rows.filter(|slots| self.contains(slots.first))
     }
 
-    pub(super) fn sum(&self) -> u64 {
+    pub(super) fn checksum(&self) -> u64 {
         self.0.iter().fold(0xcbf2_9ce4_8422_2325, |sum, word| {
             (sum ^ word)
                 .wrapping_mul(0x9e37_79b9_7f4a_7c15)

@@ -27,12 +27,12 @@ pub(super) struct CandidateDiagramRow {
     /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
     pub order: u64,
     /// `None` for entries that involve no client.
-    pub of: Option<DiagramEntryClient>,
+    pub client: Option<DiagramEntryClient>,
     /// The number of redirects of the command before this entry, or `u32::MAX` if there is none.
     pub hops_before: u32,
     /// Routine entries are dropped from a condensed diagram unless they are slow or lost.
     pub routine: bool,
-    pub what: DiagramEntryContent,
+    pub content: DiagramEntryContent,
 }
 
 /// The client that an entry belongs to, and the number of its command if that is known.
@@ -57,7 +57,7 @@ impl DiagramEntryClient {
 impl CandidateDiagramRow {
     /// Returns the client and number of the command that the entry belongs to.
     pub(super) fn command(&self) -> Option<(ClientId, u32)> {
-        self.of
+        self.client
             .and_then(|owner| Some((owner.client, owner.number?)))
     }
 }
@@ -77,13 +77,13 @@ pub(super) enum DiagramEntryContent {
 pub(super) struct UnplacedArrow {
     pub from: ColumnSubject,
     pub to: ColumnSubject,
-    pub sent: Time,
+    pub sent_at: Time,
     /// The tie-breaker of the departure; see [`CandidateDiagramRow::order`].
     pub sent_order: u64,
     pub fate: ArrowOutcome,
     pub label: String,
     pub detail: String,
-    pub look: ArrowStyle,
+    pub style: ArrowStyle,
 }
 
 /// The facts about a command that decide whether it is folded.
@@ -91,7 +91,7 @@ pub(super) struct UnplacedArrow {
 pub(super) struct CommandFoldingFacts {
     pub hops: u32,
     /// `true` if a node postponed the command.
-    pub held: bool,
+    pub was_postponed: bool,
     /// `None` if the command was still open at the end of the run.
     pub outcome: Option<CommandOutcome>,
 }
@@ -115,7 +115,7 @@ pub struct DiagramBuilder {
     /// The entry index of each message that is shown.
     sent: BTreeMap<SentMessageId, usize>,
     /// The entry index of each pending connection attempt.
-    dialled: BTreeMap<ConnectAttemptId, usize>,
+    pending_dials: BTreeMap<ConnectAttemptId, usize>,
     path_faults: Vec<PathFaultNote>,
     pub(super) order: u64,
 }
@@ -162,7 +162,7 @@ impl DiagramBuilder {
             summaries,
             commands: BTreeMap::new(),
             sent: BTreeMap::new(),
-            dialled: BTreeMap::new(),
+            pending_dials: BTreeMap::new(),
             path_faults: Vec::new(),
             order: 0,
             run,
@@ -179,11 +179,11 @@ impl DiagramBuilder {
 
     fn add_unfinished(&mut self) {
         let clients = self.run.clients();
-        let followed = clients.filter(|(client, _)| self.follows(*client));
+        let followed = clients.filter(|(client, _)| self.shows_client(*client));
         let open = followed.flat_map(|(client, state)| {
             let summarize = |command: &TrackedCommand| CommandFoldingFacts {
                 hops: command.hops,
-                held: command.postponed,
+                was_postponed: command.postponed,
                 outcome: None,
             };
             let open = state.open();
@@ -191,7 +191,7 @@ impl DiagramBuilder {
         });
         for ((client, number), kind, summary) in open.collect::<Vec<_>>() {
             self.commands.insert((client, number), summary);
-            let label = format!("{}: unfinished", labels::command(kind, Some(number)));
+            let label = format!("{}: unfinished", labels::command_label(kind, Some(number)));
             let detail = format!("{label} by the end of the run");
             let of = Some(DiagramEntryClient::command(client, number));
             let look = NoteStyle::Bad;
@@ -209,7 +209,7 @@ impl DiagramBuilder {
     fn add_findings(&mut self, report: &RunReport) {
         for finding in &report.findings {
             let client = finding.client_id();
-            if client.is_some_and(|client| !self.follows(client)) {
+            if client.is_some_and(|client| !self.shows_client(client)) {
                 continue;
             }
             let at = Time(finding.at_ns);
@@ -222,10 +222,10 @@ impl DiagramBuilder {
             }
             self.entries.push(CandidateDiagramRow {
                 order: u64::MAX,
-                of,
+                client: of,
                 hops_before: u32::MAX,
                 routine: false,
-                what: DiagramEntryContent::Note {
+                content: DiagramEntryContent::Note {
                     at,
                     host: ColumnSubject::Host(host),
                     label,
@@ -249,7 +249,7 @@ impl DiagramBuilder {
         }
         let host = self.column_of(host);
         // A fault hits both a node and its cluster bus endpoint, but should be shown once.
-        let again = self.entries.last().is_some_and(|last| match &last.what {
+        let again = self.entries.last().is_some_and(|last| match &last.content {
             DiagramEntryContent::Note {
                 at,
                 host: w,
@@ -263,10 +263,10 @@ impl DiagramBuilder {
         }
         self.entries.push(CandidateDiagramRow {
             order: self.order,
-            of,
+            client: of,
             hops_before: u32::MAX,
             routine: false,
-            what: DiagramEntryContent::Note {
+            content: DiagramEntryContent::Note {
                 at: self.run.at(),
                 host,
                 label,
@@ -280,7 +280,7 @@ impl DiagramBuilder {
     /// Moves an operator's command before its effects. The trace records it with its reply, which
     /// comes after them.
     fn move_before_effects(&mut self, index: usize, node: NodeId) {
-        let is_effect = |entry: &&CandidateDiagramRow| match &entry.what {
+        let is_effect = |entry: &&CandidateDiagramRow| match &entry.content {
             DiagramEntryContent::Note { at, host, .. } => {
                 *at == self.run.at() && *host == ColumnSubject::Host(HostRole::Node(node))
             }
@@ -302,25 +302,25 @@ impl DiagramBuilder {
     ) -> usize {
         self.entries.push(CandidateDiagramRow {
             order: self.order,
-            of,
+            client: of,
             hops_before,
             routine: false,
-            what: DiagramEntryContent::Arrow(UnplacedArrow {
+            content: DiagramEntryContent::Arrow(UnplacedArrow {
                 from: self.column_of(self.run.names().role(from)),
                 to: self.column_of(self.run.names().role(to)),
-                sent,
+                sent_at: sent,
                 sent_order: self.order,
                 fate: ArrowOutcome::UnderWay,
                 label,
                 detail,
-                look,
+                style: look,
             }),
         });
         self.entries.len() - 1
     }
 
-    fn arrow(&mut self, index: usize) -> Option<&mut UnplacedArrow> {
-        match &mut self.entries.get_mut(index)?.what {
+    fn arrow_mut(&mut self, index: usize) -> Option<&mut UnplacedArrow> {
+        match &mut self.entries.get_mut(index)?.content {
             DiagramEntryContent::Arrow(arrow) => Some(arrow),
             DiagramEntryContent::Note { .. } => None,
         }
@@ -333,7 +333,7 @@ impl DiagramBuilder {
             .filter_map(|flight| self.sent.remove(&flight.id))
             .collect();
         for index in lost {
-            if let Some(arrow) = self.arrow(index) {
+            if let Some(arrow) = self.arrow_mut(index) {
                 arrow.fate = ArrowOutcome::Lost;
             }
         }
@@ -341,23 +341,23 @@ impl DiagramBuilder {
 
     fn mark_arrived(&mut self, index: usize) {
         let (at, order) = (self.run.at(), self.order);
-        if let Some(arrow) = self.arrow(index) {
+        if let Some(arrow) = self.arrow_mut(index) {
             arrow.fate = ArrowOutcome::Arrived(at);
             self.entries[index].order = order;
         }
     }
 
     /// Returns `true` if this client's commands are shown.
-    fn follows(&self, client: ClientId) -> bool {
+    fn shows_client(&self, client: ClientId) -> bool {
         let clients = self.filter.clients.as_ref();
         clients.is_none_or(|clients| clients.contains(&client))
     }
 
     /// Returns the number of the command that `message` belongs to, and its redirects so far.
-    fn attempt(&self, client: ClientId, message: Message) -> Option<(u32, u32)> {
+    fn command_and_redirect_count(&self, client: ClientId, message: Message) -> Option<(u32, u32)> {
         let number = message.number()?;
         if let Some(command) = self.run.client(client).command(number) {
-            return self.follows(client).then_some((number, command.hops));
+            return self.shows_client(client).then_some((number, command.hops));
         }
         let summary = self.commands.get(&(client, number))?;
         Some((number, summary.hops))
@@ -398,31 +398,31 @@ impl Sink for DiagramBuilder {
 
     fn sent(&mut self, sending: &OutgoingMessage) {
         let (from, to) = (sending.from, sending.to);
-        let Some((flight, can_arrive)) = self.run.sent(sending) else {
+        let Some((flight, can_arrive)) = self.run.on_sent(sending) else {
             return;
         };
         if let Some(summaries) = &self.summaries
-            && (summaries.grouper).hides(&self.run, [from, to], &sending.message)
+            && (summaries.grouper).hides_message(&self.run, [from, to], &sending.message)
         {
             return;
         }
-        let (kind, routine) = kinds::of(&self.run, (from, to), sending.message);
+        let (kind, routine) = kinds::classify_message(&self.run, (from, to), sending.message);
         let client = self.run.client_at(from).or(self.run.client_at(to));
-        let attempt = client.and_then(|client| self.attempt(client, sending.message));
+        let attempt = client.and_then(|client| self.command_and_redirect_count(client, sending.message));
         let hosts = [from, to].into_iter();
-        if !self.filter.concerns(kind, hosts, self.run.names()) {
+        if !self.filter.matches_kind_and_hosts(kind, hosts, self.run.names()) {
             return;
         }
         self.order += 1;
         let between_nodes = client.is_none() && kind == StoryKind::Handshake;
         let number = attempt.map(|(number, _)| number);
-        let (label, look) = labels::message(
+        let (label, look) = labels::message_label(
             self.run.names().shortened(),
             sending.message,
             number,
             between_nodes,
         );
-        let detail = labels::detail(self.run.names().shortened(), sending.message);
+        let detail = labels::describe_message(self.run.names().shortened(), sending.message);
         let of = client.map(|client| DiagramEntryClient { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
         let index = self.push_arrow(
@@ -435,7 +435,7 @@ impl Sink for DiagramBuilder {
         self.entries[index].routine = routine || (client.is_some() && number.is_none());
         if can_arrive {
             self.sent.insert(flight, index);
-        } else if let Some(arrow) = self.arrow(index) {
+        } else if let Some(arrow) = self.arrow_mut(index) {
             arrow.fate = ArrowOutcome::Lost;
         }
     }
@@ -458,7 +458,7 @@ impl Sink for DiagramBuilder {
             words: format!("{} {}", line.who, line.words),
         });
         match record.event {
-            Event::Net(ref event) => self.net(event, text),
+            Event::Net(ref event) => self.add_net_event(event, text),
             Event::Node(node, event) => self.on_node(node, event, linked, text),
             Event::Client(client, event) => self.on_client(client, event, text),
             Event::Sentinel {
@@ -485,7 +485,7 @@ impl Sink for DiagramBuilder {
                 {
                     let names = self.run.names().shortened();
                     let other = (from != to).then(|| names.host(to));
-                    let (label, look) = labels::fault(kind, of, other.as_deref());
+                    let (label, look) = labels::fault_label(kind, of, other.as_deref());
                     let owner = self.run.client_at(from).map(DiagramEntryClient::client);
                     let host = (names.role(from), look);
                     let entry = self.push_note(StoryKind::Fault, owner, host, (label, line.words));
@@ -493,7 +493,7 @@ impl Sink for DiagramBuilder {
                         entry,
                         at: record.at,
                         host: host.0,
-                        what: (kind, of),
+                        kinds: (kind, of),
                         to: vec![to],
                     }));
                 }
@@ -508,7 +508,7 @@ struct PathFaultNote {
     entry: usize,
     at: Time,
     host: HostRole,
-    what: (FaultKind, FaultKind),
+    kinds: (FaultKind, FaultKind),
     /// The far ends of the paths.
     to: Vec<HostId>,
 }
@@ -539,11 +539,11 @@ impl DiagramBuilder {
             return true;
         }
         self.path_faults.retain(|note| note.at == now);
-        let same = |note: &&mut PathFaultNote| (note.what, note.host) == (what, host);
+        let same = |note: &&mut PathFaultNote| (note.kinds, note.host) == (what, host);
         let Some(note) = self.path_faults.iter_mut().find(same) else {
             return false;
         };
-        let DiagramEntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].what
+        let DiagramEntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].content
         else {
             return false;
         };
@@ -555,16 +555,16 @@ impl DiagramBuilder {
                 ends.push(name);
             }
         }
-        (*label, _) = labels::fault(what.0, what.1, Some(&format::join_names(&ends)));
+        (*label, _) = labels::fault_label(what.0, what.1, Some(&format::join_names(&ends)));
         *detail = format!(
             "{} FAULT: {}",
             names.host(from),
-            format::fault(what.0, Some(&format::ends(names, &note.to)))
+            format::describe_fault(what.0, Some(&format::describe_far_ends(names, &note.to)))
         );
         true
     }
 
-    fn net(&mut self, event: &TcpEvent<Message>, text: Option<EventDescription>) {
+    fn add_net_event(&mut self, event: &TcpEvent<Message>, text: Option<EventDescription>) {
         match *event {
             TcpEvent::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
@@ -575,21 +575,21 @@ impl DiagramBuilder {
                     let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
                     let index = self.push_arrow((from, to), self.run.at(), of, u32::MAX, words);
                     self.entries[index].routine = true;
-                    self.dialled.insert(dial, index);
+                    self.pending_dials.insert(dial, index);
                 }
             }
             TcpEvent::Connected { .. } => {
-                if let Some(index) = self.dialled() {
+                if let Some(index) = self.take_dial_entry() {
                     self.mark_arrived(index);
                 }
             }
             TcpEvent::ConnectFailed { why, .. } => {
-                if let Some(index) = self.dialled() {
+                if let Some(index) = self.take_dial_entry() {
                     self.cannot_connect(index, why, text);
                 }
             }
             TcpEvent::Delivered { .. } => {
-                let flight = self.run.links.arrived;
+                let flight = self.run.links.arrived_message;
                 if let Some(index) = flight.and_then(|flight| self.sent.get(&flight).copied()) {
                     self.mark_arrived(index);
                 }
@@ -599,7 +599,7 @@ impl DiagramBuilder {
                 if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names().shortened();
                     let of = self.run.client_at(to).map(DiagramEntryClient::client);
-                    let label = labels::closed(&names.host(from), how);
+                    let label = labels::closed_label(&names.host(from), how);
                     let host = (names.role(to), NoteStyle::Bad);
                     self.push_note(StoryKind::Connection, of, host, (label, line.words));
                 }
@@ -618,10 +618,10 @@ impl DiagramBuilder {
             self.mark_arrived(index);
         }
         self.entries[index].routine = false;
-        if let Some(arrow) = self.arrow(index) {
+        if let Some(arrow) = self.arrow_mut(index) {
             labels::cannot_connect(why).clone_into(&mut arrow.label);
             arrow.detail = text.map(|line| line.words).unwrap_or_default();
-            arrow.look = ArrowStyle::Error;
+            arrow.style = ArrowStyle::Error;
             if !refused {
                 arrow.fate = ArrowOutcome::Lost;
             }
@@ -649,7 +649,7 @@ impl DiagramBuilder {
                 ..
             } => {
                 let number = line.number;
-                let label = format!("holds {}", labels::command(command, number));
+                let label = format!("holds {}", labels::command_label(command, number));
                 let client = self.run.client_at(peer);
                 let of = client.map(|client| DiagramEntryClient { client, number });
                 (StoryKind::Gate, of, NoteStyle::Held, label)
@@ -675,12 +675,12 @@ impl DiagramBuilder {
                 (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Failover { state, how, .. } => {
-                let (label, look) = labels::failover(state, how);
+                let (label, look) = labels::failover_label(state, how);
                 (StoryKind::Node, None, look, label.to_owned())
             }
             ServerEvent::Cluster(what) => {
                 routine = is_routine(node, what);
-                let label = labels::cluster(names, node, what);
+                let label = labels::cluster_event_label(names, node, what);
                 (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Repeated { peer, .. } => {
@@ -689,7 +689,7 @@ impl DiagramBuilder {
                 (StoryKind::Gate, of, NoteStyle::State, label)
             }
             ServerEvent::Process(what) => {
-                let label = labels::process(what);
+                let label = labels::process_event_label(what);
                 (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Operator { command, reply, .. } => {
@@ -720,15 +720,15 @@ impl DiagramBuilder {
             } => {
                 let flight = self.run.links.redirect.and_then(|redirect| redirect.flight);
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
-                    let label = labels::hop(self.run.names().shortened(), hops, to, bounce);
+                    let label = labels::hop_label(self.run.names().shortened(), hops, to, bounce);
                     let entry = &mut self.entries[index];
-                    entry.of = Some(DiagramEntryClient::command(client, command));
+                    entry.client = Some(DiagramEntryClient::command(client, command));
                     entry.hops_before = hops - 1;
                     entry.routine = false;
-                    if let DiagramEntryContent::Arrow(arrow) = &mut entry.what {
+                    if let DiagramEntryContent::Arrow(arrow) = &mut entry.content {
                         arrow.label = label;
                         if bounce {
-                            arrow.look = ArrowStyle::Bounce;
+                            arrow.style = ArrowStyle::Bounce;
                         }
                     }
                 }
@@ -751,7 +751,7 @@ impl DiagramBuilder {
                 took,
                 ..
             } => {
-                if self.follows(client) {
+                if self.shows_client(client) {
                     let words = text.map(|line| line.words).unwrap_or_default();
                     self.add_command_end((client, command), outcome, (hops, took), words);
                 }
@@ -771,11 +771,11 @@ impl DiagramBuilder {
     }
 
     /// Removes and returns the entry of the connection attempt that the latest record ends.
-    fn dialled(&mut self) -> Option<usize> {
+    fn take_dial_entry(&mut self) -> Option<usize> {
         self.run
             .links
             .dial
-            .and_then(|dial| self.dialled.remove(&dial))
+            .and_then(|dial| self.pending_dials.remove(&dial))
     }
 
     fn add_command_end(
@@ -790,15 +790,15 @@ impl DiagramBuilder {
         };
         let summary = CommandFoldingFacts {
             hops,
-            held: command.postponed,
+            was_postponed: command.postponed,
             outcome: Some(outcome),
         };
-        let name = labels::command(command.kind, Some(of.1));
+        let name = labels::command_label(command.kind, Some(of.1));
         self.commands.insert(of, summary);
-        if outcome == CommandOutcome::Served && hops == 0 && !summary.held {
+        if outcome == CommandOutcome::Served && hops == 0 && !summary.was_postponed {
             return;
         }
-        let (end, look) = labels::ended(outcome, took);
+        let (end, look) = labels::outcome_label(outcome, took);
         let label = format!("{name} {end}");
         let host = (HostRole::Client(of.0), look);
         self.push_note(

@@ -17,7 +17,7 @@ pub(super) enum ColumnSubject {
 
 /// Returns the columns that appear in `items`, from left to right. Clients stand between two nodes,
 /// so that bounces show as a zigzag, and left of three or more. Sentinels come last.
-pub(super) fn columns(
+pub(super) fn select_columns(
     builder: &DiagramBuilder,
     items: &[CondensedDiagramItem],
 ) -> Vec<ColumnSubject> {
@@ -30,7 +30,7 @@ pub(super) fn columns(
     };
     for item in items {
         match item {
-            CondensedDiagramItem::Entry(index) => match &builder.entries[*index].what {
+            CondensedDiagramItem::Entry(index) => match &builder.entries[*index].content {
                 DiagramEntryContent::Arrow(arrow) => {
                     show(arrow.from);
                     show(arrow.to);

@@ -8,7 +8,7 @@ use rebound_sim::valkey::{BusKind, Command, Message, NodeId, Reply};
 
 /// Returns a message's kind, and `true` if a condensed diagram drops it as routine. A replica's
 /// first handshake is routine, because every run starts with one.
-pub(super) fn of(
+pub(super) fn classify_message(
     run: &RunState,
     (from, to): (HostId, HostId),
     message: Message,

@@ -15,7 +15,7 @@ use rebound_sim::valkey::{
 };
 
 /// Truncates `text` to [`Arrow::LABEL`] characters, ending in an ellipsis.
-pub(super) fn cut(text: String) -> String {
+pub(super) fn truncate_label(text: String) -> String {
     if text.chars().count() <= Arrow::LABEL {
         return text;
     }
@@ -24,12 +24,12 @@ pub(super) fn cut(text: String) -> String {
 }
 
 /// Formats a command as `GET #131`, or as `GET` if its number is unknown.
-pub(super) fn command(kind: CommandKind, number: Option<u32>) -> String {
+pub(super) fn command_label(kind: CommandKind, number: Option<u32>) -> String {
     number.map_or(kind.name().to_owned(), |n| format!("{} #{n}", kind.name()))
 }
 
 /// Returns the label and style of a message's arrow.
-pub(super) fn message(
+pub(super) fn message_label(
     names: DisplayNames<'_>,
     message: Message,
     number: Option<u32>,
@@ -52,7 +52,7 @@ pub(super) fn message(
             } else if is_reconfiguration(given) {
                 given.describe(names)
             } else {
-                command(given.kind(), number)
+                command_label(given.kind(), number)
             };
             (label, look(ArrowStyle::Request))
         }
@@ -60,18 +60,18 @@ pub(super) fn message(
             let (label, meant) = reply(names, given);
             (label, look(meant))
         }
-        Message::Stream(entry) => (stream(entry.op).to_owned(), look(ArrowStyle::Reply)),
+        Message::Stream(entry) => (stream_op_label(entry.op).to_owned(), look(ArrowStyle::Reply)),
         Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowStyle::Reply)),
         Message::Snapshot(id) if id.is_part() => {
             ("snapshot part".to_owned(), look(ArrowStyle::Reply))
         }
         Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowStyle::Reply)),
-        Message::Bus(bus) => (self::bus(bus.kind).to_owned(), ArrowStyle::Handshake),
+        Message::Bus(bus) => (self::bus_packet_label(bus.kind).to_owned(), ArrowStyle::Handshake),
     };
-    (cut(label), look)
+    (truncate_label(label), look)
 }
 
-fn bus(kind: BusKind) -> &'static str {
+fn bus_packet_label(kind: BusKind) -> &'static str {
     match kind {
         BusKind::FailoverAuthRequest => "asks for a vote",
         BusKind::FailoverAuthAck => "a vote",
@@ -87,7 +87,7 @@ fn bus(kind: BusKind) -> &'static str {
     }
 }
 
-fn stream(op: ReplOp) -> &'static str {
+fn stream_op_label(op: ReplOp) -> &'static str {
     if matches!(op, ReplOp::HandOver(_)) {
         "a failover is in progress"
     } else if op == ReplOp::HandOverOff {
@@ -132,11 +132,11 @@ fn reply(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
 }
 
 /// Describes a message without a length limit.
-pub(super) fn detail(names: DisplayNames<'_>, message: Message) -> String {
+pub(super) fn describe_message(names: DisplayNames<'_>, message: Message) -> String {
     match message {
         Message::Request(request) => request.command.describe(names),
         Message::Reply { reply, .. } => reply.describe(names),
-        Message::Stream(entry) => stream(entry.op).to_owned(),
+        Message::Stream(entry) => stream_op_label(entry.op).to_owned(),
         Message::Bytes { len, .. } => format!("{len} bytes"),
         Message::Snapshot(_) => "a snapshot".to_owned(),
         Message::Bus(message) => format!("{} on the cluster bus", message.kind.name()),
@@ -144,9 +144,9 @@ pub(super) fn detail(names: DisplayNames<'_>, message: Message) -> String {
 }
 
 /// Labels a redirect that a client follows.
-pub(super) fn hop(names: DisplayNames<'_>, hops: u32, to: Addr, bounce: bool) -> String {
+pub(super) fn hop_label(names: DisplayNames<'_>, hops: u32, to: Addr, bounce: bool) -> String {
     let to = names.listener(to);
-    cut(if bounce {
+    truncate_label(if bounce {
         format!("BOUNCE {hops} to {to}")
     } else {
         format!("redirect {hops} to {to}")
@@ -160,7 +160,7 @@ pub(super) fn cannot_connect(why: ConnectFailure) -> &'static str {
     }
 }
 
-pub(super) fn closed(other: &str, how: CloseReason) -> String {
+pub(super) fn closed_label(other: &str, how: CloseReason) -> String {
     match how {
         CloseReason::Fin => format!("connection to {other} closed"),
         CloseReason::Reset => format!("connection to {other} reset"),
@@ -181,7 +181,7 @@ pub(super) fn role(
         .map_or(is.to_owned(), |link| format!("{is}, link {link}"))
 }
 
-pub(super) fn failover(state: FailoverState, how: FailoverEnd) -> (&'static str, NoteStyle) {
+pub(super) fn failover_label(state: FailoverState, how: FailoverEnd) -> (&'static str, NoteStyle) {
     match how {
         FailoverEnd::Underway => (state.name(), NoteStyle::State),
         FailoverEnd::Forced => ("failover-in-progress by FORCE", NoteStyle::State),
@@ -192,7 +192,7 @@ pub(super) fn failover(state: FailoverState, how: FailoverEnd) -> (&'static str,
     }
 }
 
-pub(super) fn cluster(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
+pub(super) fn cluster_event_label(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => format!("PFAIL {}", names.node(peer)),
         ClusterEvent::Failed { peer } => format!("FAIL {}", names.node(peer)),
@@ -248,7 +248,7 @@ pub(super) fn cluster(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent)
     }
 }
 
-pub(super) fn process(what: ProcessEvent) -> String {
+pub(super) fn process_event_label(what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { takes, .. } => format!("loads for {takes}"),
         ProcessEvent::WaitsToShutDown { .. } => "waits to shut down".to_owned(),
@@ -265,7 +265,7 @@ pub(super) fn process(what: ProcessEvent) -> String {
 
 /// Labels the start or end of a fault. `of` is the fault that `kind` ends, and `to` is the far end
 /// of the affected path.
-pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String, NoteStyle) {
+pub(super) fn fault_label(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String, NoteStyle) {
     let path = to.map_or("network".to_owned(), |to| format!("path to {to}"));
     if of == FaultKind::Shutdown {
         return ("process ends".to_owned(), NoteStyle::State);
@@ -307,7 +307,7 @@ pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String
 }
 
 /// Labels the outcome of a command that failed, or was redirected or postponed.
-pub(super) fn ended(outcome: CommandOutcome, took: Duration) -> (String, NoteStyle) {
+pub(super) fn outcome_label(outcome: CommandOutcome, took: Duration) -> (String, NoteStyle) {
     match outcome.code() {
         None => (format!("served after {took}"), NoteStyle::Good),
         Some(code) => (format!("fails: {code}"), NoteStyle::Bad),

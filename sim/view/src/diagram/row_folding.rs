@@ -66,10 +66,10 @@ enum DiagramFoldReason {
 
 /// Returns the time of an entry's row: for an arrow its arrival, or else its departure.
 pub(super) fn shown_at(entry: &CandidateDiagramRow) -> Time {
-    match &entry.what {
+    match &entry.content {
         DiagramEntryContent::Arrow(arrow) => match arrow.fate {
             ArrowOutcome::Arrived(at) => at,
-            ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.sent,
+            ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.sent_at,
         },
         DiagramEntryContent::Note { at, .. } => *at,
     }
@@ -78,7 +78,7 @@ pub(super) fn shown_at(entry: &CandidateDiagramRow) -> Time {
 /// Returns `true` if an arrow took at least [`SLOW`] or never arrived.
 pub(super) fn is_slow(arrow: &UnplacedArrow) -> bool {
     match arrow.fate {
-        ArrowOutcome::Arrived(at) => at.since(arrow.sent) >= SLOW,
+        ArrowOutcome::Arrived(at) => at.since(arrow.sent_at) >= SLOW,
         ArrowOutcome::Lost | ArrowOutcome::UnderWay => true,
     }
 }
@@ -89,8 +89,8 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
     let filter = &builder.filter;
     let within = |index: &usize| {
         let entry = &entries[*index];
-        let sent = match &entry.what {
-            DiagramEntryContent::Arrow(arrow) => arrow.sent,
+        let sent = match &entry.content {
+            DiagramEntryContent::Arrow(arrow) => arrow.sent_at,
             DiagramEntryContent::Note { at, .. } => *at,
         };
         // A message is shown if any part of its flight overlaps the window.
@@ -107,9 +107,9 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
     let mut folder = DiagramCondenser {
         builder,
         items: Vec::new(),
-        open: BTreeMap::new(),
+        open_folds: BTreeMap::new(),
         slow: slow_commands(entries),
-        last: None,
+        last_shown: None,
     };
     for index in indices {
         folder.take(index);
@@ -119,7 +119,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
 
 /// Returns the commands that have a note, or a message that was slow or never arrived.
 fn slow_commands(entries: &[CandidateDiagramRow]) -> BTreeSet<(ClientId, u32)> {
-    let slow = entries.iter().filter(|entry| match &entry.what {
+    let slow = entries.iter().filter(|entry| match &entry.content {
         DiagramEntryContent::Arrow(arrow) => is_slow(arrow),
         DiagramEntryContent::Note { .. } => true,
     });
@@ -130,19 +130,19 @@ struct DiagramCondenser<'r> {
     builder: &'r DiagramBuilder,
     items: Vec<CondensedDiagramItem>,
     /// Folds that can still grow, as indices into `items`.
-    open: BTreeMap<DiagramFoldReason, usize>,
+    open_folds: BTreeMap<DiagramFoldReason, usize>,
     slow: BTreeSet<(ClientId, u32)>,
     /// The latest entry shown, and the length of its run of identical arrows.
-    last: Option<(usize, u32)>,
+    last_shown: Option<(usize, u32)>,
 }
 
 impl DiagramCondenser<'_> {
     fn take(&mut self, index: usize) {
         let entry = &self.builder.entries[index];
-        match self.action(entry) {
+        match self.fold_decision(entry) {
             DiagramFoldDecision::Drop => {}
             DiagramFoldDecision::Show => {
-                let again = self.last.filter(|(last, _)| self.is_repeat(*last, index));
+                let again = self.last_shown.filter(|(last, _)| self.is_repeat(*last, index));
                 let times = again.map_or(0, |(_, times)| times);
                 if times >= REPEATS_SHOWN {
                     return self.grow(DiagramFoldReason::Repeats, index, 0);
@@ -150,7 +150,7 @@ impl DiagramCondenser<'_> {
                 if times == 0 {
                     self.close_for(entry);
                 }
-                self.last = Some((index, times + 1));
+                self.last_shown = Some((index, times + 1));
                 self.items.push(CondensedDiagramItem::Entry(index));
             }
             DiagramFoldDecision::Fold(kind, number) => self.grow(kind, index, number),
@@ -160,7 +160,7 @@ impl DiagramCondenser<'_> {
     /// Returns `true` if two entries are arrows that differ only in time.
     fn is_repeat(&self, one: usize, other: usize) -> bool {
         let entries = &self.builder.entries;
-        match (&entries[one].what, &entries[other].what) {
+        match (&entries[one].content, &entries[other].content) {
             (DiagramEntryContent::Arrow(one), DiagramEntryContent::Arrow(other)) => {
                 let ends = |arrow: &UnplacedArrow| (arrow.from, arrow.to);
                 let lost = |arrow: &UnplacedArrow| arrow.fate == ArrowOutcome::Lost;
@@ -171,9 +171,9 @@ impl DiagramCondenser<'_> {
         }
     }
 
-    fn action(&self, entry: &CandidateDiagramRow) -> DiagramFoldDecision {
+    fn fold_decision(&self, entry: &CandidateDiagramRow) -> DiagramFoldDecision {
         let summary = |id| Some((id, self.builder.commands.get(&id)?));
-        let DiagramEntryContent::Arrow(arrow) = &entry.what else {
+        let DiagramEntryContent::Arrow(arrow) = &entry.content else {
             return if entry.routine {
                 DiagramFoldDecision::Drop
             } else {
@@ -183,7 +183,7 @@ impl DiagramCondenser<'_> {
         if let Some(((client, number), command)) = entry.command().and_then(summary) {
             let served = command.outcome == Some(CommandOutcome::Served);
             let slow = self.slow.contains(&(client, number));
-            if served && command.hops == 0 && !command.held && !slow {
+            if served && command.hops == 0 && !command.was_postponed && !slow {
                 return DiagramFoldDecision::Fold(DiagramFoldReason::Served(client), number);
             }
             let middle = entry.hops_before >= REDIRECTS_SHOWN
@@ -201,8 +201,8 @@ impl DiagramCondenser<'_> {
     /// Closes the folds that must not extend past `entry`. A client's run of served commands is
     /// broken only by that client's own entries.
     fn close_for(&mut self, entry: &CandidateDiagramRow) {
-        let owner = entry.of.map(|owner| owner.client);
-        self.open.retain(|kind, _| match kind {
+        let owner = entry.client.map(|owner| owner.client);
+        self.open_folds.retain(|kind, _| match kind {
             DiagramFoldReason::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
             DiagramFoldReason::Served(client) => owner != Some(*client),
             DiagramFoldReason::Repeats => false,
@@ -214,11 +214,11 @@ impl DiagramCondenser<'_> {
         let at = shown_at(entry);
         // A redirect chain ends the client's run of served commands.
         if let DiagramFoldReason::Chain(client, _) = kind {
-            self.open.remove(&DiagramFoldReason::Served(client));
-            self.last = None;
+            self.open_folds.remove(&DiagramFoldReason::Served(client));
+            self.last_shown = None;
         }
         let items = &mut self.items;
-        let item = *self.open.entry(kind).or_insert_with(|| {
+        let item = *self.open_folds.entry(kind).or_insert_with(|| {
             items.push(CondensedDiagramItem::Fold(FoldedEntryGroup {
                 at,
                 order: entry.order,
@@ -240,7 +240,7 @@ impl DiagramCondenser<'_> {
         if fold.members.len() <= 2 * REDIRECTS_SHOWN as usize {
             fold.members.push(index);
         }
-        let DiagramEntryContent::Arrow(arrow) = &entry.what else {
+        let DiagramEntryContent::Arrow(arrow) = &entry.content else {
             return;
         };
         for host in [arrow.from, arrow.to] {
@@ -250,9 +250,9 @@ impl DiagramCondenser<'_> {
         }
         match kind {
             DiagramFoldReason::Chain(..) => {
-                if matches!(arrow.look, ArrowStyle::Redirect | ArrowStyle::Bounce) {
+                if matches!(arrow.style, ArrowStyle::Redirect | ArrowStyle::Bounce) {
                     fold.count += 1;
-                    fold.bounces &= arrow.look == ArrowStyle::Bounce;
+                    fold.bounces &= arrow.style == ArrowStyle::Bounce;
                 }
             }
             DiagramFoldReason::Served(_) => {

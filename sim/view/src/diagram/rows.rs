@@ -1,7 +1,7 @@
 //! Layout of a sequence diagram's entries as rows and columns.
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
-use super::columns::{ColumnSubject, columns};
+use super::columns::{ColumnSubject, select_columns};
 use super::row_folding::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
 use super::{
     Arrow, ArrowOutcome, DiagramLifeline, DiagramRow, DiagramRowContent, FoldedDiagramRows,
@@ -15,7 +15,7 @@ use rebound_sim::scenario::HostRole;
 struct UnsortedDiagramRow {
     at: Time,
     order: u64,
-    what: DiagramRowContent,
+    content: DiagramRowContent,
 }
 
 pub(super) fn build(
@@ -24,17 +24,17 @@ pub(super) fn build(
     limit: Option<usize>,
 ) -> SequenceDiagram {
     let items = condense(builder);
-    let hosts = columns(builder, &items);
+    let hosts = select_columns(builder, &items);
     let column_of = |host: ColumnSubject| hosts.iter().position(|h| *h == host);
     let mut arrows = Vec::new();
     let mut drafts = Vec::new();
     for item in items {
         match item {
-            CondensedDiagramItem::Fold(fold) => drafts.push(folded(fold, &column_of)),
+            CondensedDiagramItem::Fold(fold) => drafts.push(folded_row(fold, &column_of)),
             CondensedDiagramItem::Entry(entry) => {
                 let entry = &builder.entries[entry];
                 let (at, order) = (shown_at(entry), entry.order);
-                match &entry.what {
+                match &entry.content {
                     DiagramEntryContent::Note {
                         host,
                         label,
@@ -44,7 +44,7 @@ pub(super) fn build(
                     } => drafts.push(UnsortedDiagramRow {
                         at,
                         order,
-                        what: DiagramRowContent::Note(Note {
+                        content: DiagramRowContent::Note(Note {
                             column: column_of(*host),
                             label: label.clone(),
                             detail: detail.clone(),
@@ -60,28 +60,28 @@ pub(super) fn build(
                         arrows.push(Arrow {
                             from,
                             to,
-                            sent: arrow.sent,
+                            sent: arrow.sent_at,
                             fate: arrow.fate,
                             label: arrow.label.clone(),
                             detail: arrow.detail.clone(),
-                            look: arrow.look,
+                            look: arrow.style,
                         });
                         let arrived = matches!(arrow.fate, ArrowOutcome::Arrived(_));
                         if !(arrived && is_slow(arrow)) {
                             let what = DiagramRowContent::Arrow(index);
-                            drafts.push(UnsortedDiagramRow { at, order, what });
+                            drafts.push(UnsortedDiagramRow { at, order, content: what });
                             continue;
                         }
-                        if arrow.sent >= builder.filter.from {
+                        if arrow.sent_at >= builder.filter.from {
                             drafts.push(UnsortedDiagramRow {
-                                at: arrow.sent,
+                                at: arrow.sent_at,
                                 order: arrow.sent_order,
-                                what: DiagramRowContent::Departs(index),
+                                content: DiagramRowContent::Departs(index),
                             });
                         }
                         if at < builder.filter.until {
                             let what = DiagramRowContent::Arrives(index);
-                            drafts.push(UnsortedDiagramRow { at, order, what });
+                            drafts.push(UnsortedDiagramRow { at, order, content: what });
                         }
                     }
                 }
@@ -95,7 +95,7 @@ pub(super) fn build(
     drafts.truncate(most);
     let columns = hosts
         .iter()
-        .map(|host| column(builder, *host, &drafts))
+        .map(|host| build_lifeline(builder, *host, &drafts))
         .collect();
     SequenceDiagram {
         title: format!(
@@ -111,7 +111,7 @@ pub(super) fn build(
             .into_iter()
             .map(|draft| DiagramRow {
                 at: draft.at,
-                what: draft.what,
+                what: draft.content,
             })
             .collect(),
         cut,
@@ -123,18 +123,18 @@ fn join(drafts: &mut Vec<UnsortedDiagramRow>) {
     let mut index = 0;
     while index + 1 < drafts.len() {
         if let (DiagramRowContent::Departs(one), DiagramRowContent::Arrives(other)) =
-            (&drafts[index].what, &drafts[index + 1].what)
+            (&drafts[index].content, &drafts[index + 1].content)
             && one == other
         {
             let arrow = *one;
-            drafts[index + 1].what = DiagramRowContent::Arrow(arrow);
+            drafts[index + 1].content = DiagramRowContent::Arrow(arrow);
             drafts.remove(index);
         }
         index += 1;
     }
 }
 
-fn folded(
+fn folded_row(
     fold: FoldedEntryGroup,
     column_of: &impl Fn(ColumnSubject) -> Option<usize>,
 ) -> UnsortedDiagramRow {
@@ -147,7 +147,7 @@ fn folded(
     UnsortedDiagramRow {
         at: fold.at,
         order: fold.order,
-        what: DiagramRowContent::Fold(FoldedDiagramRows {
+        content: DiagramRowContent::Fold(FoldedDiagramRows {
             columns,
             label: fold.label,
             until: fold.until,
@@ -156,7 +156,7 @@ fn folded(
     }
 }
 
-fn column(
+fn build_lifeline(
     builder: &DiagramBuilder,
     subject: ColumnSubject,
     drafts: &[UnsortedDiagramRow],

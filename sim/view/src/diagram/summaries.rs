@@ -55,7 +55,7 @@ impl DiagramBuilder {
         grouper.update_focus(record);
         let is_routine = matches!(record.event, Event::Net(TcpEvent::Connected { .. }));
         let is_selected = !is_routine && self.filter.selects(&self.run, record);
-        let placement = grouper.place(&self.run, record, is_selected);
+        let placement = grouper.place_record(&self.run, record, is_selected);
         if let EventGroupingDecision::Opens(id) = placement {
             notes.push((id, self.order, note_style(&record.event)));
         }
@@ -69,10 +69,10 @@ impl DiagramBuilder {
         };
         let note = |at, order, label: String, look| CandidateDiagramRow {
             order,
-            of: None,
+            client: None,
             hops_before: u32::MAX,
             routine: false,
-            what: DiagramEntryContent::Note {
+            content: DiagramEntryContent::Note {
                 at,
                 host: ColumnSubject::Host(HostRole::Operator),
                 detail: label.clone(),

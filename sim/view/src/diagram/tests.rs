@@ -320,7 +320,7 @@ fn a_slow_message_has_a_departure_and_an_arrival_row() {
 
 #[test]
 fn labels_are_short() {
-    let long = labels::cut("a label that is much too long".to_owned());
+    let long = labels::truncate_label("a label that is much too long".to_owned());
     assert_eq!(long, "a label that is much to…");
     assert!(long.chars().count() <= Arrow::LABEL);
 }

@@ -1,6 +1,6 @@
 //! Formats Valkey commands as text for the readable event log.
 
-use super::{Describe, DescriptionBuffer, append, epoch, replid};
+use super::{Describe, DescriptionBuffer, append, format_epoch, format_replid};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel::{self, HELLO};
 use rebound_sim::valkey::codec::{self, CommandToken};
@@ -87,7 +87,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
             } else {
                 ""
             };
-            format!("PSYNC {} {offset}{failover}{}", replid(id), epoch(sent))
+            format!("PSYNC {} {offset}{failover}{}", format_replid(id), format_epoch(sent))
         }
         Command::ClusterPeer(_, node) => format!("{name} {}", names.node(node)),
         Command::ClientCapaUnknown => "CLIENT CAPA of an unknown name".to_owned(),

@@ -8,7 +8,7 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::FaultKind;
 
 /// Lists the far ends of several faulty paths, telling cluster bus endpoints from client ports.
-pub(crate) fn ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
+pub(crate) fn describe_far_ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
     let on_bus = |host: &HostId| names.end(*host) != names.host(*host);
     let (bus, own): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
     let named = |hosts: &[HostId]| {
@@ -34,7 +34,7 @@ pub(crate) fn ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
 }
 
 /// Describes a fault. `to` is the far end of the path, or `None` for a fault of the host itself.
-pub(crate) fn fault(kind: FaultKind, to: Option<&str>) -> String {
+pub(crate) fn describe_fault(kind: FaultKind, to: Option<&str>) -> String {
     let path = match to {
         Some(to) => format!("its path to {to}"),
         None => "its network".to_owned(),
@@ -67,9 +67,9 @@ mod tests {
     #[test]
     fn faults_say_what_happens_to_what_travels() {
         assert_eq!(
-            fault(FaultKind::Clog, Some("b")),
+            describe_fault(FaultKind::Clog, Some("b")),
             "its path to b is clogged: packets are held"
         );
-        assert_eq!(fault(FaultKind::Crash, None), "its process crashes");
+        assert_eq!(describe_fault(FaultKind::Crash, None), "its process crashes");
     }
 }

@@ -4,7 +4,7 @@ mod command;
 mod fault;
 mod text;
 
-pub(super) use fault::{ends, fault};
+pub(super) use fault::{describe_far_ends, describe_fault};
 pub(super) use text::{Describe, DescriptionBuffer, append};
 
 use std::fmt::Write;
@@ -68,14 +68,14 @@ pub fn grouped(n: u64) -> String {
 
 /// Formats a replication ID. Real ones are 40 hexadecimal digits. Here `replid-1.2` is the second
 /// ID that node 1 generated, and `replid-0` is node 0's initial one.
-pub(super) fn replid(id: ReplId) -> String {
+pub(super) fn format_replid(id: ReplId) -> String {
     match id.number() {
         0 => format!("replid-{}", id.node().0),
         generation => format!("replid-{}.{generation}", id.node().0),
     }
 }
 
-fn epoch(epoch: Option<Epoch>) -> String {
+fn format_epoch(epoch: Option<Epoch>) -> String {
     epoch.map_or(String::new(), |epoch| format!(" (epoch {epoch})"))
 }
 
@@ -103,7 +103,7 @@ impl Describe for Reply {
                 to,
                 epoch: sent,
                 ..
-            }) => append!(text, "-", kind, " ", to, epoch(sent)),
+            }) => append!(text, "-", kind, " ", to, format_epoch(sent)),
             Reply::Info {
                 belief: status,
                 primary,
@@ -121,12 +121,12 @@ impl Describe for Reply {
             Reply::Continue {
                 replid: id,
                 epoch: sent,
-            } => append!(text, "+CONTINUE ", replid(id), epoch(sent)),
+            } => append!(text, "+CONTINUE ", format_replid(id), format_epoch(sent)),
             Reply::FullResync {
                 replid: id,
                 offset,
                 epoch: sent,
-            } => append!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(sent)),
+            } => append!(text, "+FULLRESYNC ", format_replid(id), " ", offset, format_epoch(sent)),
             Reply::NewLine => append!(text, "a keepalive newline"),
             Reply::Topology(_) => append!(text, "the slot map"),
             Reply::Reset => append!(text, "+RESET"),
@@ -225,7 +225,7 @@ impl Describe for RoleText {
 }
 
 /// Describes a change of the failover state.
-pub(super) fn failover(
+pub(super) fn describe_failover(
     names: DisplayNames<'_>,
     state: FailoverState,
     target: Option<Addr>,
@@ -272,7 +272,7 @@ pub(super) fn failover(
 }
 
 /// Formats a Sentinel event as in Sentinel's log.
-pub(super) fn sentinel(
+pub(super) fn format_sentinel_event(
     names: DisplayNames<'_>,
     what: sentinel::SentinelEvent,
     about: sentinel::InstanceId,
@@ -309,7 +309,7 @@ impl Describe for CommandOutcome {
     }
 }
 
-pub(super) fn closing(how: CloseReason) -> &'static str {
+pub(super) fn describe_close(how: CloseReason) -> &'static str {
     match how {
         CloseReason::Fin => "closed",
         CloseReason::Reset => "reset",
@@ -325,7 +325,7 @@ pub(super) fn connect_failure(why: ConnectFailure) -> &'static str {
 }
 
 /// Describes a key's value. A string is identified by the write that set it.
-pub(super) fn value(value: StoredValue) -> String {
+pub(super) fn describe_value(value: StoredValue) -> String {
     match value {
         StoredValue::Absent => "no value".to_owned(),
         StoredValue::Text(WriteId::NONE) => "the operator's value".to_owned(),

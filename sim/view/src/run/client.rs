@@ -19,7 +19,7 @@ pub struct TrackedClientState {
     /// Keyed by command number.
     commands: BTreeMap<u32, TrackedCommand>,
     /// The number of commands without an outcome.
-    open: u64,
+    open_commands: u64,
     served: u64,
     failed: u64,
     hops: u64,
@@ -42,8 +42,8 @@ impl TrackedClientState {
     }
 
     /// Returns the oldest command that has made no progress after `since`.
-    pub(crate) fn stalled(&self, since: Time) -> Option<&TrackedCommand> {
-        self.commands.values().find(|command| command.last <= since)
+    pub(crate) fn oldest_stalled_command(&self, since: Time) -> Option<&TrackedCommand> {
+        self.commands.values().find(|command| command.progressed_at <= since)
     }
 
     pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut TrackedCommand> {
@@ -72,7 +72,7 @@ impl TrackedClientState {
     pub(super) fn on_issue(&mut self, number: u32, kind: CommandKind, at: Time) {
         let command = TrackedCommand::issued(number, kind, at);
         if self.commands.insert(number, command).is_none() {
-            self.open += 1;
+            self.open_commands += 1;
         }
     }
 
@@ -90,14 +90,14 @@ impl TrackedClientState {
         if let Some(command) = self.command_mut(number)
             && command.outcome.replace(outcome).is_none()
         {
-            self.open -= 1;
+            self.open_commands -= 1;
         }
     }
 
     pub(super) fn forget(&mut self, number: u32) {
         let forgotten = self.commands.remove(&number);
         if forgotten.is_some_and(|command| command.outcome.is_none()) {
-            self.open -= 1;
+            self.open_commands -= 1;
         }
     }
 
@@ -111,7 +111,7 @@ impl TrackedClientState {
         ClientStateReport {
             client: names.client(client),
             connected_to: self.connected_to(names, OPEN),
-            connections: self.connections(),
+            connections: self.connection_count(),
             dialling: self.connected_to(names, DIALLING),
             open: self.open().map(|command| command.state(names)).collect(),
             served: self.served,
@@ -127,10 +127,10 @@ impl TrackedClientState {
         let first = self.open().next().map(|command| command.state(names));
         let summary = ClientStateSummary {
             connected_to: &self.connected_to(names, OPEN),
-            connections: self.connections(),
+            connections: self.connection_count(),
             dialling: &self.connected_to(names, DIALLING),
-            first: first.as_ref(),
-            open: self.open,
+            oldest_open: first.as_ref(),
+            open_commands: self.open_commands,
         };
         summary.to_string()
     }
@@ -143,7 +143,7 @@ impl TrackedClientState {
         to
     }
 
-    fn connections(&self) -> u64 {
+    fn connection_count(&self) -> u64 {
         self.hosts.values().map(|counts| counts[OPEN]).sum()
     }
 }

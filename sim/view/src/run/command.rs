@@ -77,7 +77,7 @@ pub struct TrackedCommand {
     /// `true` if a server has ever postponed the command.
     pub postponed: bool,
     /// The time of the latest progress.
-    pub(crate) last: Time,
+    pub(crate) progressed_at: Time,
     pub(crate) now: CommandStatus,
     /// The latest redirect that the client has received but not followed.
     pub(super) redirect: Option<MessageDelivery>,
@@ -98,7 +98,7 @@ impl TrackedCommand {
             path: Vec::new(),
             outcome: None,
             postponed: false,
-            last: at,
+            progressed_at: at,
             now: CommandStatus::Issued,
             redirect: None,
             attempts: 0,
@@ -127,7 +127,7 @@ impl TrackedCommand {
         if matches!(ask, CommandAttemptKind::First | CommandAttemptKind::Again) {
             self.attempts = self.hops + 1;
         }
-        self.last = at;
+        self.progressed_at = at;
         self.now = match verdict {
             GateVerdict::Passed => CommandStatus::Passed(node),
             GateVerdict::Postponed(gate) => CommandStatus::Postponed(node, gate),
@@ -162,7 +162,7 @@ impl TrackedCommand {
         hops: u32,
         bounce: bool,
     ) -> Option<MessageDelivery> {
-        self.last = at;
+        self.progressed_at = at;
         self.hops = hops;
         self.bounces += u32::from(bounce);
         self.now = CommandStatus::Follows(from, to);
@@ -173,7 +173,7 @@ impl TrackedCommand {
     }
 
     pub(super) fn on_ignored_redirect(&mut self, at: Time, from: NodeId) {
-        self.last = at;
+        self.progressed_at = at;
         self.now = CommandStatus::Ignores(from);
     }
 }

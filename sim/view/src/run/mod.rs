@@ -94,17 +94,17 @@ pub(crate) struct LinksToEarlierRecords {
     /// For a gate decision about an application's command: that command.
     pub attempt: Option<CommandInAdmission>,
     /// For a delivery: the message, if its sending was observed.
-    pub arrived: Option<SentMessageId>,
+    pub arrived_message: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
     pub dial: Option<ConnectAttemptId>,
     /// For a closed connection or a dead process: the number of messages lost.
-    lost: usize,
+    lost_messages: usize,
     /// For a reply: the record number of the gate decision that produced it.
     pub decided_by: Option<u64>,
     /// For a hop: the delivery of its redirect.
     pub redirect: Option<MessageDelivery>,
     /// For the end of a command: its client and number, so that the next record can remove it.
-    ended: Option<(ClientId, u32)>,
+    ended_command: Option<(ClientId, u32)>,
 }
 
 impl RunState {
@@ -189,25 +189,25 @@ impl RunState {
     }
 
     /// Returns the client's oldest command that has made no progress for [`STALLED`].
-    pub(crate) fn stalled(&self, client: ClientId) -> Option<&TrackedCommand> {
+    pub(crate) fn oldest_stalled_command(&self, client: ClientId) -> Option<&TrackedCommand> {
         let since = self.at.0.checked_sub(STALLED.0)?;
-        self.client(client).stalled(Time(since))
+        self.client(client).oldest_stalled_command(Time(since))
     }
 
     /// Returns the messages that are lost because of the latest record.
     pub(crate) fn lost(&self) -> &[SentMessage] {
-        self.network.lost(self.links.lost)
+        self.network.recently_lost(self.links.lost_messages)
     }
 
     /// Returns the undelivered messages in send order, with `true` for those that are lost rather
     /// than in flight.
-    pub(crate) fn undelivered(&self) -> Vec<(OutgoingMessage, bool)> {
-        self.network.undelivered()
+    pub(crate) fn undelivered_messages(&self) -> Vec<(OutgoingMessage, bool)> {
+        self.network.undelivered_messages()
     }
 
     /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost. The
     /// routine gossip of a large cluster is not tracked.
-    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) -> Option<(SentMessageId, bool)> {
+    pub(crate) fn on_sent(&mut self, sending: &OutgoingMessage) -> Option<(SentMessageId, bool)> {
         let is_tracked = !is_routine_gossip(&self.plan, &sending.message);
         is_tracked.then(|| self.network.send(sending))
     }
@@ -218,20 +218,20 @@ impl RunState {
         self.records += 1;
         self.changed.clear();
         let before = std::mem::take(&mut self.links);
-        if let Some((client, number)) = before.ended {
+        if let Some((client, number)) = before.ended_command {
             self.clients[client.0 as usize].forget(number);
         }
         match record.event {
             Event::Net(_) if is_routine_bus_event(&self.plan, &record.event) => {}
-            Event::Net(ref event) => self.net(event),
+            Event::Net(ref event) => self.on_net_event(event),
             Event::Node(node, event) => self.on_node(node, event),
             Event::Client(client, event) => self.on_client(client, event),
-            Event::Fault { kind, of, from, to } => self.fault(kind, of, (from, to)),
+            Event::Fault { kind, of, from, to } => self.on_fault(kind, of, (from, to)),
             Event::Sentinel { .. } => {}
         }
     }
 
-    fn net(&mut self, event: &TcpEvent<Message>) {
+    fn on_net_event(&mut self, event: &TcpEvent<Message>) {
         match *event {
             TcpEvent::Dialled { conn, from, to } => {
                 self.links.dial = Some(self.network.dial(conn, from, to));
@@ -258,20 +258,20 @@ impl RunState {
                 }
                 self.mark_client_changed(from);
             }
-            TcpEvent::Closed { conn, from, to, .. } => self.closed(conn, from, to),
+            TcpEvent::Closed { conn, from, to, .. } => self.on_closed(conn, from, to),
             TcpEvent::Delivered {
                 conn,
                 from,
                 to,
                 message,
                 ..
-            } => self.delivered(conn, (from, to), message),
+            } => self.on_delivered(conn, (from, to), message),
         }
     }
 
-    fn closed(&mut self, conn: ConnId, from: HostId, to: HostId) {
+    fn on_closed(&mut self, conn: ConnId, from: HostId, to: HostId) {
         let (connection, lost) = self.network.close(conn, (from, to));
-        self.links.lost = lost;
+        self.links.lost_messages = lost;
         // The connection counts as closed at both ends as soon as one end notices.
         for (end, other) in [(from, to), (to, from)] {
             let other_node = self.plan.node_at(other);
@@ -292,20 +292,20 @@ impl RunState {
         }
     }
 
-    fn delivered(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) {
-        let flight = self.network.arrive(conn, from);
+    fn on_delivered(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) {
+        let flight = self.network.take_oldest_in_flight(conn, from);
         debug_assert!(
             flight.is_none_or(|flight| flight.sending.message == message),
             "messages of one sender arrive in the order of sending"
         );
-        self.links.arrived = flight.map(|flight| flight.id);
+        self.links.arrived_message = flight.map(|flight| flight.id);
         self.follow_offsets((from, to), &message);
         let Message::Reply { reply, .. } = message else {
             return;
         };
         let arrival = MessageDelivery {
             record: self.records,
-            flight: self.links.arrived,
+            flight: self.links.arrived_message,
         };
         let (node, number) = (self.plan.node_at(from), message.number());
         if let (Some(node), Some(number)) = (node, number)
@@ -451,7 +451,7 @@ impl RunState {
                 command, outcome, ..
             } => {
                 own.on_end(command, outcome);
-                self.links.ended = Some((client, command));
+                self.links.ended_command = Some((client, command));
             }
             ClientEvent::Element { .. }
             | ClientEvent::Heard { .. }
@@ -460,10 +460,10 @@ impl RunState {
         self.mark_changed(ChangedHost::Client(client));
     }
 
-    fn fault(&mut self, kind: FaultKind, of: FaultKind, (from, to): (HostId, HostId)) {
+    fn on_fault(&mut self, kind: FaultKind, of: FaultKind, (from, to): (HostId, HostId)) {
         if from == to {
             if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
-                self.links.lost = self.network.lose_all_to(from);
+                self.links.lost_messages = self.network.lose_all_to(from);
             }
             if let HostRole::Node(node) = self.names().role(from) {
                 self.nodes[usize::from(node.0)].on_fault(kind, of, self.at);

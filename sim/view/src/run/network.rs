@@ -142,7 +142,7 @@ impl TrackedNetworkState {
     }
 
     /// Removes and returns the oldest in-flight message of one direction.
-    pub(super) fn arrive(&mut self, conn: ConnId, from: HostId) -> Option<SentMessage> {
+    pub(super) fn take_oldest_in_flight(&mut self, conn: ConnId, from: HostId) -> Option<SentMessage> {
         let flights = self.in_flight.get_mut(&(conn, from))?;
         let flight = flights.pop_front()?;
         // A cluster has too many links to keep a queue for each.
@@ -153,12 +153,12 @@ impl TrackedNetworkState {
     }
 
     /// Returns the `count` most recently lost messages.
-    pub(crate) fn lost(&self, count: usize) -> &[SentMessage] {
+    pub(crate) fn recently_lost(&self, count: usize) -> &[SentMessage] {
         &self.lost[self.lost.len() - count..]
     }
 
     /// Returns the undelivered messages in send order, with `true` for those that are lost.
-    pub(crate) fn undelivered(&self) -> Vec<(OutgoingMessage, bool)> {
+    pub(crate) fn undelivered_messages(&self) -> Vec<(OutgoingMessage, bool)> {
         let lost = self.lost.iter().map(|flight| (flight.sending, true));
         let in_flight = self.in_flight.values().flatten();
         let in_flight = in_flight.map(|flight| (flight.sending, false));

@@ -159,7 +159,7 @@ impl RunState {
             .into_iter()
             .map(move |(kind, since, to)| ActiveFaultReport {
                 since_ns: since.nanos(),
-                words: format::fault(kind, Some(&format::ends(names, &to))),
+                words: format::describe_fault(kind, Some(&format::describe_far_ends(names, &to))),
             })
     }
 
@@ -233,8 +233,8 @@ impl fmt::Display for ClientStateReport {
             connected_to: &self.connected_to,
             connections: self.connections,
             dialling: &self.dialling,
-            first: self.open.first(),
-            open: self.open.len() as u64,
+            oldest_open: self.open.first(),
+            open_commands: self.open.len() as u64,
         };
         summary.fmt(f)
     }
@@ -246,9 +246,9 @@ pub(super) struct ClientStateSummary<'a> {
     pub(super) connections: u64,
     pub(super) dialling: &'a [String],
     /// The oldest open command.
-    pub(super) first: Option<&'a OpenCommandReport>,
+    pub(super) oldest_open: Option<&'a OpenCommandReport>,
     /// The number of open commands.
-    pub(super) open: u64,
+    pub(super) open_commands: u64,
 }
 
 impl fmt::Display for ClientStateSummary<'_> {
@@ -271,12 +271,12 @@ impl fmt::Display for ClientStateSummary<'_> {
         if parts.is_empty() {
             parts.push("not connected".to_owned());
         }
-        match self.first {
+        match self.oldest_open {
             None => parts.push("idle".to_owned()),
             Some(first) => {
                 parts.push(first.to_string());
-                if self.open > 1 {
-                    parts.push(format!("{} more open", self.open - 1));
+                if self.open_commands > 1 {
+                    parts.push(format!("{} more open", self.open_commands - 1));
                 }
             }
         }

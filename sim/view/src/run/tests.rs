@@ -312,9 +312,9 @@ fn messages_to_a_dead_process_are_lost() {
         command: rebound_sim::valkey::Command::Ping,
     });
     let mut run = small();
-    let (first, can_arrive) = run.sent(&sending(ping)).expect("it is tracked");
+    let (first, can_arrive) = run.on_sent(&sending(ping)).expect("it is tracked");
     assert!(can_arrive);
-    assert_eq!(run.undelivered(), [(sending(ping), false)]);
+    assert_eq!(run.undelivered_messages(), [(sending(ping), false)]);
     let crash = Event::Fault {
         kind: FaultKind::Crash,
         of: FaultKind::Crash,
@@ -325,9 +325,9 @@ fn messages_to_a_dead_process_are_lost() {
     let lost: Vec<SentMessageId> = run.lost().iter().map(|flight| flight.id).collect();
     assert_eq!(lost, [first]);
     // The sender does not know yet.
-    let (_, can_arrive) = run.sent(&sending(ping)).expect("it is tracked");
+    let (_, can_arrive) = run.on_sent(&sending(ping)).expect("it is tracked");
     assert!(!can_arrive);
-    assert_eq!(run.undelivered(), [(sending(ping), true); 2]);
+    assert_eq!(run.undelivered_messages(), [(sending(ping), true); 2]);
 }
 
 #[test]

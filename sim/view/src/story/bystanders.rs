@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::phrases::{self, SummaryPhrase};
-use super::{StoryLine, hosts, render_line};
+use super::{StoryLine, hosts_involved, render_line};
 use crate::focus::ClusterFocus;
 use crate::format;
 use crate::large_cluster::is_routine_bus_event;
@@ -52,8 +52,8 @@ type EventGroupKey = (EventGroupHosts, SummaryPhrase, EventGroupHosts);
 /// Similar events that are close in time.
 pub(crate) struct EventGroup {
     key: EventGroupKey,
-    first: StoryLine,
-    last: Time,
+    first_line: StoryLine,
+    last_at: Time,
     /// The latest time at which an event can join.
     open_until: Time,
     events: u64,
@@ -94,14 +94,14 @@ impl EventGrouper {
 
     /// Returns whether a message is left out: it passes between two nodes outside the focus, or on
     /// the bus of one.
-    pub(crate) fn hides(&self, run: &RunState, ends: [HostId; 2], message: &Message) -> bool {
+    pub(crate) fn hides_message(&self, run: &RunState, ends: [HostId; 2], message: &Message) -> bool {
         let [from, to] = ends.map(|host| self.is_outside(run, host));
         (from && to) || ((from || to) && matches!(message, Message::Bus(_)))
     }
 
     /// Places a record that `run` has just observed. It joins no group unless it `is_selected` by
     /// the view's filter.
-    pub(crate) fn place(
+    pub(crate) fn place_record(
         &mut self,
         run: &RunState,
         record: &Record,
@@ -125,7 +125,7 @@ impl EventGrouper {
         let (is_grouped, quiet) = match record.event {
             Event::Net(TcpEvent::Delivered {
                 from, to, message, ..
-            }) => (self.hides(run, [from, to], &message), QUIET),
+            }) => (self.hides_message(run, [from, to], &message), QUIET),
             Event::Net(_) => (!has_client || (has_outsider && self.groups_clients), QUIET),
             Event::Node(
                 _,
@@ -156,7 +156,7 @@ impl EventGrouper {
         };
         let (id, placement) = self.group_for((sides.0, phrase, sides.1), run, record);
         if let Some(group) = self.groups.get_mut(&id) {
-            (group.last, group.open_until) = (record.at, record.at + quiet);
+            (group.last_at, group.open_until) = (record.at, record.at + quiet);
             group.events += 1;
             group.subjects.insert(subject);
             group.objects.extend(object);
@@ -181,8 +181,8 @@ impl EventGrouper {
         self.latest.insert(key, id);
         let group = EventGroup {
             key,
-            first: render_line(run, record),
-            last: record.at,
+            first_line: render_line(run, record),
+            last_at: record.at,
             open_until: record.at,
             events: 0,
             subjects: BTreeSet::new(),
@@ -206,9 +206,9 @@ impl EventGrouper {
 /// Returns the subject and the object of an event. A bus port counts as its node.
 fn subject_and_object(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
     let plan = run.plan();
-    let (subject, mut object) = hosts(run, event);
+    let (subject, mut object) = hosts_involved(run, event);
     if let Event::Node(node, ServerEvent::Cluster(event)) = *event {
-        object = phrases::peer(node, event).map(|peer| plan.node_host(peer));
+        object = phrases::peer_of_event(node, event).map(|peer| plan.node_host(peer));
     }
     let owner = |host| plan.node_at(host).map_or(host, |node| plan.node_host(node));
     (owner(subject), object.map(owner))
@@ -219,11 +219,11 @@ impl EventGroup {
     pub(crate) fn into_line(self, run: &RunState) -> StoryLine {
         let mut line = self.summary(run);
         let is_one_pair = self.subjects.len() == 1 && self.objects.len() <= 1;
-        if self.last.nanos() > line.at_ns {
+        if self.last_at.nanos() > line.at_ns {
             if is_one_pair {
                 line.words += &format!(", {}", format::count(self.events, "time"));
             }
-            line.words += &format!(", until {}", self.last);
+            line.words += &format!(", until {}", self.last_at);
         }
         line
     }
@@ -231,7 +231,7 @@ impl EventGroup {
     /// Like [`into_line`](Self::into_line), without the end of the period.
     pub(crate) fn summary(&self, run: &RunState) -> StoryLine {
         if self.events == 1 {
-            return self.first.clone();
+            return self.first_line.clone();
         }
         let (subject, phrase, object) = self.key;
         let object = name_hosts(run, &self.objects, object);
@@ -239,7 +239,7 @@ impl EventGroup {
             who: name_hosts(run, &self.subjects, subject),
             words: phrase.sentence(self.subjects.len() > 1, &object),
             other: (self.objects.len() == 1).then_some(object),
-            ..self.first.clone()
+            ..self.first_line.clone()
         }
     }
 }

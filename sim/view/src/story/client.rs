@@ -29,7 +29,7 @@ impl Describe for ClientEvent {
                 ..
             } => {
                 append!(text, "receives from ", names.listener(from), ", for MGET #");
-                append!(text, command, ": key ", key, " has ", format::value(value));
+                append!(text, command, ": key ", key, " has ", format::describe_value(value));
             }
             ClientEvent::Hop {
                 command,

@@ -7,7 +7,7 @@ use rebound_sim::valkey::{
 };
 
 /// Returns the sentence that follows the node's name.
-pub(super) fn event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
+pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => {
             format!(
@@ -24,7 +24,7 @@ pub(super) fn event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -
         ClusterEvent::Reachable { peer } => {
             format!("marks {} as reachable again", names.node(peer))
         }
-        ClusterEvent::State { state } => format!("considers the cluster {}", health(state)),
+        ClusterEvent::State { state } => format!("considers the cluster {}", describe_health(state)),
         ClusterEvent::CannotFailOver { why } => {
             format!("does not stand for election: {}", why.describe())
         }
@@ -92,13 +92,13 @@ pub(super) fn event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -
             format!("joins the shard of {}", names.node(formed_by))
         }
         ClusterEvent::SlotMigration { slots, peer, step } => {
-            migration(slots, names.node(peer), step)
+            describe_migration(slots, names.node(peer), step)
         }
     }
 }
 
 /// Describes a step of a slot migration, seen from one end.
-fn migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
+fn describe_migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
     match step {
         MigrationStep::Exports => format!("starts exporting slots {slots} to {peer}"),
         MigrationStep::Imports => format!("starts importing slots {slots} from {peer}"),
@@ -139,7 +139,7 @@ fn rank_remark(replicas: u64, primaries: u64) -> String {
     }
 }
 
-fn health(state: ClusterHealth) -> &'static str {
+fn describe_health(state: ClusterHealth) -> &'static str {
     match state {
         ClusterHealth::Ok => "healthy",
         ClusterHealth::Starting => "down while it starts up",
@@ -179,12 +179,12 @@ mod tests {
             count: 1,
             claim: None,
         };
-        let own = event(names, NodeId(0), moved(NodeId(0)));
+        let own = describe_event(names, NodeId(0), moved(NodeId(0)));
         assert_eq!(own, "takes 1 slot under epoch 5");
-        let other = event(names, NodeId(0), moved(NodeId(1)));
+        let other = describe_event(names, NodeId(0), moved(NodeId(1)));
         assert!(other.starts_with("learns that 1 slot"), "{other}");
         let paused = ClusterEvent::ManualFailoverStarted { replica: NodeId(1) };
-        assert!(event(names, NodeId(0), paused).starts_with("pauses writes"));
-        assert_eq!(event(names, NodeId(1), paused), "begins a manual failover");
+        assert!(describe_event(names, NodeId(0), paused).starts_with("pauses writes"));
+        assert_eq!(describe_event(names, NodeId(1), paused), "begins a manual failover");
     }
 }

@@ -63,7 +63,7 @@ impl<T: Copy> FocusedNarrator<T> {
             return (self.story).render_each(run, record, &self.filter, |line| emit(line, tag));
         };
         grouper.update_focus(record);
-        match grouper.place(run, record, self.filter.selects(run, record)) {
+        match grouper.place_record(run, record, self.filter.selects(run, record)) {
             EventGroupingDecision::Hidden => {}
             EventGroupingDecision::Alone if is_first_handshake(run, record) => {}
             EventGroupingDecision::Alone => {

@@ -131,18 +131,18 @@ impl StoryFilter {
 
     /// Returns `true` if the filter shows `record`, which `run` has just observed.
     pub(super) fn selects(&self, run: &RunState, record: &Record) -> bool {
-        self.accepts(record.at, &scope(run.names(), &record.event), run.names())
+        self.accepts(record.at, &filter_key(run.names(), &record.event), run.names())
     }
 
     fn accepts(&self, at: Time, scope: &EventFilterKey, names: DisplayNames<'_>) -> bool {
-        let hosts = [Some(scope.subject), scope.other];
+        let hosts = [Some(scope.subject), scope.other_host];
         at >= self.from
             && at < self.until
-            && self.concerns(scope.kind, hosts.into_iter().flatten(), names)
+            && self.matches_kind_and_hosts(scope.kind, hosts.into_iter().flatten(), names)
     }
 
     /// Returns `true` if the filter shows events of this kind and these hosts, ignoring the time.
-    pub(super) fn concerns(
+    pub(super) fn matches_kind_and_hosts(
         &self,
         kind: StoryKind,
         hosts: impl Iterator<Item = HostId> + Clone,
@@ -191,7 +191,7 @@ pub struct StoryLine {
 struct EventFilterKey {
     kind: StoryKind,
     subject: HostId,
-    other: Option<HostId>,
+    other_host: Option<HostId>,
 }
 
 /// A story line whose allocations are reused for the next one.
@@ -241,11 +241,11 @@ impl Story {
         record: &Record,
         filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let scope = scope(run.names(), &record.event);
+        let scope = filter_key(run.names(), &record.event);
         let admitted = filter.accepts(record.at, &scope, run.names());
         let lines = match (admitted, filter.condensed) {
             (true, false) => vec![new_line(run, record, &scope, false)],
-            (true, true) => self.condensed(run, record, &scope, filter),
+            (true, true) => self.condensed_lines(run, record, &scope, filter),
             (false, _) => self.flush_redirects(run, &record.event),
         };
         if let Event::Client(client, ClientEvent::Ended { command, .. }) = record.event {
@@ -266,7 +266,7 @@ impl Story {
         if filter.condensed {
             return self.render(run, record, filter).iter().for_each(take);
         }
-        let scope = scope(run.names(), &record.event);
+        let scope = filter_key(run.names(), &record.event);
         if filter.accepts(record.at, &scope, run.names()) {
             write_line(run, record, &scope, false, &mut self.line_buffer);
             take(&self.line_buffer.line);
@@ -284,7 +284,7 @@ impl Story {
         let scope = EventFilterKey {
             kind: StoryKind::Log,
             subject: host,
-            other: None,
+            other_host: None,
         };
         if !filter.accepts(at, &scope, run.names()) {
             return Vec::new();
@@ -316,14 +316,14 @@ impl Story {
         }
     }
 
-    fn condensed(
+    fn condensed_lines(
         &mut self,
         run: &RunState,
         record: &Record,
         scope: &EventFilterKey,
         filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let action = self.condenser.action(record, run);
+        let action = self.condenser.fold_decision(record, run);
         // Folded events are summarized in a `Command` line. If the filter hides those, show the
         // events instead.
         let counts = filter.kinds.contains(&StoryKind::Command);
@@ -357,19 +357,19 @@ impl Story {
 }
 
 fn concerns_client(run: &RunState, scope: &EventFilterKey) -> bool {
-    let hosts = [Some(scope.subject), scope.other];
+    let hosts = [Some(scope.subject), scope.other_host];
     let mut hosts = hosts.into_iter().flatten();
     hosts.any(|host| run.client_at(host).is_some())
 }
 
-fn scope(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
+fn filter_key(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
     let client_host = |client: ClientId| names.client_host(client);
     let scope = |kind, subject, other| EventFilterKey {
         kind,
         subject,
-        other,
+        other_host: other,
     };
     match *event {
         Event::Net(
@@ -444,14 +444,14 @@ fn scope(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
 /// Returns the line for `record`, which `run` must have just observed, unfiltered and in the short
 /// wording of a condensed story.
 pub fn render_line(run: &RunState, record: &Record) -> StoryLine {
-    let scope = scope(run.names(), &record.event);
+    let scope = filter_key(run.names(), &record.event);
     new_line(run, record, &scope, true)
 }
 
 /// Returns the host that is an event's subject, and the other host involved.
-pub(super) fn hosts(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
-    let scope = scope(run.names(), event);
-    (scope.subject, scope.other)
+pub(super) fn hosts_involved(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
+    let scope = filter_key(run.names(), event);
+    (scope.subject, scope.other_host)
 }
 
 fn new_line(run: &RunState, record: &Record, scope: &EventFilterKey, condensed: bool) -> StoryLine {
@@ -472,7 +472,7 @@ fn write_line(
     (line.at_ns, line.kind) = (record.at.nanos(), scope.kind);
     line.who.clear();
     line.who.push_str(run.host_name(scope.subject));
-    if let Some(host) = scope.other {
+    if let Some(host) = scope.other_host {
         let other = line.other.get_or_insert_with(|| std::mem::take(spare));
         other.clear();
         other.push_str(run.host_name(host));

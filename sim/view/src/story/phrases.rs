@@ -23,7 +23,7 @@ impl SummaryPhrase {
         SummaryPhrase { words, reason: "" }
     }
 
-    const fn because(words: &'static str, reason: &'static str) -> SummaryPhrase {
+    const fn with_reason(words: &'static str, reason: &'static str) -> SummaryPhrase {
         SummaryPhrase { words, reason }
     }
 
@@ -34,7 +34,7 @@ impl SummaryPhrase {
             Event::Net(ref event) => SummaryPhrase::of_connection(event),
             Event::Node(node, event) => SummaryPhrase::of_node(run, node, event),
             Event::Fault { kind, of, from, to } => {
-                Some(SummaryPhrase::new(fault(kind, of, from != to)))
+                Some(SummaryPhrase::new(fault_phrase(kind, of, from != to)))
             }
             Event::Client(..) | Event::Sentinel { .. } => None,
         }
@@ -44,14 +44,14 @@ impl SummaryPhrase {
         match *event {
             TcpEvent::Dialled { .. } | TcpEvent::Delivered { .. } => None,
             TcpEvent::Connected { .. } => Some(SummaryPhrase::new("connects to {}")),
-            TcpEvent::ConnectFailed { why, .. } => Some(SummaryPhrase::because(
+            TcpEvent::ConnectFailed { why, .. } => Some(SummaryPhrase::with_reason(
                 "cannot connect to {}",
                 format::connect_failure(why),
             )),
-            TcpEvent::Closed { how, .. } => Some(SummaryPhrase::because(
+            TcpEvent::Closed { how, .. } => Some(SummaryPhrase::with_reason(
                 "loses its connection with {}",
                 match how {
-                    CloseReason::Fin | CloseReason::Reset => format::closing(how),
+                    CloseReason::Fin | CloseReason::Reset => format::describe_close(how),
                     CloseReason::TimedOut => "no answer",
                 },
             )),
@@ -66,7 +66,7 @@ impl SummaryPhrase {
             }
             | ServerEvent::Published { .. } => return None,
             ServerEvent::Gate { command, .. } => {
-                SummaryPhrase::because("does not execute a command of {}", command.name())
+                SummaryPhrase::with_reason("does not execute a command of {}", command.name())
             }
             ServerEvent::Repeated { .. } => SummaryPhrase::new("executes a write of {} again"),
             ServerEvent::Released { .. } => SummaryPhrase::new("retries postponed commands"),
@@ -87,15 +87,15 @@ impl SummaryPhrase {
                 })
             }
             ServerEvent::Failover { state, .. } => {
-                SummaryPhrase::because("changes its failover state", state.name())
+                SummaryPhrase::with_reason("changes its failover state", state.name())
             }
             ServerEvent::Resync { how, .. } => match how.why_full() {
                 None => SummaryPhrase::new("accepts a partial resync from {}"),
-                Some(why) => SummaryPhrase::because("starts a full resync of {}", why),
+                Some(why) => SummaryPhrase::with_reason("starts a full resync of {}", why),
             },
             ServerEvent::Cluster(event) => SummaryPhrase::of_cluster(node, event),
-            ServerEvent::Process(event) => SummaryPhrase::new(process(event)),
-            ServerEvent::Operator { command, reply, .. } => SummaryPhrase::because(
+            ServerEvent::Process(event) => SummaryPhrase::new(process_phrase(event)),
+            ServerEvent::Operator { command, reply, .. } => SummaryPhrase::with_reason(
                 if matches!(reply, Reply::Error(_)) {
                     "refuses the operator's command"
                 } else {
@@ -122,19 +122,19 @@ impl SummaryPhrase {
                 }
             },
             ClusterEvent::CannotFailOver { why } => {
-                return SummaryPhrase::because("does not stand for election", why.describe());
+                return SummaryPhrase::with_reason("does not stand for election", why.describe());
             }
             ClusterEvent::ElectionPlanned { .. } | ClusterEvent::ElectionMoved { .. } => {
                 "plans an election"
             }
             ClusterEvent::ElectionReset { why, .. } => {
-                return SummaryPhrase::because("abandons its election", why.describe());
+                return SummaryPhrase::with_reason("abandons its election", why.describe());
             }
             ClusterEvent::ElectionStarted { .. } => "asks for votes",
             ClusterEvent::ElectionWon { .. } => "has won an election",
             ClusterEvent::Voted { .. } => "votes for {}",
             ClusterEvent::VoteRefused { why, .. } => {
-                return SummaryPhrase::because("refuses to vote for {}", why.describe());
+                return SummaryPhrase::with_reason("refuses to vote for {}", why.describe());
             }
             ClusterEvent::ManualFailoverStarted { .. } => "begins a manual failover",
             ClusterEvent::ManualFailoverEnded { .. } => "ends a manual failover",
@@ -170,7 +170,7 @@ impl SummaryPhrase {
 }
 
 /// Returns the other node that a cluster event of `node` is about.
-pub(super) fn peer(node: NodeId, event: ClusterEvent) -> Option<NodeId> {
+pub(super) fn peer_of_event(node: NodeId, event: ClusterEvent) -> Option<NodeId> {
     if let ClusterEvent::PossiblyFailing { peer }
     | ClusterEvent::Failed { peer }
     | ClusterEvent::Reachable { peer }
@@ -186,7 +186,7 @@ pub(super) fn peer(node: NodeId, event: ClusterEvent) -> Option<NodeId> {
     }
 }
 
-fn process(event: ProcessEvent) -> &'static str {
+fn process_phrase(event: ProcessEvent) -> &'static str {
     match event {
         ProcessEvent::Loads { .. } | ProcessEvent::LoadsFromSocket { .. } => "loads data",
         ProcessEvent::WaitsToShutDown { .. } => "starts to shut down",
@@ -200,7 +200,7 @@ fn process(event: ProcessEvent) -> &'static str {
     }
 }
 
-fn fault(kind: FaultKind, of: FaultKind, is_of_path: bool) -> &'static str {
+fn fault_phrase(kind: FaultKind, of: FaultKind, is_of_path: bool) -> &'static str {
     match kind {
         _ if of == FaultKind::Shutdown => "exits cleanly",
         FaultKind::Cut => "has its paths to {} cut (FAULT)",

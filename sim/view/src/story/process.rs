@@ -4,7 +4,7 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{DatasetOrigin, ProcessEvent};
 
 /// Returns the sentence that follows the node's name.
-pub(super) fn event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
+pub(super) fn describe_event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { from, takes } => {
             let what = match from {

@@ -36,14 +36,14 @@ impl EventSentenceWriter<'_> {
             Event::Client(_, event) => append!(text, event),
             Event::Sentinel {
                 what, about, epoch, ..
-            } => append!(text, format::sentinel(self.names, what, about, epoch)),
+            } => append!(text, format::format_sentinel_event(self.names, what, about, epoch)),
             Event::Fault {
                 of: of @ FaultKind::Shutdown,
                 ..
-            } => append!(text, format::fault(of, None)),
+            } => append!(text, format::describe_fault(of, None)),
             Event::Fault { kind, from, to, .. } => {
                 let to = (from != to).then(|| self.names.end(to));
-                append!(text, "FAULT: ", format::fault(kind, to.as_deref()));
+                append!(text, "FAULT: ", format::describe_fault(kind, to.as_deref()));
             }
         }
     }
@@ -64,7 +64,7 @@ impl EventSentenceWriter<'_> {
                 append!(
                     text,
                     " is ",
-                    format::closing(how),
+                    format::describe_close(how),
                     self.stall_remark(from, at)
                 );
             }
@@ -93,20 +93,20 @@ impl EventSentenceWriter<'_> {
                 belief: status,
                 ..
             } => {
-                self.attempt(command.name(), host(peer), text);
-                self.gate(node, command, verdict, status, text);
+                self.append_attempt_clause(command.name(), host(peer), text);
+                self.append_gate_decision(node, command, verdict, status, text);
             }
             ServerEvent::Released { commands, .. } => {
                 let commands = format::count(u64::from(commands), "postponed command");
                 append!(text, "retries ", commands);
             }
             ServerEvent::Role { replid, offset, .. } => {
-                append!(text, self.role(node), " (", format::replid(replid));
-                append!(text, ", offset ", offset, ")", self.primaries(node));
+                append!(text, self.role(node), " (", format::format_replid(replid));
+                append!(text, ", offset ", offset, ")", self.primary_count_remark(node));
             }
             ServerEvent::Failover {
                 state, target, how, ..
-            } => append!(text, format::failover(names, state, target, how)),
+            } => append!(text, format::describe_failover(names, state, target, how)),
             ServerEvent::Repeated { peer, .. } => {
                 append!(text, "executes a write from ", host(peer));
                 append!(text, " again: its dataset already contains it");
@@ -123,8 +123,8 @@ impl EventSentenceWriter<'_> {
                 None => append!(text, "accepts a partial resync from ", host(peer)),
                 Some(why) => append!(text, "starts a full resync of ", host(peer), ": ", why),
             },
-            ServerEvent::Cluster(what) => append!(text, cluster::event(names, node, what)),
-            ServerEvent::Process(what) => append!(text, process::event(names, what)),
+            ServerEvent::Cluster(what) => append!(text, cluster::describe_event(names, node, what)),
+            ServerEvent::Process(what) => append!(text, process::describe_event(names, what)),
             ServerEvent::Operator { command, reply, .. } => {
                 let full = operator_command(self.run.plan(), node, command);
                 let full = full.map_or(command.name().to_owned(), |full| full.describe(names));
@@ -137,13 +137,13 @@ impl EventSentenceWriter<'_> {
     /// connection. Empty if there is none.
     fn stall_remark(&self, host: HostId, at: Time) -> String {
         let client = self.run.client_at(host);
-        let stalled = client.and_then(|client| self.run.stalled(client));
+        let stalled = client.and_then(|client| self.run.oldest_stalled_command(client));
         stalled.map_or(String::new(), |command| {
             format!(
                 " ({} #{} has made no progress for {})",
                 command.kind.name(),
                 command.number,
-                at.since(command.last)
+                at.since(command.progressed_at)
             )
         })
     }
@@ -171,7 +171,7 @@ impl EventSentenceWriter<'_> {
     }
 
     /// Returns a remark if a role change leaves no primary, or more than one.
-    fn primaries(&self, changed: NodeId) -> String {
+    fn primary_count_remark(&self, changed: NodeId) -> String {
         let node = self.run.node(changed);
         let role = |status: ReplicationRoleState| status.role;
         let before = node.previous_report.map(role);
@@ -204,7 +204,7 @@ impl EventSentenceWriter<'_> {
     }
 
     /// Appends the clause that introduces a gate decision.
-    fn attempt(&self, name: &str, peer: &str, text: &mut DescriptionBuffer<'_>) {
+    fn append_attempt_clause(&self, name: &str, peer: &str, text: &mut DescriptionBuffer<'_>) {
         let Some(CommandInAdmission { number, ask, .. }) = self.run.links.attempt else {
             return append!(text, "handles ", name, " from ", peer);
         };
@@ -225,7 +225,7 @@ impl EventSentenceWriter<'_> {
     }
 
     /// Appends a gate decision and its reason.
-    fn gate(
+    fn append_gate_decision(
         &self,
         id: NodeId,
         kind: CommandKind,

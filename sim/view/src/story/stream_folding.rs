@@ -38,7 +38,7 @@ pub(super) enum StoryFoldDecision {
 #[derive(Clone, Default)]
 struct FoldedRedirects {
     count: u64,
-    last: Time,
+    last_at: Time,
     between: BTreeSet<String>,
     /// The line of the first folded redirect.
     line: Option<StoryLine>,
@@ -48,8 +48,8 @@ struct FoldedRedirects {
 #[derive(Clone)]
 struct FoldedCommands {
     count: u64,
-    first: Time,
-    last: Time,
+    first_at: Time,
+    last_at: Time,
     /// The highest latency among them.
     slowest: Duration,
 }
@@ -73,7 +73,7 @@ pub(super) struct RepeatedEventCondenser {
 }
 
 impl RepeatedEventCondenser {
-    pub(super) fn action(&mut self, record: &Record, run: &RunState) -> StoryFoldDecision {
+    pub(super) fn fold_decision(&mut self, record: &Record, run: &RunState) -> StoryFoldDecision {
         match record.event {
             Event::Client(client, ClientEvent::Issued { command, .. }) => {
                 StoryFoldDecision::Defer(client, command)
@@ -129,7 +129,7 @@ impl RepeatedEventCondenser {
                 how: CloseReason::Fin,
                 ..
             }) => match run.client_at(from) {
-                Some(client) if run.stalled(client).is_none() => StoryFoldDecision::Omit,
+                Some(client) if run.oldest_stalled_command(client).is_none() => StoryFoldDecision::Omit,
                 Some(_) | None => StoryFoldDecision::Show,
             },
             Event::Client(_, ClientEvent::Element { .. } | ClientEvent::Heard { .. })
@@ -223,14 +223,14 @@ impl RepeatedEventCondenser {
             .map_or(at, |line| Time(line.at_ns));
         let served = self.served.entry(client).or_insert(FoldedCommands {
             count: 0,
-            first,
-            last: at,
+            first_at: first,
+            last_at: at,
             slowest: Duration::ZERO,
         });
         served.slowest = served.slowest.max(at.since(first));
         served.count += 1;
-        served.first = served.first.min(first);
-        served.last = at;
+        served.first_at = served.first_at.min(first);
+        served.last_at = at;
     }
 
     /// Counts a folded redirect. `line` is called only for the first one.
@@ -248,7 +248,7 @@ impl RepeatedEventCondenser {
             skipped.line = Some(line());
         }
         skipped.count += 1;
-        skipped.last = at;
+        skipped.last_at = at;
         let node = names.node(from);
         if !skipped.between.contains(node) {
             skipped.between.insert(node.to_owned());
@@ -295,7 +295,7 @@ impl RepeatedEventCondenser {
                 "… {} of {name} #{command} between {} until {}, each a BOUNCE",
                 format::count(count, "more redirect"),
                 between.join(" and "),
-                skipped.last
+                skipped.last_at
             );
             lines.push(StoryLine {
                 other: None,
@@ -305,7 +305,7 @@ impl RepeatedEventCondenser {
         }
         for (client, served) in std::mem::take(&mut self.served) {
             lines.push(StoryLine {
-                at_ns: served.first.nanos(),
+                at_ns: served.first_at.nanos(),
                 kind: StoryKind::Command,
                 who: names.client(client),
                 other: None,
@@ -319,7 +319,7 @@ impl RepeatedEventCondenser {
                     } else {
                         format!("within {}", served.slowest)
                     },
-                    served.last
+                    served.last_at
                 ),
             });
         }

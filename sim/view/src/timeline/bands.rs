@@ -20,7 +20,7 @@ struct OpenStateBand {
 }
 
 impl OpenStateBand {
-    fn is(&self, kind: StateBandKind, words: &str) -> bool {
+    fn matches(&self, kind: StateBandKind, words: &str) -> bool {
         // The number of postponed commands changes constantly and must not split the band.
         self.kind == kind && (kind == StateBandKind::Holding || self.words == words)
     }
@@ -73,7 +73,7 @@ impl StateBandTracker {
     ) {
         let mut kept = Vec::new();
         for mut open in std::mem::take(&mut self.open[lane as usize]) {
-            if wanted.iter().any(|(kind, words)| open.is(*kind, words)) {
+            if wanted.iter().any(|(kind, words)| open.matches(*kind, words)) {
                 open.peak_postponed = open.peak_postponed.max(postponed);
                 kept.push(open);
             } else if open.since < at {
@@ -81,7 +81,7 @@ impl StateBandTracker {
             }
         }
         for (kind, words) in wanted {
-            if !kept.iter().any(|open| open.is(kind, &words)) {
+            if !kept.iter().any(|open| open.matches(kind, &words)) {
                 kept.push(OpenStateBand {
                     kind,
                     since: at,
@@ -190,7 +190,7 @@ fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBan
     };
     bands.push(if node.up {
         match node.is.link {
-            LinkState::None => primary(state),
+            LinkState::None => primary_band(state),
             LinkState::Up => (StateBandKind::Replica, of("replica")),
             LinkState::Sync => (
                 StateBandKind::Synchronizing,
@@ -238,7 +238,7 @@ fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBan
 }
 
 /// Returns a primary's band, which in a cluster also shows its slots and epoch.
-fn primary(state: &NodeStateReport) -> (StateBandKind, String) {
+fn primary_band(state: &NodeStateReport) -> (StateBandKind, String) {
     let Some(cluster) = &state.cluster else {
         return (StateBandKind::Primary, "primary".to_owned());
     };

@@ -28,7 +28,7 @@ pub struct TimelineEventText {
 impl RunDivergence {
     /// Compares the events of two timelines. Returns `None` if they are equal.
     pub fn find(one: &Timeline, other: &Timeline) -> Option<RunDivergence> {
-        let (mut one, mut other) = (one.summaries(), other.summaries());
+        let (mut one, mut other) = (one.event_summaries(), other.event_summaries());
         loop {
             let (one, other) = (one.next(), other.next());
             if one != other {
@@ -46,7 +46,7 @@ impl RunDivergence {
 
 impl Timeline {
     /// Decodes the event columns into text, in order.
-    fn summaries(&self) -> impl Iterator<Item = TimelineEventText> {
+    fn event_summaries(&self) -> impl Iterator<Item = TimelineEventText> {
         let events = &self.events;
         let rows = events
             .since_last

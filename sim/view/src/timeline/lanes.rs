@@ -10,7 +10,7 @@ use rebound_sim::valkey::NodeId;
 /// the nodes outside the focus share the last of the nodes' lanes.
 pub(super) struct TimelineLaneLayout {
     /// The nodes that have their own lane.
-    pub shown: Vec<NodeId>,
+    pub shown_nodes: Vec<NodeId>,
     /// The lane of each node.
     pub of_nodes: Vec<u32>,
     /// The shared lane.
@@ -32,7 +32,7 @@ impl TimelineLaneLayout {
         let first_sentinel = first_client + plan.clients();
         TimelineLaneLayout {
             other_nodes: focus.map(|_| shown.len() as u32),
-            shown,
+            shown_nodes: shown,
             of_nodes,
             first_client,
             first_sentinel,
@@ -40,7 +40,7 @@ impl TimelineLaneLayout {
         }
     }
 
-    pub(super) fn of(&self, role: HostRole) -> u32 {
+    pub(super) fn lane_of(&self, role: HostRole) -> u32 {
         match role {
             HostRole::Node(node) => self.of_nodes[usize::from(node.0)],
             HostRole::Client(client) => self.first_client + client.0,
@@ -68,7 +68,7 @@ impl TimelineLaneLayout {
             flagged: None,
         };
         let sentinels = plan.sentinels().map(|sentinel| names.sentinel(sentinel));
-        let nodes = self.shown.iter().map(|node| names.node(*node));
+        let nodes = self.shown_nodes.iter().map(|node| names.node(*node));
         nodes
             .chain(self.other_nodes.map(|_| "other nodes"))
             .map(|name| other(name.to_owned(), TimelineLaneKind::Node))

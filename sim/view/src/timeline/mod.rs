@@ -101,7 +101,7 @@ impl TimelineBuilder {
             records: Vec::new(),
             grouper: focus.map(|focus| EventGrouper::new(focus.clone(), false)),
             summaries: Vec::new(),
-            stale_lanes: (0..lanes.shown.len() as u32)
+            stale_lanes: (0..lanes.shown_nodes.len() as u32)
                 .chain(lanes.other_nodes)
                 .collect(),
             lanes,
@@ -119,19 +119,19 @@ impl TimelineBuilder {
         let window = self.window;
         self.update_stale_lanes(self.keeps_states(self.run.at()));
         self.write_summaries();
-        let mut undelivered = self.run.undelivered();
+        let mut undelivered = self.run.undelivered_messages();
         if let Some(grouper) = &self.grouper {
-            undelivered.retain(|(it, _)| !grouper.hides(&self.run, [it.from, it.to], &it.message));
+            undelivered.retain(|(it, _)| !grouper.hides_message(&self.run, [it.from, it.to], &it.message));
         }
         let undelivered = undelivered
             .into_iter()
             .filter(|(sending, _)| window.contains(sending.at))
             .map(|(sending, lost)| {
-                let class = self.class(sending.from, sending.to, sending.message);
+                let class = self.event_class(sending.from, sending.to, sending.message);
                 UndeliveredMessage {
                     at: sending.at.nanos(),
-                    from: self.lane(sending.from),
-                    to: self.lane(sending.to),
+                    from: self.lane_of(sending.from),
+                    to: self.lane_of(sending.to),
                     class,
                     lost,
                     text: self
@@ -144,7 +144,7 @@ impl TimelineBuilder {
             let client = finding.client_id();
             TimelineFindingMarker {
                 at: finding.shows_at(),
-                lane: client.map(|client| self.lanes.of(HostRole::Client(client))),
+                lane: client.map(|client| self.lanes.lane_of(HostRole::Client(client))),
             }
         });
         let findings: Vec<TimelineFindingMarker> = findings.collect();
@@ -168,11 +168,11 @@ impl TimelineBuilder {
         }
     }
 
-    fn lane(&self, host: HostId) -> u32 {
-        self.lanes.of(self.run.names().role(host))
+    fn lane_of(&self, host: HostId) -> u32 {
+        self.lanes.lane_of(self.run.names().role(host))
     }
 
-    fn class(&self, from: HostId, to: HostId, message: Message) -> TimelineEventClass {
+    fn event_class(&self, from: HostId, to: HostId, message: Message) -> TimelineEventClass {
         let is_node = |host| self.run.plan().node_at(host).is_some();
         match message {
             Message::Request(_) if !is_node(from) => TimelineEventClass::Request,
@@ -200,7 +200,7 @@ impl TimelineBuilder {
         let at = self.run.at();
         for index in 0..self.stale_lanes.len() {
             let lane = self.stale_lanes[index];
-            let state = if let Some(&node) = self.lanes.shown.get(lane as usize) {
+            let state = if let Some(&node) = self.lanes.shown_nodes.get(lane as usize) {
                 let state = self.run.node_state(node);
                 (self.bands).update_node(node, self.run.node(node), &state, at);
                 kept.then(|| state.to_string())
@@ -251,7 +251,7 @@ impl TimelineBuilder {
 
     fn update_client(&mut self, client: ClientId) {
         self.record_state(
-            self.lanes.of(HostRole::Client(client)),
+            self.lanes.lane_of(HostRole::Client(client)),
             &self.run.client(client).describe(self.run.names()),
         );
     }
@@ -267,7 +267,7 @@ impl TimelineBuilder {
     }
 
     /// Returns the row of a record number, if that record was kept.
-    fn row(&self, record: u64) -> Option<u32> {
+    fn row_of(&self, record: u64) -> Option<u32> {
         let row = self.records.binary_search(&record).ok()?;
         Some(row as u32)
     }
@@ -284,7 +284,7 @@ impl TimelineBuilder {
             .run
             .links
             .decided_by
-            .and_then(|record| self.row(record));
+            .and_then(|record| self.row_of(record));
         match record.event {
             Event::Net(TcpEvent::Delivered {
                 from,
@@ -293,12 +293,12 @@ impl TimelineBuilder {
                 message,
                 ..
             }) => {
-                class = self.class(from, to, message);
+                class = self.event_class(from, to, message);
                 took = record.at.since(sent_at).as_nanos();
             }
             Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) => {
                 let redirect = self.run.links.redirect;
-                if let Some(arrow) = redirect.and_then(|redirect| self.row(redirect.record)) {
+                if let Some(arrow) = redirect.and_then(|redirect| self.row_of(redirect.record)) {
                     self.events.mark_hop(arrow, hops, bounce);
                     decided_by = Some(arrow);
                 }
@@ -328,9 +328,9 @@ impl TimelineBuilder {
             | Event::Client(..)
             | Event::Fault { .. } => {}
         }
-        let (subject, other) = story::hosts(&self.run, &record.event);
-        let subject = self.lane(subject);
-        let other = other.map(|host| self.lane(host));
+        let (subject, other) = story::hosts_involved(&self.run, &record.event);
+        let subject = self.lane_of(subject);
+        let other = other.map(|host| self.lane_of(host));
         let (kind, command) = (line.kind, line.command);
         let words = if let EventGroupingDecision::Opens(id) = placement {
             self.summaries.push((id, row as usize));
@@ -380,7 +380,7 @@ impl Sink for TimelineBuilder {
             .grouper
             .as_mut()
             .map_or(EventGroupingDecision::Alone, |grouper| {
-                grouper.place(&self.run, record, is_in_window && kept)
+                grouper.place_record(&self.run, record, is_in_window && kept)
             });
         if is_in_window && placement != EventGroupingDecision::Hidden {
             if kept {
@@ -399,16 +399,16 @@ impl Sink for TimelineBuilder {
             let names = self.run.names();
             let sentinel = &mut self.sentinels[usize::from(by.0)];
             sentinel.observe(what, about, epoch, names);
-            let lane = self.lanes.of(HostRole::Sentinel(by));
+            let lane = self.lanes.lane_of(HostRole::Sentinel(by));
             self.bands
-                .set_bands(lane, sentinel.bands(names), 0, record.at);
+                .set_bands(lane, sentinel.current_bands(names), 0, record.at);
         }
         let changes_role = matches!(record.event, Event::Node(_, ServerEvent::Role { .. }))
             || matches!(record.event, Event::Fault { from, to, .. } if from == to);
         for index in 0..self.run.changed().len() {
             match self.run.changed()[index] {
                 ChangedHost::Node(node) => {
-                    let lane = self.lanes.of(HostRole::Node(node));
+                    let lane = self.lanes.lane_of(HostRole::Node(node));
                     let is_stale = changes_role || self.lanes.other_nodes != Some(lane);
                     if is_stale && !self.stale_lanes.contains(&lane) {
                         self.stale_lanes.push(lane);
@@ -429,7 +429,7 @@ impl Sink for TimelineBuilder {
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {
-        self.run.sent(sending);
+        self.run.on_sent(sending);
     }
 }
 

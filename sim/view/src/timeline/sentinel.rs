@@ -8,7 +8,7 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 #[derive(Clone, Debug, Default)]
 pub(super) struct TrackedSentinelState {
     /// The hosts that it considers down, with `true` for `ODOWN` and `false` for `SDOWN`.
-    down: Vec<(InstanceId, bool)>,
+    down_instances: Vec<(InstanceId, bool)>,
     /// A description of its part in the current failover.
     failover: Option<String>,
     /// The active fault of its own process or host.
@@ -27,10 +27,10 @@ impl TrackedSentinelState {
     ) {
         let instance = names.party(about);
         match what {
-            SentinelEvent::Down => self.down.push((about, false)),
-            SentinelEvent::Up => self.down.retain(|(other, _)| *other != about),
+            SentinelEvent::Down => self.down_instances.push((about, false)),
+            SentinelEvent::Up => self.down_instances.retain(|(other, _)| *other != about),
             SentinelEvent::ObjectivelyDown | SentinelEvent::ObjectivelyUp => {
-                let here = self.down.iter_mut().find(|(other, _)| *other == about);
+                let here = self.down_instances.iter_mut().find(|(other, _)| *other == about);
                 if let Some((_, agreed)) = here {
                     *agreed = what == SentinelEvent::ObjectivelyDown;
                 }
@@ -56,7 +56,7 @@ impl TrackedSentinelState {
             // Sentinel resets its state for the primary and its replicas.
             SentinelEvent::SwitchPrimary | SentinelEvent::Reset | SentinelEvent::Removed => {
                 self.failover = None;
-                self.down
+                self.down_instances
                     .retain(|(other, _)| matches!(other, InstanceId::Sentinel(_)));
             }
             SentinelEvent::TiltBegins => self.tilt = true,
@@ -102,9 +102,9 @@ impl TrackedSentinelState {
     }
 
     /// Returns the kind and label of each current band.
-    pub(super) fn bands(&self, names: DisplayNames<'_>) -> Vec<(StateBandKind, String)> {
+    pub(super) fn current_bands(&self, names: DisplayNames<'_>) -> Vec<(StateBandKind, String)> {
         let agreed = |wanted| {
-            let those = self.down.iter().filter(|(_, agreed)| *agreed == wanted);
+            let those = self.down_instances.iter().filter(|(_, agreed)| *agreed == wanted);
             those
                 .map(|(instance, _)| names.party(*instance))
                 .collect::<Vec<_>>()

@@ -35,7 +35,7 @@ pub struct InjectedDefectResult {
 
 /// Tries each defect that no earlier scenario has detected, and updates `detections`. `baseline` is
 /// the comparison with the `sound` model.
-pub(super) fn detect(
+pub(super) fn detect_defects(
     trial: &mut CachedRealServerRuns<'_>,
     sound: &mut LazySeedRuns,
     baseline: &DistributionComparison,
@@ -72,7 +72,7 @@ pub(super) fn detect(
                 return Ok(None);
             }
             let compared = test.run(&mut trial.real, &mut model)?;
-            let row = compared.differences().find(|row| agrees(baseline, row));
+            let row = compared.differences().find(|row| agrees_in_baseline(baseline, row));
             Ok::<_, Failure>(row.cloned())
         };
         let row = match compare() {
@@ -89,7 +89,7 @@ pub(super) fn detect(
 }
 
 /// Returns whether `row`'s metric agrees in `baseline`, or occurs on neither of its sides.
-fn agrees(baseline: &DistributionComparison, row: &MetricComparisonRow) -> bool {
+fn agrees_in_baseline(baseline: &DistributionComparison, row: &MetricComparisonRow) -> bool {
     let mut rows = baseline.rows.iter();
     let same = rows.find(|other| (&other.subject, &other.kind) == (&row.subject, &row.kind));
     same.is_none_or(|same| same.p_value > SOUND_P_VALUE)

@@ -46,7 +46,7 @@ struct VirtualTimeRandomJob {
 
 impl VirtualTimeCompareOptions<'_> {
     /// Compares the scenario of each seed on its servers before the next seed.
-    pub(super) fn fleet(
+    pub(super) fn compare_fleet(
         &self,
         seeds: &Seeds,
         results: &mut ConformResults,
@@ -84,8 +84,8 @@ impl VirtualTimeCompareOptions<'_> {
         let plan = plan(&scenario, seed)?;
         for server in self.servers_of(seed) {
             let mut compared = Vec::new();
-            let outcome = self.trial(server, &plan).and_then(|mut trial| {
-                for behaviour in self.behaviours(server) {
+            let outcome = self.real_server_trial(server, &plan).and_then(|mut trial| {
+                for behaviour in self.behaviours_to_compare(server) {
                     let mut model = trial.model(behaviour);
                     let stage =
                         GroupSequentialTest::screening().run(&mut trial.real, &mut model)?;
@@ -144,7 +144,7 @@ impl VirtualTimeCompareOptions<'_> {
             });
         }
         let real = self
-            .trial(case.server, plan(&scenario, seed)?.as_ref())?
+            .real_server_trial(case.server, plan(&scenario, seed)?.as_ref())?
             .real;
         let stories = || {
             LiveAndModelEvents::in_virtual_time(
@@ -160,7 +160,7 @@ impl VirtualTimeCompareOptions<'_> {
             file: None,
         };
         if let Some(folder) = &self.arguments.out {
-            let stem = match self.forced {
+            let stem = match self.requested_behaviours {
                 [] | [_] => format!("random-{seed}-{label}"),
                 _ => format!("random-{seed}-{label}-{}", case.behaviour.name),
             };
@@ -185,7 +185,7 @@ impl VirtualTimeCompareOptions<'_> {
         best: &mut ConformRun,
     ) -> Result<Value, Failure> {
         let mut differs = |smaller: &Value| {
-            let mut trial = self.trial(case.server, plan(smaller, case.seed)?.as_ref())?;
+            let mut trial = self.real_server_trial(case.server, plan(smaller, case.seed)?.as_ref())?;
             let mut model = trial.model(case.behaviour);
             let compared = test.run(&mut trial.real, &mut model)?;
             let differs = compared.differences().any(|row| row.kind == kind);

@@ -42,7 +42,7 @@ struct VirtualTimeCompareOptions<'a> {
     arguments: &'a Arguments,
     servers: &'a VirtualTimeServerBinaries,
     /// The values of `--behaviour`.
-    forced: &'a [&'static Behaviour],
+    requested_behaviours: &'a [&'static Behaviour],
     seeds: Range<u64>,
 }
 
@@ -59,22 +59,22 @@ pub fn run(
     let comparisons = VirtualTimeCompareOptions {
         arguments,
         servers,
-        forced,
-        seeds: seeds(arguments)?,
+        requested_behaviours: forced,
+        seeds: checked_seeds(arguments)?,
     };
     let plans = load_selected(arguments)?;
     interrupts::enable_graceful_stop()?;
     let mut results = ConformResults::default();
     let outcome = match &arguments.random {
-        Some(seeds) => comparisons.fleet(seeds, &mut results, out),
-        None => comparisons.scenarios(&plans, &mut results, out),
+        Some(seeds) => comparisons.compare_fleet(seeds, &mut results, out),
+        None => comparisons.compare_scenarios(&plans, &mut results, out),
     };
     results.failure = outcome.err();
     Ok(results)
 }
 
 /// Returns the seeds of the runs, and checks that there are enough to find a difference.
-fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
+fn checked_seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
     let Some(seeds) = &arguments.seeds else {
         let first = arguments.seed.unwrap_or(0).min(u64::MAX - SEEDS);
         return Ok(first..first + SEEDS);
@@ -90,8 +90,8 @@ fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
 
 impl VirtualTimeCompareOptions<'_> {
     /// Returns the behaviours that a server is compared with.
-    fn behaviours(&self, server: usize) -> Vec<&'static Behaviour> {
-        match self.forced {
+    fn behaviours_to_compare(&self, server: usize) -> Vec<&'static Behaviour> {
+        match self.requested_behaviours {
             [] => vec![self.servers.binaries[server].behaviour],
             forced => forced.to_vec(),
         }
@@ -117,7 +117,7 @@ impl VirtualTimeCompareOptions<'_> {
         }
     }
 
-    fn scenarios(
+    fn compare_scenarios(
         &self,
         plans: &[Arc<Plan>],
         results: &mut ConformResults,
@@ -128,7 +128,7 @@ impl VirtualTimeCompareOptions<'_> {
         let mut pairs = (0..servers).flat_map(|server| plans.iter().map(move |p| (server, p)));
         let outcome = pairs.try_for_each(|(server, plan)| {
             bar.set_message(plan.name.clone());
-            let outcome = self.scenario(server, plan, results);
+            let outcome = self.compare_scenario(server, plan, results);
             bar.inc(1);
             if self.arguments.all {
                 self.skip_if_unsupported(outcome, &plan.name, server, results)
@@ -141,7 +141,7 @@ impl VirtualTimeCompareOptions<'_> {
     }
 
     /// Compares one scenario on one server with each behaviour. All share the real runs.
-    fn scenario(
+    fn compare_scenario(
         &self,
         server: usize,
         plan: &Arc<Plan>,
@@ -149,14 +149,14 @@ impl VirtualTimeCompareOptions<'_> {
     ) -> Result<(), Failure> {
         let arguments = self.arguments;
         let fixed = arguments.seed.map(|seed| with_faults_of_seed(plan, seed));
-        let mut trial = self.trial(server, fixed.as_ref().unwrap_or(plan))?;
+        let mut trial = self.real_server_trial(server, fixed.as_ref().unwrap_or(plan))?;
         let test = GroupSequentialTest::at_least(arguments.repeat as usize);
-        for behaviour in self.behaviours(server) {
+        for behaviour in self.behaviours_to_compare(server) {
             let mut model = trial.model(behaviour);
             let compared = test.run(&mut trial.real, &mut model)?;
             if arguments.defects {
                 let detections = &mut results.defects;
-                defects::detect(&mut trial, &mut model, &compared, test, detections)?;
+                defects::detect_defects(&mut trial, &mut model, &compared, test, detections)?;
             }
             let mut run = trial.result(behaviour, compared);
             if let Some(seed) = arguments.seed {
@@ -173,7 +173,7 @@ impl VirtualTimeCompareOptions<'_> {
         Ok(())
     }
 
-    fn trial(&self, server: usize, plan: &Plan) -> Result<CachedRealServerRuns<'_>, Failure> {
+    fn real_server_trial(&self, server: usize, plan: &Plan) -> Result<CachedRealServerRuns<'_>, Failure> {
         let jobs = usize::from(self.arguments.jobs);
         CachedRealServerRuns::new(self.servers, server, plan, self.seeds.clone(), jobs)
     }

@@ -82,7 +82,7 @@ impl<'a> CachedRealServerRuns<'a> {
         jobs: usize,
     ) -> Result<CachedRealServerRuns<'a>, Failure> {
         let (binary, mut plan) = (&servers.binaries[server], plan.clone());
-        let (behaviour, left_out) = servers.assign(server, &mut plan)?;
+        let (behaviour, left_out) = servers.assign_binaries(server, &mut plan)?;
         let incomparable =
             |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
         let real = LazySeedRuns {

@@ -97,7 +97,7 @@ impl VirtualTimeServerBinaries {
     /// A node with its own `behaviour` gets the first binary of that version. If no binary has
     /// that version, or the initial sync would fail, the field is removed from `plan` and reported
     /// as ignored.
-    pub(super) fn assign(
+    pub(super) fn assign_binaries(
         &self,
         server: usize,
         plan: &mut Plan,

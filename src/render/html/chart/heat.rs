@@ -87,7 +87,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
         TextAnchor::Start,
         "per run, up to",
     );
-    legend(&mut svg, floor + 60.0, max);
+    draw_legend(&mut svg, floor + 60.0, max);
     let attributes = markup!(
         " data-left=\"{}\" data-right=\"{}\" data-top=\"{}\" data-row=\"{}\" \
          data-columns=\"{}\"",
@@ -111,18 +111,18 @@ fn shade(value: f64, max: f64) -> Option<usize> {
 }
 
 /// Rounds to two significant digits, but no finer than a tenth.
-fn rounded(value: f64) -> f64 {
+fn round_for_legend(value: f64) -> f64 {
     let unit = 10_f64.powf((value.max(1.0).log10().floor() - 1.0).max(-1.0));
     (value / unit).round() * unit
 }
 
-fn legend(svg: &mut Svg, y: f64, max: f64) {
+fn draw_legend(svg: &mut Svg, y: f64, max: f64) {
     let step = 54.0;
     for shade in 0..SHADES {
         let share = (shade + 1) as f64 / SHADES as f64;
         let x = step * shade as f64;
         svg.rect(&format!("shade-{shade}"), (x, y), (step - 2.0, 10.0), "");
-        let end = axis::label(AxisUnit::Count, rounded(max * share * share));
+        let end = axis::label(AxisUnit::Count, round_for_legend(max * share * share));
         svg.text("label", (x + step - 2.0, y + 24.0), TextAnchor::End, &end);
     }
 }

@@ -45,7 +45,7 @@ impl ChartWidth {
     }
 
     /// Returns the CSS class.
-    fn class(self) -> &'static str {
+    fn css_class(self) -> &'static str {
         self.into()
     }
 }
@@ -67,7 +67,7 @@ pub struct ChartTitleAndCaption<'a> {
 pub fn figure(of: &ChartTitleAndCaption<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) -> Markup {
     let chart = |width: ChartWidth| {
         let (svg, attributes) = draw(width);
-        let attributes = markup!(" class=\"chart {}\"{}", width.class(), attributes);
+        let attributes = markup!(" class=\"chart {}\"{}", width.css_class(), attributes);
         svg.render(of.name, &attributes)
     };
     let id = of.id.map(|id| markup!(" id=\"{}\"", id));

@@ -31,8 +31,8 @@ pub fn share_bar(name: &str, parts: &[BarSegment<'_>]) -> Markup {
     let label = format!("{name}: {}", labels.join(", "));
     let mut html = markup!("<div class=\"shares\">\n");
     for width in [ChartWidth::Wide, ChartWidth::Narrow] {
-        let svg = bar(width, parts, whole);
-        let class = markup!(" class=\"chart {}\"", width.class());
+        let svg = render_bar(width, parts, whole);
+        let class = markup!(" class=\"chart {}\"", width.css_class());
         html.push(svg.render(&label, &class));
     }
     html.push(markup!("<ul class=\"legend\">"));
@@ -52,7 +52,7 @@ const MIN_SEGMENT_WIDTH: f64 = 3.0;
 /// The gap between segments.
 const GAP: f64 = 2.0;
 
-fn bar(width: ChartWidth, parts: &[BarSegment<'_>], whole: u64) -> Svg {
+fn render_bar(width: ChartWidth, parts: &[BarSegment<'_>], whole: u64) -> Svg {
     const HEIGHT: f64 = 28.0;
     let mut svg = Svg::new(width.units(), HEIGHT);
     let non_empty: Vec<&BarSegment<'_>> = parts.iter().filter(|part| part.count > 0).collect();

@@ -39,7 +39,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     let names = others.iter().map(|other| &other.behaviour);
     let mut table = Table::new(&caption).text("Figure").numbers(names);
     for metric in metrics {
-        html.push(panel(metric, others, spread(first, metric).mean));
+        html.push(render_panel(metric, others, spread(first, metric).mean));
         let mut row = vec![Cell::text(metric.words())];
         for other in others {
             row.push(match against_first(other, metric) {
@@ -56,7 +56,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     )
 }
 
-fn panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Markup {
+fn render_panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Markup {
     let rows: Vec<ForestPlotRow<'_>> = others
         .iter()
         .filter_map(|other| Some((other.behaviour.as_str(), against_first(other, metric)?)))

@@ -13,19 +13,19 @@ pub fn table(scenario: &ScenarioComparison) -> Markup {
         figures(scenario).into_iter().partition(alike);
     let mut html = markup!("<h3>Figures</h3>\n");
     if !differ.is_empty() {
-        html.push(rows(scenario, &differ));
+        html.push(render_rows(scenario, &differ));
     }
     if !same.is_empty() {
         html.push(markup!(
             "<details>\n<summary>{} the same under all behaviours</summary>\n{}</details>\n",
             count(same.len() as u64, "figure"),
-            rows(scenario, &same)
+            render_rows(scenario, &same)
         ));
     }
     html
 }
 
-fn rows(scenario: &ScenarioComparison, rows: &[ComparisonRow]) -> Markup {
+fn render_rows(scenario: &ScenarioComparison, rows: &[ComparisonRow]) -> Markup {
     let caption = format!(
         "{}: figures of a run; a bar shows a value's share of the greatest in its row",
         scenario.scenario

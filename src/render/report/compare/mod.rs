@@ -37,7 +37,7 @@ pub fn page(report: &CompareReport) -> String {
     }
     body.push(summary::scenarios(report));
     for (number, scenario) in report.scenarios.iter().enumerate() {
-        body.push(section(report, number, scenario));
+        body.push(render_section(report, number, scenario));
     }
     assets::page(&title, [body], None)
 }
@@ -51,7 +51,7 @@ fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
         .collect()
 }
 
-fn section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
+fn render_section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
     markup!(
         "<section>\n<h2>{}</h2>\n{}{}{}{}{}\
          <p class=\"faint\">Scenario <code>{}</code></p>\n</section>\n",

@@ -28,7 +28,7 @@ impl TimeSeriesMetric {
     }
 
     /// Returns the mean per run for each time bin.
-    fn values(self, course: &RedirectPostponeTimeSeries) -> Vec<f64> {
+    fn mean_per_bin(self, course: &RedirectPostponeTimeSeries) -> Vec<f64> {
         let (sums, scale) = match self {
             TimeSeriesMetric::Redirects => (&course.redirects, 1e9),
             TimeSeriesMetric::Postponed => (&course.postponed_ns, 1.0),
@@ -64,19 +64,19 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
         short_span(first.bin_ns)
     );
     for &measure in TimeSeriesMetric::VARIANTS {
-        html.push(row(scenario, measure, &activities));
+        html.push(render_row(scenario, measure, &activities));
     }
     html
 }
 
-fn row(
+fn render_row(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
     activities: &[(&str, &RedirectPostponeTimeSeries)],
 ) -> Markup {
     let values: Vec<Vec<f64>> = activities
         .iter()
-        .map(|(_, course)| measure.values(course))
+        .map(|(_, course)| measure.mean_per_bin(course))
         .collect();
     let max = values.iter().flatten().fold(0.0, |max: f64, v| max.max(*v));
     let mut html = markup!("<h4>{}</h4>\n", measure.label());
@@ -93,7 +93,7 @@ fn row(
             class: measure.into(),
         });
         let (index, peak) = peak(values);
-        let peak_label = label(AxisUnit::Count, rounded(peak));
+        let peak_label = label(AxisUnit::Count, round_to_three_digits(peak));
         let alt_text = format!(
             "{} under {name}: at most {peak_label} at {}",
             measure.label(),
@@ -107,7 +107,7 @@ fn row(
             chart.render(&alt_text, &markup!(" class=\"chart\""))
         ));
     }
-    let table = table(scenario, measure, activities, &values);
+    let table = values_table(scenario, measure, activities, &values);
     markup!(
         "{}</div>\n<details><summary>{} as a table</summary>\n{}</details>\n",
         html,
@@ -116,7 +116,7 @@ fn row(
     )
 }
 
-fn table(
+fn values_table(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
     activities: &[(&str, &RedirectPostponeTimeSeries)],
@@ -131,7 +131,7 @@ fn table(
         let from = bin_ns.saturating_mul(index as u64);
         let mut row = vec![Cell::number(&short_span(from), from as f64)];
         row.extend(values.iter().map(|values| match values.get(index) {
-            Some(value) => Cell::number(&label(AxisUnit::Count, rounded(*value)), *value),
+            Some(value) => Cell::number(&label(AxisUnit::Count, round_to_three_digits(*value)), *value),
             None => Cell::text(""),
         }));
         table.row(row);
@@ -140,7 +140,7 @@ fn table(
 }
 
 /// Rounds to three significant digits.
-fn rounded(value: f64) -> f64 {
+fn round_to_three_digits(value: f64) -> f64 {
     if value <= 0.0 {
         return 0.0;
     }
@@ -168,9 +168,9 @@ mod tests {
             failed: vec![0, 0, 0],
             postponed_ns: vec![1_000_000_000, 0, 0],
         };
-        assert_eq!(TimeSeriesMetric::Redirects.values(&course), [2.0, 2.0, 0.0]);
-        assert_eq!(TimeSeriesMetric::Postponed.values(&course), [0.5, 0.0, 0.0]);
+        assert_eq!(TimeSeriesMetric::Redirects.mean_per_bin(&course), [2.0, 2.0, 0.0]);
+        assert_eq!(TimeSeriesMetric::Postponed.mean_per_bin(&course), [0.5, 0.0, 0.0]);
         assert_eq!(peak(&[1.0, 3.0, 3.0]), (1, 3.0));
-        assert_eq!((rounded(0.0), rounded(1_234.0)), (0.0, 1_230.0));
+        assert_eq!((round_to_three_digits(0.0), round_to_three_digits(1_234.0)), (0.0, 1_230.0));
     }
 }

@@ -32,15 +32,15 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
             Some(conclusion) => html::answer(&caveats, &conclusion),
             None => html::caveats(&caveats),
         },
-        table(report, &rows),
-        effects(variants, &rows),
+        render_table(report, &rows),
+        render_effects(variants, &rows),
         how_to_apply(report, variants),
         commands_over_time::section(&activities.collect::<Vec<_>>()),
     ];
     assets::page(&title, body, None)
 }
 
-fn table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
+fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     let table = Table::new(&caption(report)).text("Variant").wide();
     let mut table = table.numbers(HEADS);
     for row in rows {
@@ -51,7 +51,7 @@ fn table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     table.render()
 }
 
-fn effects(variants: &VariantComparison, rows: &[ComparisonRow]) -> Markup {
+fn render_effects(variants: &VariantComparison, rows: &[ComparisonRow]) -> Markup {
     let paragraph = |text: String| markup!("<p>{}</p>\n", text);
     let mut html = Markup::default();
     for (index, row) in rows.iter().enumerate().skip(1) {

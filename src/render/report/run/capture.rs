@@ -123,11 +123,11 @@ pub fn capture_with_focus(
 
 /// Like [`capture`], but also fails if a flagged run does not reproduce.
 pub fn capture_verified(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
-    verified(case, capture(case, window)?)
+    verify_reproduces(case, capture(case, window)?)
 }
 
 /// Returns `data`, or fails if its run is flagged and does not reproduce.
-pub(super) fn verified(case: &RunSpec, data: RunPageData) -> Result<RunPageData, Failure> {
+pub(super) fn verify_reproduces(case: &RunSpec, data: RunPageData) -> Result<RunPageData, Failure> {
     // The explanation of an outage has repeated the run already.
     if data.report.verdict == Verdict::Flagged && data.explanation.outages.is_empty() {
         case.reproduce(&data.report)?;

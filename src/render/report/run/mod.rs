@@ -53,11 +53,11 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         }),
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
-        findings(report, details.is_ok()),
+        render_findings(report, details.is_ok()),
         with_details(&|it| it.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
-            html::facts(&facts(report))
+            html::facts(&labelled_metrics(report))
         ),
     ];
     let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
@@ -92,7 +92,7 @@ fn scenario_section(details: &RunPageDetails) -> Markup {
 }
 
 /// Returns the labelled metrics of a run. Runs of one scenario have the same labels.
-fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
+fn labelled_metrics(report: &RunReport) -> Vec<(&'static str, Markup)> {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
     let mut facts = vec![("events", text(format::events(report)))];
@@ -115,7 +115,7 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
     facts
 }
 
-fn findings(report: &RunReport, has_timeline: bool) -> Markup {
+fn render_findings(report: &RunReport, has_timeline: bool) -> Markup {
     let mut html = markup!("<section>\n<h2 id=\"findings\">Findings</h2>\n");
     if report.findings.is_empty() {
         html.push(markup!("<p>No check found anything.</p>\n"));
@@ -152,14 +152,14 @@ fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
     if has_timeline {
         html.push(markup!(
             "<p><a href=\"{}\">Show it in the diagram</a></p>\n",
-            link(finding)
+            timeline_fragment(finding)
         ));
     }
     if !finding.chain.is_empty() {
         html.push(markup!(
             "<details>\n<summary>{}</summary>\n{}</details>\n",
             count(finding.chain.len() as u64, "redirect"),
-            chain(&finding.chain)
+            render_chain(&finding.chain)
         ));
     }
     html.push(markup!("<p>{}</p>\n</article>\n", command(&finding.replay)));
@@ -167,7 +167,7 @@ fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
 }
 
 /// Returns the URL fragment that shows a finding on the timeline.
-fn link(finding: &Finding) -> String {
+fn timeline_fragment(finding: &Finding) -> String {
     timeline_fragment(finding.shows_at(), finding.client.as_deref())
 }
 
@@ -182,7 +182,7 @@ fn timeline_fragment(at_ns: u64, client: Option<&str>) -> String {
 /// The number of hops shown at each end of a long redirect chain.
 const HOPS_SHOWN: usize = 20;
 
-fn chain(hops: &[RedirectChainHop]) -> Markup {
+fn render_chain(hops: &[RedirectChainHop]) -> Markup {
     let mut table = Table::new("The redirects of the command")
         .number("At")
         .text("From")

@@ -5,8 +5,8 @@ use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
-use super::capture::{RunPageData, capture_with_focus, story, verified};
-use super::{facts, scenario_section, summary, timeline, timeline_fragment};
+use super::capture::{RunPageData, capture_with_focus, story, verify_reproduces};
+use super::{labelled_metrics, scenario_section, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
 use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -28,7 +28,7 @@ impl SideBySideRuns {
     pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySideRuns, Failure> {
         // The timelines are read together, so they need the same lanes.
         let focus = cases.first().map(focus::of).transpose()?.flatten();
-        let capture = |case| verified(case, capture_with_focus(case, window, focus.clone())?);
+        let capture = |case| verify_reproduces(case, capture_with_focus(case, window, focus.clone())?);
         let mut runs = cases.iter().map(capture).collect::<Result<Vec<_>, _>>()?;
         let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
         let flagged = runs.iter().find(|run| !run.report.findings.is_empty());
@@ -67,7 +67,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
         ),
         details().next().map(scenario_section).unwrap_or_default(),
         markup!("<div class=\"runs\">\n{}</div>\n", sections),
-        divergences(runs),
+        render_divergences(runs),
         timeline::section(runs[0].details.as_ref().map(|details| &details.timeline)),
         metrics_section(side_by_side),
     ];
@@ -92,7 +92,7 @@ fn behaviour_section(run: &RunPageData) -> Markup {
 }
 
 /// Renders the point at which each run diverges from the first.
-fn divergences(runs: &[RunPageData]) -> Markup {
+fn render_divergences(runs: &[RunPageData]) -> Markup {
     let (first, others) = runs.split_first().expect("there are several");
     let diverged = others.iter().map(|other| {
         let divergence = RunDivergence::find(timeline_of(first)?, timeline_of(other)?);
@@ -148,7 +148,7 @@ fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup 
     let mut table = names.fold(Table::new("Figures").text("Figure"), Table::text);
     let mut columns: Vec<_> = runs
         .iter()
-        .map(|run| facts(&run.report).into_iter())
+        .map(|run| labelled_metrics(&run.report).into_iter())
         .collect();
     while let Some(cells) = columns
         .iter_mut()

@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
-use super::link;
+use super::timeline_fragment;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, instant, required_steps, short_span};
 use crate::render::text::summary::{SummaryOpening, outages};
@@ -73,7 +73,7 @@ pub fn causes(run: &RunPageData) -> Markup {
     let causes = run.report.by_cause();
     match (causes.is_empty(), run.report.verdict) {
         (false, _) => {
-            let causes = causes.iter().map(|alike| cause(alike, run));
+            let causes = causes.iter().map(|alike| render_cause(alike, run));
             markup!(
                 "<ol class=\"causes\">\n{}</ol>\n",
                 causes.collect::<Markup>()
@@ -87,7 +87,7 @@ pub fn causes(run: &RunPageData) -> Markup {
 }
 
 /// Renders a cause by its worst finding, with the replay command.
-fn cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
+fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
     let steps = required_steps(worst, &run.report, &run.explanation);
@@ -121,7 +121,7 @@ fn finding_link(finding: &Finding) -> Markup {
     let affected = finding.client.as_deref().unwrap_or("all");
     markup!(
         "<a href=\"{}\">{} at {}</a>",
-        link(finding),
+        timeline_fragment(finding),
         affected,
         instant(finding.at_ns)
     )

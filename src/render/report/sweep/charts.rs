@@ -46,8 +46,8 @@ pub fn chains(report: &SweepReport) -> Markup {
             "Commands that ended, by number of redirects and by number of bounces; both scales \
              are logarithmic.",
             vec![
-                ("redirects", "hops", columns(&detail.chains)),
-                ("bounces", "bounces", columns(&detail.bounces)),
+                ("redirects", "hops", histogram_bins(&detail.chains)),
+                ("bounces", "bounces", histogram_bins(&detail.bounces)),
             ],
         ),
         None => (
@@ -75,8 +75,8 @@ pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
         return Markup::default();
     }
     let kinds = [
-        ("reads", "reads", columns(&detail.read_outages_ns)),
-        ("writes", "writes", columns(&detail.write_outages_ns)),
+        ("reads", "reads", histogram_bins(&detail.read_outages_ns)),
+        ("writes", "writes", histogram_bins(&detail.write_outages_ns)),
     ];
     let axes = HistogramAxes {
         x_label: "longest outage of a client",
@@ -147,7 +147,7 @@ fn histogram_figure(
     })
 }
 
-fn columns(buckets: &[HistogramBucket]) -> Vec<HistogramBin> {
+fn histogram_bins(buckets: &[HistogramBucket]) -> Vec<HistogramBin> {
     let column = |bucket: &HistogramBucket| HistogramBin {
         from: bucket.from,
         to: bucket.to.max(bucket.from.saturating_add(1)),
@@ -227,7 +227,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         return Markup::default();
     }
     let per_row = map.seeds_per_row.max(1);
-    let first = map.rows.first().map_or(0, |row| seed(&row.from));
+    let first = map.rows.first().map_or(0, |row| parse_seed(&row.from));
     // A sweep has at most 64 rows, but an edited report could make the map arbitrarily tall.
     let place = |from: u64| (from.saturating_sub(first) / per_row).min(255) as usize;
     let name = |from: u64| match per_row {
@@ -240,10 +240,10 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         .map(|row| {
             let runs = row.runs.max(1) as f64;
             let cells = row.redirects.iter().map(|count| *count as f64 / runs);
-            (name(seed(&row.from)), cells.collect())
+            (name(parse_seed(&row.from)), cells.collect())
         })
         .collect();
-    let slots: Vec<usize> = map.rows.iter().map(|row| place(seed(&row.from))).collect();
+    let slots: Vec<usize> = map.rows.iter().map(|row| place(parse_seed(&row.from))).collect();
     let table = rows_as_table(report, map);
     let (each, which_seed) = match per_row {
         1 => ("a row is a seed".to_owned(), ""),
@@ -280,7 +280,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
 }
 
 /// Parses a seed leniently, since the report may have been edited.
-fn seed(text: &str) -> u64 {
+fn parse_seed(text: &str) -> u64 {
     text.parse().unwrap_or(0)
 }
 
@@ -317,7 +317,7 @@ fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
             Some(_) | None => ("-".to_owned(), "0".to_owned()),
         };
         table.row(vec![
-            Cell::number(&row.from, seed(&row.from) as f64),
+            Cell::number(&row.from, parse_seed(&row.from) as f64),
             Cell::count(row.runs),
             Cell::count(sum),
             Cell::text(&when),

@@ -54,20 +54,20 @@ pub fn section(report: &SweepReport) -> Markup {
         for (metric, figure, share) in &clear {
             table.row(vec![
                 Cell::text(metric.words()),
-                median(*metric, figure.flagged_p50),
-                median(*metric, figure.clean_p50),
-                Cell::text(&pairs(*share)),
+                median_cell(*metric, figure.flagged_p50),
+                median_cell(*metric, figure.clean_p50),
+                Cell::text(&describe_effect_size(*share)),
             ]);
         }
         html.push(table.render());
     }
-    html.push(note(report));
+    html.push(render_note(report));
     html.push(markup!("</section>\n"));
     html
 }
 
 /// Renders the list of compared metrics and the `rebound cause` command.
-fn note(report: &SweepReport) -> Markup {
+fn render_note(report: &SweepReport) -> Markup {
     let compared = Metric::ALL
         .into_iter()
         .filter(|metric| !is_checked(*metric));
@@ -130,12 +130,12 @@ const fn is_checked(metric: Metric) -> bool {
     }
 }
 
-fn median(metric: Metric, value: u64) -> Cell {
+fn median_cell(metric: Metric, value: u64) -> Cell {
     Cell::number(&rows::value(metric.unit(), value), value as f64)
 }
 
 /// Describes an effect size.
-fn pairs(share: f64) -> String {
+fn describe_effect_size(share: f64) -> String {
     let (share, which) = if share > 0.5 {
         (share, "more")
     } else {
@@ -168,6 +168,6 @@ mod tests {
         assert_eq!(share(1_000, 0, 1, 1_000), None);
         // Significant, but too small an effect.
         assert_eq!(share(60_000_000, 40_000_000, 10_000, 10_000), None);
-        assert_eq!(pairs(0.25), "less than a clean one in 75 % of pairs");
+        assert_eq!(describe_effect_size(0.25), "less than a clean one in 75 % of pairs");
     }
 }

@@ -114,10 +114,10 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         }
         if metric == Metric::WriteOutage {
             rows.extend(client_outages(columns));
-            rows.extend(service(columns));
+            rows.extend(latency_rows(columns));
         }
     }
-    rows.extend(errors(columns));
+    rows.extend(error_rows(columns));
     rows
 }
 
@@ -148,7 +148,7 @@ fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
-fn service(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
+fn latency_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
     type LatencyGetter = fn(&LatencyAndOutageReport) -> u64;
     let latencies: [(&str, LatencyGetter); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
@@ -190,7 +190,7 @@ fn service(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 }
 
 /// Returns a row for each error code.
-fn errors(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
+fn error_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
     let codes: BTreeSet<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
     let row = |code: &String| {
         let count = |column: &BehaviourResults| column.errors.get(code).copied().unwrap_or(0);

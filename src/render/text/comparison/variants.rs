@@ -71,13 +71,13 @@ pub fn rows(variants: &VariantComparison) -> Vec<ComparisonRow> {
             Some(_) => format!("{rank}. {}", row.label),
             None => row.label.clone(),
         },
-        cells: COLUMNS.map(|it| cell(it, row.figure(it))).to_vec(),
+        cells: COLUMNS.map(|it| format_cell(it, row.figure(it))).to_vec(),
         values: (COLUMNS.map(|it| row.figure(it).map_or(0.0, |it| it.mean))).to_vec(),
     };
     variants.rows.iter().enumerate().map(row).collect()
 }
 
-fn cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
+fn format_cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
     let Some(figure) = figure else {
         return "not counted".to_owned();
     };

@@ -41,7 +41,7 @@ impl OneScreenReport {
         let mut used = 0;
         for index in by_rank {
             let (rank, text) = &self.parts[index];
-            let height = height(text);
+            let height = height_in_lines(text);
             if rank.is_none() || used + height <= lines {
                 kept[index] = true;
                 used += height;
@@ -55,7 +55,7 @@ impl OneScreenReport {
 }
 
 /// Returns the lines that `text` takes on a terminal of 80 columns.
-fn height(text: &str) -> usize {
+fn height_in_lines(text: &str) -> usize {
     text.lines()
         .map(|line| display_width(line).div_ceil(COLUMNS).max(1))
         .sum()

@@ -15,20 +15,20 @@ type ModelLimit = (&'static str, fn(&Plan) -> bool);
 const LIMITS: [ModelLimit; 10] = [
     (
         "it does not replicate CLUSTER SETSLOT, so a failover during a migration can end differently",
-        |plan| runs(plan, CommandKind::ClusterSetSlot) && changes_primary(plan),
+        |plan| runs_command(plan, CommandKind::ClusterSetSlot) && changes_primary(plan),
     ),
     (
         "it lacks the crash of CLUSTER SETSLOT in a transaction",
-        |plan| runs(plan, CommandKind::ClusterSetSlot) && runs(plan, CommandKind::Multi),
+        |plan| runs_command(plan, CommandKind::ClusterSetSlot) && runs_command(plan, CommandKind::Multi),
     ),
     (
         "it lacks the known crashes of atomic slot migrations",
-        |plan| runs(plan, CommandKind::ClusterMigrateSlots) && changes_primary(plan),
+        |plan| runs_command(plan, CommandKind::ClusterMigrateSlots) && changes_primary(plan),
     ),
     (
         "it lacks the known defects of a failover to a replica that has just changed shard",
         |plan| {
-            runs(plan, CommandKind::ClusterReplicate) && runs(plan, CommandKind::ClusterFailover)
+            runs_command(plan, CommandKind::ClusterReplicate) && runs_command(plan, CommandKind::ClusterFailover)
         },
     ),
     (
@@ -80,7 +80,7 @@ const LIMITS: [ModelLimit; 10] = [
     ),
 ];
 
-fn runs(plan: &Plan, kind: CommandKind) -> bool {
+fn runs_command(plan: &Plan, kind: CommandKind) -> bool {
     (plan.operators_commands()).any(|command| command.kind() == kind)
 }
 
@@ -94,7 +94,7 @@ fn stops_node(plan: &Plan) -> bool {
 }
 
 fn changes_primary(plan: &Plan) -> bool {
-    stops_node(plan) || runs(plan, CommandKind::ClusterFailover)
+    stops_node(plan) || runs_command(plan, CommandKind::ClusterFailover)
 }
 
 /// Returns the warning for runs of `plan` under `behaviours`, if they need one.

@@ -57,7 +57,7 @@ impl SummaryOpening {
         };
         SummaryOpening {
             caveats,
-            impact: totals.impact(),
+            impact: totals.describe_impact(),
         }
     }
 
@@ -102,14 +102,14 @@ impl SummaryOpening {
         let flagged = report.verdicts.flagged;
         let impact = match (runs, flagged) {
             (0, _) => "No seed was run.".to_owned(),
-            (_, 0) => format!("In {}: {}", count(runs, "run"), totals.impact()),
+            (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
             (_, _) => format!(
                 "{} of {} {} flagged ({}). Over all runs: {}",
                 grouped(flagged),
                 count(runs, "run"),
                 was_or_were(flagged),
                 share(flagged, runs),
-                totals.impact()
+                totals.describe_impact()
             ),
         };
         SummaryOpening { caveats, impact }
@@ -221,7 +221,7 @@ struct ClientImpactMetrics<'a> {
 }
 
 impl ClientImpactMetrics<'_> {
-    fn impact(&self) -> String {
+    fn describe_impact(&self) -> String {
         let (commands, writes) = (self.figures.commands, self.figures.writes);
         if self.figures.clients.total == 0 {
             return "The scenario has no clients, so only the servers were checked.".to_owned();
@@ -259,7 +259,7 @@ impl ClientImpactMetrics<'_> {
                 "served without an error",
             ));
         }
-        sentences.extend(self.outage());
+        sentences.extend(self.describe_outage());
         if self.checks_off.contains(&CheckId::LostWrite) {
             sentences.push("The check for lost writes is off.".to_owned());
         } else if (self.real_servers)
@@ -296,7 +296,7 @@ impl ClientImpactMetrics<'_> {
         ))
     }
 
-    fn outage(&self) -> Option<String> {
+    fn describe_outage(&self) -> Option<String> {
         let longest =
             |of: fn(&ClientGroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
         let writes = longest(|group| group.writes.longest_outage_ns);

@@ -149,7 +149,7 @@ fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Stri
         .copied()
         .chain(own)
         .map(|it| it.base.name());
-    let older = servers.find(|name| major(name).is_some_and(|major| major < 9))?;
+    let older = servers.find(|name| major_version(name).is_some_and(|major| major < 9))?;
     Some(format!(
         "The Sentinels ran as 9.0, the default, and the servers as {older}. Set \
          \"sentinel\": {{\"version\": \"8.1\"}} for Sentinels up to 8.1, which have no COORDINATED \
@@ -157,12 +157,12 @@ fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Stri
     ))
 }
 
-fn major(version: &str) -> Option<u32> {
-    number(version).split('.').next()?.parse().ok()
+fn major_version(version: &str) -> Option<u32> {
+    version_number(version).split('.').next()?.parse().ok()
 }
 
 /// Returns a version's name without the product.
-fn number(version: &str) -> &str {
+fn version_number(version: &str) -> &str {
     version.strip_prefix("redis-").unwrap_or(version)
 }
 
@@ -184,10 +184,10 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
         };
         // `8.1` stands for all of its patch releases, and `7.2` asks for no particular one.
         let contains = |series: &str, release: &str| {
-            let patch = number(release).strip_prefix(number(series));
+            let patch = version_number(release).strip_prefix(version_number(series));
             patch.is_some_and(|patch| patch.is_empty() || patch.starts_with('.'))
         };
-        if major(version).is_none() || contains(simulated, version) || contains(version, simulated)
+        if major_version(version).is_none() || contains(simulated, version) || contains(version, simulated)
         {
             continue;
         }

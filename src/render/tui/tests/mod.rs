@@ -17,7 +17,7 @@ use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::{RecordedTraceWindow, Recording};
 use super::text::Palette;
-use super::{press, view};
+use super::{handle_key, view};
 
 mod moves;
 use rebound_batch::verify::RunSpec;
@@ -68,7 +68,7 @@ fn keys(app: &mut TuiApp<'_>, keys: &str) -> LoopControl {
             .map_or((first.len_utf8(), KeyCode::Char(first)), |(name, code)| {
                 (name.len(), code)
             });
-        next = press(app, KeyEvent::new(code, KeyModifiers::NONE));
+        next = handle_key(app, KeyEvent::new(code, KeyModifiers::NONE));
         rest = &rest[length..];
     }
     next

@@ -82,7 +82,7 @@ pub fn suggest(
 ) -> Result<CompareReport, Error> {
     let pool = pool_for(std::slice::from_ref(baseline), threads);
     let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
-    let before = tally(baseline, &runs);
+    let before = tally_variant(baseline, &runs);
     let first_row = before.report(None, 0);
     let mut search = ScenarioChangeSearch {
         pool,
@@ -90,11 +90,11 @@ pub fn suggest(
         discarded: Vec::new(),
     };
     let screening = search.screening_seeds(baseline, &seeds)?;
-    let mut candidates = steps::candidates(baseline);
-    candidates.extend(settings::candidates(baseline, &first_row.0.behaviours[0]));
+    let mut candidates = steps::candidate_changes(baseline);
+    candidates.extend(settings::candidate_changes(baseline, &first_row.0.behaviours[0]));
     let reports = search.baseline.values().map(|(report, _)| report);
-    candidates.extend(settings::persistence(&baseline.plan, reports));
-    let following_phases = phases::candidates(baseline, screening[0], &candidates)?;
+    candidates.extend(settings::persistence_change(&baseline.plan, reports));
+    let following_phases = phases::candidate_changes(baseline, screening[0], &candidates)?;
     candidates.extend(following_phases);
     let trials = candidates.into_iter();
     let trials = trials.filter_map(|candidate| SuggestionTrial::new(candidate, baseline));
@@ -159,7 +159,7 @@ fn run_baseline(
     Ok((Seeds(0..count), runs))
 }
 
-fn tally<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> VariantTally<'a> {
+fn tally_variant<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> VariantTally<'a> {
     let mut tally = VariantTally::new(variant);
     for (seed, run) in runs {
         tally.add(*seed, run);
@@ -169,7 +169,7 @@ fn tally<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> VariantTally<'a
 
 /// Returns the reason why a `changed` run cannot be compared with the `original`: a drill that is
 /// cut short does less harm.
-fn incompleteness(original: &RunReport, changed: &RunReport) -> Option<String> {
+fn why_incomparable(original: &RunReport, changed: &RunReport) -> Option<String> {
     if let (None, Some(stop)) = (&original.stopped, &changed.stopped) {
         return Some(format!("the run exceeded {}", stop.setting));
     }
@@ -242,7 +242,7 @@ impl ScenarioChangeSearch {
         let mut problems: BTreeMap<usize, String> = BTreeMap::new();
         for (&(index, seed), result) in jobs.iter().zip(results) {
             let original = &self.baseline[&seed].0;
-            match result.and_then(|run| incompleteness(original, &run.0).map_or(Ok(run), Err)) {
+            match result.and_then(|run| why_incomparable(original, &run.0).map_or(Ok(run), Err)) {
                 Ok(run) => drop(trials[index].runs.insert(seed, run)),
                 Err(why) => {
                     let problem = format!("with seed {seed}, {why}");
@@ -298,7 +298,7 @@ impl ScenarioChangeSearch {
         baseline: &VariantTally<'_>,
         trials: usize,
     ) -> RankedSuggestion {
-        let own = tally(&trial.variant, &trial.runs);
+        let own = tally_variant(&trial.variant, &trial.runs);
         let (scenario, mut summary) = own.report(Some(baseline), trials);
         let (reductions, gain) = self.score_trial(trial, |metric| {
             matches!(

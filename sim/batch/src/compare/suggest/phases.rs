@@ -22,7 +22,7 @@ const MAX_CHANGES: usize = 3;
 ///
 /// # Errors
 /// If Rebound panics, or a run is not deterministic.
-pub(super) fn candidates(
+pub(super) fn candidate_changes(
     baseline: &ScenarioVariant,
     seed: u64,
     known: &[CandidateChange],
@@ -50,7 +50,7 @@ pub(super) fn candidates(
             Some((all.apply(baseline)?, all))
         };
         let worst = outages.first().into_iter();
-        let Some((changed, all)) = worst.flat_map(|it| changes(&variant, it)).find_map(extend)
+        let Some((changed, all)) = worst.flat_map(|it| changes_for_long_phases(&variant, it)).find_map(extend)
         else {
             break;
         };
@@ -70,7 +70,7 @@ pub(super) fn candidates(
 }
 
 /// Returns the changes for the phases that take a fifth of an outage or more, the longest first.
-fn changes(variant: &ScenarioVariant, outage: &ExplainedOutage) -> Vec<CandidateChange> {
+fn changes_for_long_phases(variant: &ScenarioVariant, outage: &ExplainedOutage) -> Vec<CandidateChange> {
     let mut phases = outage.totals();
     phases.retain(|(_, nanos, _)| *nanos >= outage.length_ns() / 5);
     phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));

@@ -37,11 +37,11 @@ pub(super) const MIN_GAIN: i128 = 500;
 /// A reduction is relative to the greater sum, but at least to one event or one second per run, so
 /// that a change from 1 ms to 2 ms counts for little.
 pub(super) fn score(runs: usize, totals: impl Fn(Metric) -> Option<(i128, i128)>) -> i128 {
-    let term = |(metric, weight)| Some(weight * reduction(metric, runs, totals(metric)?));
+    let term = |(metric, weight)| Some(weight * relative_reduction(metric, runs, totals(metric)?));
     WEIGHTS.into_iter().filter_map(term).sum()
 }
 
-fn reduction(metric: Metric, runs: usize, (before, after): (i128, i128)) -> i128 {
+fn relative_reduction(metric: Metric, runs: usize, (before, after): (i128, i128)) -> i128 {
     let floor = match metric.unit() {
         MetricUnit::Runs | MetricUnit::Count => 1,
         MetricUnit::Nanos => i128::from(Duration::secs(1).as_nanos()),
@@ -63,7 +63,7 @@ pub(super) fn harm_reductions(
     runs: usize,
     totals: impl Fn(Metric) -> Option<(i128, i128)>,
 ) -> HarmReductions {
-    HARMS.map(|metric| totals(metric).map_or(0, |totals| reduction(metric, runs, totals) / 100))
+    HARMS.map(|metric| totals(metric).map_or(0, |totals| relative_reduction(metric, runs, totals) / 100))
 }
 
 #[cfg(test)]

@@ -15,17 +15,17 @@ use crate::compare::variants::ScenarioVariant;
 const FALSE_ALARM_COST: &str = "A stall of that length, such as a slow command, causes a failover.";
 
 /// Returns the changes of settings that apply to `baseline`, given its `results`.
-pub(super) fn candidates(
+pub(super) fn candidate_changes(
     baseline: &ScenarioVariant,
     results: &BehaviourResults,
 ) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
-    let mut all = replication(plan, results);
-    all.extend(sentinel(baseline));
+    let mut all = replication_changes(plan, results);
+    all.extend(sentinel_changes(baseline));
     if plan.cluster.is_some() {
-        all.extend(cluster(baseline, results));
+        all.extend(cluster_changes(baseline, results));
     }
-    all.extend(client_timeouts(plan, occurred(results, Metric::Failed)));
+    all.extend(client_timeouts(plan, metric_occurred(results, Metric::Failed)));
     all.extend(client_discovery(plan));
     all
 }
@@ -33,7 +33,7 @@ pub(super) fn candidates(
 /// Returns the change that shortens a phase of an outage which `governing` governs, if there is one.
 pub(super) fn for_phase(variant: &ScenarioVariant, governing: &str) -> Option<CandidateChange> {
     let plan = &*variant.plan;
-    let mut all = sentinel(variant);
+    let mut all = sentinel_changes(variant);
     all.extend(node_timeout(plan));
     all.extend(client_timeouts(plan, false));
     all.extend(client_discovery(plan));
@@ -48,13 +48,13 @@ pub(super) fn for_phase(variant: &ScenarioVariant, governing: &str) -> Option<Ca
     ));
     let sentinels = plan.sentinel.as_ref();
     if sentinels.is_some_and(|it| it.config.failover_timeout > Duration::secs(20)) {
-        all.push(setting(
+        all.push(setting_change(
             "failover-timeout=10000",
             "Make the Sentinels retry a failed failover sooner.",
             "A slow promotion or a slow resync is abandoned.",
         ));
     }
-    all.push(setting(
+    all.push(setting_change(
         "cluster-replica-validity-factor=0",
         "Let a replica fail over however old its data are.",
         "A failover can lose more writes.",
@@ -68,14 +68,14 @@ pub(super) fn for_phase(variant: &ScenarioVariant, governing: &str) -> Option<Ca
 }
 
 /// Returns the change that keeps a node's writes across a restart, if one of `runs` lost some so.
-pub(super) fn persistence<'r>(
+pub(super) fn persistence_change<'r>(
     plan: &Plan,
     runs: impl Iterator<Item = &'r RunReport>,
 ) -> Option<CandidateChange> {
     let mut causes = runs.filter_map(|run| run.causes.get(CheckId::LostWrite.name()));
     let restarts_lose = causes.any(|causes| causes.contains_key(Cause::Restart.name()));
     (restarts_lose && any_node(plan, |it| it.persistence != Persistence::Everything)).then(|| {
-        setting(
+        setting_change(
             "appendonly=yes",
             "Make each node log its writes, so that it restarts with them.",
             "Each write goes to the disk. A power loss can still lose about a second of writes.",
@@ -84,7 +84,7 @@ pub(super) fn persistence<'r>(
 }
 
 /// Creates the change of one setting, which also names it.
-fn setting(text: &str, description: &str, cost: &str) -> CandidateChange {
+fn setting_change(text: &str, description: &str, cost: &str) -> CandidateChange {
     CandidateChange::of_settings(text, vec![text.to_owned()], description, cost)
 }
 
@@ -92,7 +92,7 @@ fn any_node(plan: &Plan, predicate: impl Fn(&Config) -> bool) -> bool {
     plan.nodes.iter().any(|node| predicate(&node.config))
 }
 
-fn occurred(results: &BehaviourResults, metric: Metric) -> bool {
+fn metric_occurred(results: &BehaviourResults, metric: Metric) -> bool {
     (results.figures.get(metric.name())).is_some_and(|it| it.max > 0)
 }
 
@@ -103,14 +103,14 @@ fn shorter_detection(timeout: Duration) -> Option<u64> {
         .find(|millis| Duration::millis(*millis) < timeout)
 }
 
-fn replication(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> {
+fn replication_changes(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> {
     let mut all = Vec::new();
     if plan.nodes.iter().all(|node| node.replica_of.is_none()) {
         return all;
     }
     let is_unguarded = any_node(plan, |it| it.min_replicas_to_write == 0);
     let is_lax = any_node(plan, |it| it.min_replicas_max_lag > Duration::secs(3));
-    if occurred(results, Metric::LostWrites) && (is_unguarded || is_lax) {
+    if metric_occurred(results, Metric::LostWrites) && (is_unguarded || is_lax) {
         let overrides = [
             is_unguarded.then_some("min-replicas-to-write=1"),
             is_lax.then_some("min-replicas-max-lag=3"),
@@ -124,22 +124,22 @@ fn replication(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> 
         ));
     }
     if results.errors.contains_key("NOREPLICAS") {
-        all.push(setting(
+        all.push(setting_change(
             "min-replicas-to-write=0",
             "Let a primary accept writes without replicas.",
             "An isolated primary accepts writes without limit, and a failover loses them.",
         ));
     }
-    if occurred(results, Metric::FullResyncs) {
+    if metric_occurred(results, Metric::FullResyncs) {
         let sizes = plan.nodes.iter().map(|node| node.config.repl_backlog_size);
         let megabytes = sizes.max().unwrap_or(0).div_ceil(1 << 20).max(8) * 8;
-        all.push(setting(
+        all.push(setting_change(
             &format!("repl-backlog-size={megabytes}mb"),
             "Keep a larger backlog, so that more replicas can resync partially.",
             "Each node uses up to that much memory for it.",
         ));
         if any_node(plan, |it| it.repl_diskless_sync_delay > Duration::ZERO) {
-            all.push(setting(
+            all.push(setting_change(
                 "repl-diskless-sync-delay=0",
                 "Start a full resync without waiting for more replicas.",
                 "Replicas that arrive later need a snapshot of their own.",
@@ -149,13 +149,13 @@ fn replication(plan: &Plan, results: &BehaviourResults) -> Vec<CandidateChange> 
     all
 }
 
-fn sentinel(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
+fn sentinel_changes(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     let mut all = Vec::new();
     let Some(sentinel) = &baseline.plan.sentinel else {
         return all;
     };
     if let Some(millis) = shorter_detection(sentinel.config.down_after) {
-        all.push(setting(
+        all.push(setting_change(
             &format!("down-after-milliseconds={millis}"),
             "Make the Sentinels detect a dead primary sooner.",
             FALSE_ALARM_COST,
@@ -176,12 +176,12 @@ fn sentinel(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     all
 }
 
-fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<CandidateChange> {
+fn cluster_changes(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let mut all = Vec::new();
     let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
     if has_shutdown_failover(baseline) && steps.any(|step| step["do"]["terminate"].is_object()) {
-        all.push(setting(
+        all.push(setting_change(
             "shutdown-on-sigterm=failover",
             "Make a primary promote a replica when it receives SIGTERM.",
             "Without a replica that has caught up, it is an ordinary shutdown.",
@@ -191,7 +191,7 @@ fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<Candid
     if results.errors.contains_key("CLUSTERDOWN")
         && any_node(plan, |it| it.cluster_require_full_coverage)
     {
-        all.push(setting(
+        all.push(setting_change(
             "cluster-require-full-coverage=no",
             "Keep the other shards serving while one has no primary.",
             "The application sees only part of its keys meanwhile.",
@@ -203,7 +203,7 @@ fn cluster(baseline: &ScenarioVariant, results: &BehaviourResults) -> Vec<Candid
 fn node_timeout(plan: &Plan) -> Option<CandidateChange> {
     let timeouts = plan.nodes.iter().map(|it| it.config.cluster_node_timeout);
     let millis = timeouts.max().and_then(shorter_detection)?;
-    Some(setting(
+    Some(setting_change(
         &format!("cluster-node-timeout={millis}"),
         "Make the cluster detect a dead primary sooner.",
         FALSE_ALARM_COST,

@@ -54,12 +54,12 @@ impl ActionInsertedBeforeStep {
     }
 }
 
-fn command(node: &str, text: &str) -> Value {
+fn command_step(node: &str, text: &str) -> Value {
     json!({"command": {"node": node, "run": [text]}})
 }
 
 fn pause(node: &str) -> ActionInsertedBeforeStep {
-    ActionInsertedBeforeStep::new(command(node, PAUSE), CATCH_UP)
+    ActionInsertedBeforeStep::new(command_step(node, PAUSE), CATCH_UP)
 }
 
 /// Returns the position of the step's first command that starts with `prefix`, and its words in
@@ -74,12 +74,12 @@ fn find_command(step: &Value, prefix: &[&str]) -> Option<(usize, Vec<String>)> {
     commands.find(|(_, words)| words.get(..prefix.len()).is_some_and(|it| it == prefix))
 }
 
-fn runs(step: &Value, prefix: &[&str]) -> bool {
+fn runs_command(step: &Value, prefix: &[&str]) -> bool {
     find_command(step, prefix).is_some()
 }
 
 fn stops_node(step: &Value) -> bool {
-    step["do"]["terminate"].is_object() || runs(step, &["SHUTDOWN"])
+    step["do"]["terminate"].is_object() || runs_command(step, &["SHUTDOWN"])
 }
 
 /// Returns the time of a step that has `at` and no further delay.
@@ -116,7 +116,7 @@ impl TimelineJson<'_> {
 
     /// Returns the initial primary of the nodes that a step fails over.
     fn fails_over(&self, step: &Value) -> Option<NodeId> {
-        if step["do"]["sentinel"].is_object() || runs(step, &["SENTINEL", "FAILOVER"]) {
+        if step["do"]["sentinel"].is_object() || runs_command(step, &["SENTINEL", "FAILOVER"]) {
             return Some(self.plan.sentinel.as_ref()?.primary);
         }
         let promotions: [&[&str]; 4] = [
@@ -125,7 +125,7 @@ impl TimelineJson<'_> {
             &["REPLICAOF", "NO", "ONE"],
             &["SLAVEOF", "NO", "ONE"],
         ];
-        let promotes = promotions.iter().any(|prefix| runs(step, prefix));
+        let promotes = promotions.iter().any(|prefix| runs_command(step, prefix));
         let node = self.node_of(step).filter(|_| promotes)?;
         Some(self.plan.root_of(node))
     }
@@ -221,10 +221,10 @@ impl TimelineJson<'_> {
         self.steps.iter().enumerate().filter_map(|(index, step)| {
             let primary = self.fails_over(step)?;
             let is_unsafe = is_classic_failover(step)
-                || runs(step, &["REPLICAOF", "NO", "ONE"])
-                || runs(step, &["SLAVEOF", "NO", "ONE"]);
+                || runs_command(step, &["REPLICAOF", "NO", "ONE"])
+                || runs_command(step, &["SLAVEOF", "NO", "ONE"]);
             let pauses =
-                |it: &Value| runs(it, &["CLIENT", "PAUSE"]) && self.node_of(it) == Some(primary);
+                |it: &Value| runs_command(it, &["CLIENT", "PAUSE"]) && self.node_of(it) == Some(primary);
             (is_unsafe && self.is_still_primary(primary, index) && !self.steps.iter().any(pauses))
                 .then(|| (index, self.plan.node_name(primary)))
         })
@@ -252,7 +252,7 @@ impl TimelineJson<'_> {
         let edits =
             (failovers.filter(|(_, primary)| !is_stopped(primary))).map(|(index, primary)| {
                 let mut edit = self.insert_before_step(index, vec![pause(primary)]);
-                let kill = command(primary, DISCONNECT);
+                let kill = command_step(primary, DISCONNECT);
                 edit.steps.push(match fixed_time(&self.steps[index]) {
                     Some(at) => json!({"at": (at + REDISCOVERY).to_string(), "do": kill}),
                     None => json!({"then": true, "after": REDISCOVERY.to_string(), "do": kill}),
@@ -337,7 +337,7 @@ impl TimelineJson<'_> {
                            has become a replica.";
         let text = ("fail over before stopping", description, HAND_OVER_COST);
         self.insert_before_stops(text, |primary, replica| {
-            let failover = command(replica, "CLUSTER FAILOVER");
+            let failover = command_step(replica, "CLUSTER FAILOVER");
             vec![ActionInsertedBeforeStep::new(failover, PROMOTION).until_demoted(primary)]
         })
     }
@@ -347,10 +347,10 @@ impl TimelineJson<'_> {
         let cost = "Clients must be able to find the new primary.";
         let text = ("fail over before stopping", description, cost);
         self.insert_before_stops(text, |primary, _| {
-            let failover = command(primary, "FAILOVER TIMEOUT 5000");
+            let failover = command_step(primary, "FAILOVER TIMEOUT 5000");
             vec![
                 ActionInsertedBeforeStep::new(failover, PROMOTION),
-                ActionInsertedBeforeStep::new(command(primary, "CONFIG REWRITE"), CATCH_UP),
+                ActionInsertedBeforeStep::new(command_step(primary, "CONFIG REWRITE"), CATCH_UP),
             ]
         })
     }
@@ -359,7 +359,7 @@ impl TimelineJson<'_> {
         let service = self.plan.written["sentinel"]["service"].as_str();
         let classic = format!("SENTINEL FAILOVER {}", service.unwrap_or(MONITORED));
         let failover = |text: &str, duration| {
-            ActionInsertedBeforeStep::new(command("sentinel/0", text), duration)
+            ActionInsertedBeforeStep::new(command_step("sentinel/0", text), duration)
         };
         let coordinated = self.insert_before_stops(
             (
@@ -394,7 +394,7 @@ impl TimelineJson<'_> {
 }
 
 /// Returns the changes to the timeline that apply to `baseline`.
-pub(super) fn candidates(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
+pub(super) fn candidate_changes(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let steps = plan.written["timeline"].as_array();
     let timeline = TimelineJson {

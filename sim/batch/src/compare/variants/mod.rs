@@ -106,7 +106,7 @@ pub(super) fn assemble(
     CompareReport {
         schema: CompareReport::SCHEMA.to_owned(),
         model: MODEL.to_owned(),
-        seeds: seeds.span(seeds.count()),
+        seeds: seeds.to_coverage(seeds.count()),
         intervals: ConfidenceMethod::default(),
         scenarios,
         variants: Some(VariantComparison { rows, search }),

@@ -9,10 +9,10 @@ use super::ScenarioVariant;
 use super::report::{
     ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
-use crate::compare::intervals::intervals;
+use crate::compare::intervals::means_with_intervals;
 use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
-use crate::compare::table::{ComparisonAccumulator, signed};
+use crate::compare::table::{ComparisonAccumulator, to_signed};
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
@@ -44,7 +44,7 @@ impl<'a> VariantTally<'a> {
         self.comparison.add(seed, std::slice::from_ref(run));
         let (report, metrics) = run;
         for (values, metric) in self.values.iter_mut().zip(Metric::ALL) {
-            values.push(signed(metrics.value(metric)));
+            values.push(to_signed(metrics.value(metric)));
         }
         for (step, at) in metrics.steps() {
             let (sum, runs) = self.step_times.entry(*step).or_default();
@@ -54,7 +54,7 @@ impl<'a> VariantTally<'a> {
         self.counts_lost_writes &= !report.checks_off.contains(&CheckId::LostWrite);
     }
 
-    fn measures(&self, metric: Metric) -> bool {
+    fn has_metric(&self, metric: Metric) -> bool {
         self.counts_lost_writes || !matches!(metric, Metric::LostWrites | Metric::LostWriteRuns)
     }
 
@@ -75,14 +75,14 @@ impl<'a> VariantTally<'a> {
         steps.compact_sort_by_key(|step| step.at_ns);
         let summary = VariantSummary {
             label: self.variant.label.clone(),
-            figures: self.figures(baseline, variants),
+            figures: self.metric_summaries(baseline, variants),
             steps,
             change: None,
         };
         (scenario, summary)
     }
 
-    fn figures(
+    fn metric_summaries(
         &self,
         baseline: Option<&VariantTally<'_>>,
         variants: usize,
@@ -91,12 +91,12 @@ impl<'a> VariantTally<'a> {
         let differences: Vec<Vec<i64>> = (self.values.iter().zip(before))
             .map(|(after, before)| after.iter().zip(before).map(|(a, b)| a - b).collect())
             .collect();
-        let paired = intervals(&differences);
+        let paired = means_with_intervals(&differences);
         let tests = |metric| variants * divisor_of_level(metric, &paired);
-        let means = Metric::ALL.into_iter().zip(intervals(&self.values));
+        let means = Metric::ALL.into_iter().zip(means_with_intervals(&self.values));
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
-            let against_first = (baseline.filter(|it| it.measures(metric))).map(|_| paired[index]);
+            let against_first = (baseline.filter(|it| it.has_metric(metric))).map(|_| paired[index]);
             let figure = VariantMetricStats {
                 mean,
                 low: low.max(0.0),
@@ -107,7 +107,7 @@ impl<'a> VariantTally<'a> {
             };
             (metric.name().to_owned(), figure)
         };
-        (means.filter(|(metric, _)| self.measures(*metric)))
+        (means.filter(|(metric, _)| self.has_metric(*metric)))
             .map(figure)
             .collect()
     }
@@ -166,7 +166,7 @@ mod tests {
             (vec![0], VariantMetricVerdict::Negligible),
         ] {
             let before = vec![100; differences.len()];
-            let interval = intervals(std::slice::from_ref(&differences))[0];
+            let interval = means_with_intervals(std::slice::from_ref(&differences))[0];
             let found = judge_effect(&before, &differences, interval, 4);
             assert_eq!(found, expected, "{differences:?}");
         }

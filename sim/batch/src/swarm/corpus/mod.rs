@@ -40,7 +40,7 @@ struct CorpusEntry {
     depth: usize,
     in_failover: bool,
     /// The injections not yet tried here. The list is refilled when it runs out.
-    untried: Vec<(SwarmFaultKind, FaultTargetSelector)>,
+    untried_injections: Vec<(SwarmFaultKind, FaultTargetSelector)>,
     /// The number of trials that returned here. `gains` of them found something new.
     tries: u64,
     gains: u64,
@@ -86,7 +86,7 @@ impl Corpus {
             match self.entries.get_mut(*index) {
                 Some(entry) if entry.depth < depth => {}
                 // Its later scenes would depend on injections that are not repeated.
-                Some(entry) if entry.depth == depth && depth < path.trial.added.len() => {}
+                Some(entry) if entry.depth == depth && depth < path.trial.injections.len() => {}
                 Some(entry) => (entry.path, entry.scene, entry.depth) = (path, scene, depth),
                 // New indices were assigned in the order of the scenes, so this entry gets `index`.
                 None => self.entries.push(CorpusEntry {
@@ -94,7 +94,7 @@ impl Corpus {
                     scene,
                     depth,
                     in_failover: critical[scene],
-                    untried: Vec::new(),
+                    untried_injections: Vec::new(),
                     tries: 0,
                     gains: 0,
                 }),
@@ -104,7 +104,7 @@ impl Corpus {
 
     /// Returns a trial that goes back to a state and injects something there, or `None` if nothing
     /// can be injected. The remaining budget goes to other states of the same run.
-    pub(super) fn follow(
+    pub(super) fn follow_up_trial(
         &mut self,
         generator: &FaultInjectionGenerator,
         draw: &mut Draw,
@@ -128,7 +128,7 @@ impl Corpus {
             added.push(generator.aimed(self.entries[*other].next(generator, draw)?, scene, draw));
         }
         Some(FaultSearchTrial {
-            added,
+            injections: added,
             // Another seed would change the timing, and might not reach the state.
             seed: path.trial.seed,
             entry: Some(index),
@@ -140,7 +140,7 @@ impl Corpus {
     fn choose(&self, budget: usize, draw: &mut Draw) -> Option<usize> {
         let deepest = (1..budget).take_while(|_| draw.once_in(5)).count();
         let weight = |entry: &CorpusEntry| u64::from(entry.depth <= deepest) * entry.weight();
-        weighted(&self.entries, weight, draw)
+        pick_by_weight(&self.entries, weight, draw)
     }
 
     /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
@@ -154,14 +154,14 @@ impl Corpus {
             |(index, _): &(usize, _)| u64::from(aims && self.entries[*index].in_failover);
         let length =
             |(_, scene): &(_, StableRoleInterval)| scene.until.since(scene.from).as_nanos();
-        let drawn = weighted(&path.scenes, critical, draw);
-        let drawn = drawn.or_else(|| weighted(&path.scenes, length, draw))?;
+        let drawn = pick_by_weight(&path.scenes, critical, draw);
+        let drawn = drawn.or_else(|| pick_by_weight(&path.scenes, length, draw))?;
         path.scenes.get(drawn)
     }
 }
 
 /// Picks an index by weight. Returns `None` if all weights are zero.
-fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option<usize> {
+fn pick_by_weight<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option<usize> {
     let total: u64 = all.iter().map(&weight).sum();
     let drawn = draw.between(0, total.checked_sub(1)?);
     let mut sum = 0;
@@ -175,7 +175,7 @@ impl CorpusTrial {
     /// Returns the injections that precede a scene.
     fn up_to(&self, scene: usize) -> impl Iterator<Item = &FaultInjection> {
         let from = self.scenes[scene].1.from;
-        (self.trial.added.iter()).filter(move |injection| injection.begins_by(from))
+        (self.trial.injections.iter()).filter(move |injection| injection.begins_by(from))
     }
 }
 
@@ -196,14 +196,14 @@ impl CorpusEntry {
         generator: &FaultInjectionGenerator,
         draw: &mut Draw,
     ) -> Option<(SwarmFaultKind, FaultTargetSelector)> {
-        if self.untried.is_empty() {
+        if self.untried_injections.is_empty() {
             let at_both =
                 |feature: &SwarmFaultKind| FaultTargetSelector::BOTH.map(|side| (*feature, side));
-            self.untried = generator.features().iter().flat_map(at_both).collect();
+            self.untried_injections = generator.features().iter().flat_map(at_both).collect();
         }
-        let last = self.untried.len().checked_sub(1)?;
+        let last = self.untried_injections.len().checked_sub(1)?;
         let drawn = draw.between(0, last as u64);
-        Some(self.untried.swap_remove(drawn as usize))
+        Some(self.untried_injections.swap_remove(drawn as usize))
     }
 }
 

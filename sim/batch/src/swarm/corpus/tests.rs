@@ -15,9 +15,9 @@ fn begun(budget: u32) -> (Fuzzer, FaultInjectionGenerator, Corpus) {
     let options = options("0..1", FaultSearchStrategy::Coverage);
     let plan = &options.plan;
     let mut fuzzer = Fuzzer::new(plan, plan.behaviour, options.guide, budget, 0..1);
-    let (_, plain) = fuzzer.round().expect("a round").remove(0);
+    let (_, plain) = fuzzer.next_round().expect("a round").remove(0);
     let mut corpus = Corpus::default();
-    let route = fuzzer.run(&plain).expect("a run").visited.route;
+    let route = fuzzer.run(&plain).expect("a run").coverage.route;
     corpus.add(&plain, &route, true);
     (fuzzer, FaultInjectionGenerator::new(plan, budget), corpus)
 }
@@ -43,10 +43,10 @@ fn trials_return_to_states_that_need_injections() {
     let (fuzzer, swarm, mut corpus) = begun(2);
     let (mut aimed, mut returned) = (0, 0);
     for seed in 0..300 {
-        let trial = corpus.follow(&swarm, &mut Draw::of(seed, "test"));
+        let trial = corpus.follow_up_trial(&swarm, &mut Draw::of(seed, "test"));
         let trial = trial.expect("a trial");
-        assert_eq!(trial.added.len(), 2);
-        let route = fuzzer.run(&trial).expect("a run").visited.route;
+        assert_eq!(trial.injections.len(), 2);
+        let route = fuzzer.run(&trial).expect("a run").coverage.route;
         let index = trial.entry.expect("a lead");
         if corpus.entries[index].depth > 0 {
             aimed += 1;
@@ -74,7 +74,7 @@ fn trials_favour_entries_that_found_something_new() {
     let fruitful = corpus.entries.iter().position(|entry| entry.in_failover);
     let mut there = 0;
     for seed in 0..200 {
-        let trial = corpus.follow(&swarm, &mut Draw::of(seed, "test"));
+        let trial = corpus.follow_up_trial(&swarm, &mut Draw::of(seed, "test"));
         let trial = trial.expect("a trial");
         there += u32::from(trial.entry == fruitful);
         corpus.add(

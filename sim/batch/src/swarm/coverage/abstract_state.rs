@@ -37,7 +37,7 @@ pub(crate) struct AbstractDeploymentState {
     nodes: Vec<AbstractNodeState>,
     in_flight: InFlightMessageKind,
     /// The latest decision of a Sentinel.
-    decided: Option<SentinelEvent>,
+    latest_decision: Option<SentinelEvent>,
     /// True while a fault affects a server or a link between servers.
     has_fault: bool,
     phase: CoveragePhase,
@@ -73,11 +73,11 @@ pub(super) struct AbstractStateTracker<'p> {
     /// The template for the next scene.
     scene: StableRoleInterval,
     /// A bit for each Sentinel that is attempting a failover.
-    trying: u64,
-    decided: Option<SentinelEvent>,
+    failover_attempt_bits: u64,
+    latest_decision: Option<SentinelEvent>,
     active_faults: u32,
     /// The latest firing of each trigger.
-    fired: Vec<(Trigger, Time)>,
+    latest_firings: Vec<(Trigger, Time)>,
     pub(super) phase: CoveragePhase,
     pub(super) in_flight: InFlightMessageKind,
     pub(super) route: AbstractStateSequence,
@@ -97,15 +97,15 @@ impl<'p> AbstractStateTracker<'p> {
             plan,
             nodes: nodes.collect(),
             scene: StableRoleInterval::opening(plan),
-            trying: 0,
-            decided: None,
+            failover_attempt_bits: 0,
+            latest_decision: None,
             active_faults: 0,
-            fired: Vec::new(),
+            latest_firings: Vec::new(),
             phase: CoveragePhase::default(),
             in_flight: InFlightMessageKind::default(),
             route: Vec::new(),
         };
-        servers.changed(Time::ZERO, None);
+        servers.start_scene_if_changed(Time::ZERO, None);
         servers
     }
 
@@ -114,7 +114,7 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     /// Applies a node's trace event.
-    pub(super) fn node(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
+    pub(super) fn on_node_event(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
         let index = usize::from(id.0);
         let node = &mut self.nodes[index];
         let node_at = |addr| self.plan.addresses.node(addr);
@@ -165,7 +165,7 @@ impl<'p> AbstractStateTracker<'p> {
             | ServerEvent::Resync { .. }
             | ServerEvent::Process(_) => return,
         }
-        self.changed(at, trigger);
+        self.start_scene_if_changed(at, trigger);
     }
 
     fn set_candidacy(&mut self, node: NodeId, candidacy: ReplicaElectionProgress) {
@@ -175,7 +175,7 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     /// Applies the start or end of a fault at one node or between two.
-    pub(super) fn fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
+    pub(super) fn on_fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
                 let node = &mut self.nodes[usize::from(to.0)];
@@ -200,11 +200,11 @@ impl<'p> AbstractStateTracker<'p> {
         if self.phase == CoveragePhase::Usual {
             self.scene.about = [Some(to), Some(from)];
         }
-        self.changed(at, None);
+        self.start_scene_if_changed(at, None);
     }
 
     /// Applies a Sentinel's event.
-    pub(super) fn sentinel(
+    pub(super) fn on_sentinel_event(
         &mut self,
         at: Time,
         by: SentinelId,
@@ -220,25 +220,25 @@ impl<'p> AbstractStateTracker<'p> {
             SentinelEvent::HostDown,
         ];
         if what == SentinelEvent::TryFailover {
-            self.trying |= bit;
+            self.failover_attempt_bits |= bit;
         } else if over.contains(&what) {
-            self.trying &= !bit;
+            self.failover_attempt_bits &= !bit;
         }
         let decides = SENTINEL_DECISIONS.contains(&what);
         if let (true, InstanceId::Node(node)) = (decides, about) {
-            self.decided = Some(what);
+            self.latest_decision = Some(what);
             if !self.scene.about.contains(&Some(node)) {
                 self.scene.about = [self.scene.primaries[usize::from(node.0)], Some(node)];
             }
         }
-        self.changed(at, decides.then_some(Trigger::Says(None, what)));
+        self.start_scene_if_changed(at, decides.then_some(Trigger::Says(None, what)));
     }
 
     /// Starts a scene if the abstract state has changed. A timeline can wait for it with `trigger`.
-    pub(super) fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
+    pub(super) fn start_scene_if_changed(&mut self, at: Time, trigger: Option<Trigger>) {
         self.phase = self.phase_now();
         // A firing counts even if it starts no scene, because a later scene must skip it.
-        let mut occasion = trigger.map(|trigger| self.fires(trigger, at));
+        let mut occasion = trigger.map(|trigger| self.timing_of_firing(trigger, at));
         if at >= self.scene.until || self.route.len() >= MAX_SCENES {
             return;
         }
@@ -253,7 +253,7 @@ impl<'p> AbstractStateTracker<'p> {
         let state = AbstractDeploymentState {
             nodes,
             in_flight: self.in_flight,
-            decided: self.decided,
+            latest_decision: self.latest_decision,
             has_fault: self.active_faults > 0,
             phase: self.phase,
         };
@@ -275,11 +275,11 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
-    fn fires(&mut self, trigger: Trigger, at: Time) -> StepTiming {
-        let not_before = match self.fired.iter_mut().find(|(one, _)| *one == trigger) {
+    fn timing_of_firing(&mut self, trigger: Trigger, at: Time) -> StepTiming {
+        let not_before = match self.latest_firings.iter_mut().find(|(one, _)| *one == trigger) {
             Some((_, last)) => next_microsecond(std::mem::replace(last, at)).min(at),
             None => {
-                self.fired.push((trigger, at));
+                self.latest_firings.push((trigger, at));
                 Time::ZERO
             }
         };
@@ -295,7 +295,7 @@ impl<'p> AbstractStateTracker<'p> {
             return CoveragePhase::InProgress;
         } else if any(|node| node.failover == FailoverState::WaitForSync) {
             return CoveragePhase::WaitingForSync;
-        } else if self.trying != 0
+        } else if self.failover_attempt_bits != 0
             || any(|node| node.candidacy == ReplicaElectionProgress::AsksForVotes)
         {
             return CoveragePhase::Election;

@@ -68,7 +68,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns the reachable coverage points.
-    pub(crate) fn points(&self) -> impl Iterator<Item = CoveragePoint> {
+    pub(crate) fn reachable_points(&self) -> impl Iterator<Item = CoveragePoint> {
         let moments = self.phases().flat_map(|phase| {
             let in_flight = self.in_flight();
             in_flight.map(move |in_flight| (phase, in_flight))
@@ -88,10 +88,10 @@ impl CoverageReachabilityFacts {
             CoverageEventKind::Decided(role, Some((gate, outcome)), purpose) => {
                 let mut behaviours = self.behaviours.iter();
                 behaviours.any(|one| one.gates.contains(&gate))
-                    && self.stops(gate, outcome, role, purpose)
+                    && self.gate_can_decide(gate, outcome, role, purpose)
             }
             CoverageEventKind::Arrived(receiver, message_class) => {
-                self.arrives(receiver, message_class)
+                self.message_can_arrive(receiver, message_class)
             }
             // The trace records a shutdown as a crash.
             CoverageEventKind::Began(kind) => kind != FaultKind::Shutdown,
@@ -111,7 +111,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns whether `gate` can have this outcome for such a command on a node in this role.
-    fn stops(
+    fn gate_can_decide(
         &self,
         gate: Gate,
         outcome: CommandRefusalKind,
@@ -145,7 +145,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns whether such a message can reach such a receiver.
-    fn arrives(&self, receiver: ReceiverRole, message_class: CoverageMessage) -> bool {
+    fn message_can_arrive(&self, receiver: ReceiverRole, message_class: CoverageMessage) -> bool {
         let is_node = matches!(receiver, ReceiverRole::Primary | ReceiverRole::Replica);
         match message_class {
             CoverageMessage::Command => is_node && self.clients || self.asks_sentinel(receiver),

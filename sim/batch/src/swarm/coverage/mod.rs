@@ -47,15 +47,15 @@ impl CoveragePointSet {
 
     /// Adds the points of a run, and returns whether any is new.
     pub(crate) fn add(&mut self, run: &CoveragePointSet) -> bool {
-        let before = self.visited();
+        let before = self.point_count();
         for (own, other) in self.0.iter_mut().zip(&run.0) {
             *own |= other;
         }
-        self.visited() > before
+        self.point_count() > before
     }
 
     /// Returns the number of points in the set.
-    fn visited(&self) -> u64 {
+    fn point_count(&self) -> u64 {
         self.0.iter().map(|bits| u64::from(bits.count_ones())).sum()
     }
 }

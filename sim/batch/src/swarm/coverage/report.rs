@@ -75,8 +75,8 @@ impl CoveragePointSet {
         });
         let never = std::iter::once(at_all).chain(by_phase);
         CoverageReport {
-            visited: self.visited(),
-            known: domain.points().count() as u64,
+            visited: self.point_count(),
+            known: domain.reachable_points().count() as u64,
             seeds_without_new,
             never: never
                 .filter(|unvisited| !unvisited.what.is_empty())

@@ -38,7 +38,7 @@ impl<'p> CoverageSink<'p> {
         }
     }
 
-    pub(crate) fn visited(self) -> RunCoverage {
+    pub(crate) fn run_coverage(self) -> RunCoverage {
         RunCoverage {
             points: self.points,
             route: self.servers.route,
@@ -53,14 +53,14 @@ impl<'p> CoverageSink<'p> {
     }
 
     /// Updates the abstract state after the set of messages in flight has changed.
-    fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
+    fn on_in_flight_changed(&mut self, at: Time, trigger: Option<Trigger>) {
         let most = self.in_flight.iter().map(|(_, what)| *what).max();
         self.servers.in_flight = most.unwrap_or_default();
-        self.servers.changed(at, trigger);
+        self.servers.start_scene_if_changed(at, trigger);
         self.visit(CoverageEventKind::Changed);
     }
 
-    fn net(&mut self, at: Time, event: &TcpEvent<Message>) {
+    fn on_net_event(&mut self, at: Time, event: &TcpEvent<Message>) {
         match event {
             TcpEvent::Delivered {
                 conn, to, message, ..
@@ -82,13 +82,13 @@ impl<'p> CoverageSink<'p> {
                 };
                 if let Some(index) = in_transit.position(is_it) {
                     self.in_flight.remove(index);
-                    self.changed(at, None);
+                    self.on_in_flight_changed(at, None);
                 }
             }
             TcpEvent::Closed { conn, .. } => {
                 if self.in_flight.iter().any(|(carrier, _)| carrier == conn) {
                     self.in_flight.retain(|(carrier, _)| carrier != conn);
-                    self.changed(at, None);
+                    self.on_in_flight_changed(at, None);
                 }
             }
             TcpEvent::Dialled { .. }
@@ -112,7 +112,7 @@ impl Sink for CoverageSink<'_> {
         self.now = at;
         match &record.event {
             Event::Client(..) => return,
-            Event::Net(event) => return self.net(at, event),
+            Event::Net(event) => return self.on_net_event(at, event),
             Event::Node(
                 _,
                 ServerEvent::Gate {
@@ -133,17 +133,17 @@ impl Sink for CoverageSink<'_> {
                 return self.visit(CoverageEventKind::Decided(
                     status.role,
                     end,
-                    purpose(*command),
+                    read_write_kind(*command),
                 ));
             }
-            Event::Node(node, event) => self.servers.node(at, *node, event),
+            Event::Node(node, event) => self.servers.on_node_event(at, *node, event),
             Event::Sentinel {
                 by, what, about, ..
-            } => self.servers.sentinel(at, *by, *what, *about),
+            } => self.servers.on_sentinel_event(at, *by, *what, *about),
             Event::Fault { kind, from, to, .. } => {
                 self.visit(CoverageEventKind::Began(*kind));
                 if let [Some(from), Some(to)] = [*from, *to].map(|host| self.plan.node_at(host)) {
-                    self.servers.fault(at, *kind, [from, to]);
+                    self.servers.on_fault(at, *kind, [from, to]);
                 }
             }
         }
@@ -156,12 +156,12 @@ impl Sink for CoverageSink<'_> {
             let asks =
                 (self.plan.node_at(sending.from)).filter(|_| what == InFlightMessageKind::HandOver);
             let trigger = asks.map(|node| Trigger::Sends(node, TriggerMessage::PsyncFailover));
-            self.changed(self.now, trigger);
+            self.on_in_flight_changed(self.now, trigger);
         }
     }
 }
 
-fn purpose(command: CommandKind) -> CommandReadWriteKind {
+fn read_write_kind(command: CommandKind) -> CommandReadWriteKind {
     if command.flags().any(Flags::WRITE) {
         CommandReadWriteKind::Writes
     } else if command.flags().any(Flags::READ) {

@@ -28,9 +28,9 @@ fn runs_stay_within_the_domain() {
         let mut runner = ScenarioRunner::new(Arc::clone(&plan), behaviour);
         let mut sink = CoverageSink::new(&plan);
         runner.run(seed, &mut sink);
-        let visited = sink.visited().points;
+        let visited = sink.run_coverage().points;
         let domain = CoverageReachabilityFacts::new(&plan, behaviour);
-        let points: BTreeSet<CoveragePoint> = domain.points().collect();
+        let points: BTreeSet<CoveragePoint> = domain.reachable_points().collect();
         let unknown = names
             .keys()
             .filter(|point| visited.contains(**point) && !points.contains(point));

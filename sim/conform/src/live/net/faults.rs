@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 struct ActiveNetworkFault {
     number: u64,
     paths: Vec<(HostId, HostId)>,
-    what: PathFault,
+    fault: PathFault,
 }
 
 struct ResettableConnection {
@@ -26,8 +26,8 @@ struct ResettableConnection {
 pub struct LiveNetworkFaults {
     faults: RefCell<Vec<ActiveNetworkFault>>,
     links: RefCell<Vec<ResettableConnection>>,
-    refusing: RefCell<Vec<HostId>>,
-    next: Cell<u64>,
+    refusing_hosts: RefCell<Vec<HostId>>,
+    next_id: Cell<u64>,
     changed: Notify,
 }
 
@@ -49,14 +49,14 @@ impl Drop for ResetRegistrationGuard<'_> {
 }
 
 /// Converts a model duration to a wall-clock duration.
-pub(crate) fn duration(span: Duration) -> time::Duration {
+pub(crate) fn to_wall_duration(span: Duration) -> time::Duration {
     time::Duration::from_nanos(span.as_nanos())
 }
 
 impl LiveNetworkFaults {
     fn number(&self) -> u64 {
-        self.next.set(self.next.get() + 1);
-        self.next.get()
+        self.next_id.set(self.next_id.get() + 1);
+        self.next_id.get()
     }
 
     /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::remove_fault`].
@@ -65,7 +65,7 @@ impl LiveNetworkFaults {
         self.faults.borrow_mut().push(ActiveNetworkFault {
             number,
             paths,
-            what,
+            fault: what,
         });
         self.changed.notify_waiters();
         number
@@ -81,13 +81,13 @@ impl LiveNetworkFaults {
     /// Ends all faults.
     pub fn heal(&self) {
         self.faults.borrow_mut().clear();
-        self.refusing.borrow_mut().clear();
+        self.refusing_hosts.borrow_mut().clear();
         self.changed.notify_waiters();
     }
 
     /// Starts or ends one refusal of connections to `host`. Refusals nest.
     pub fn refuse(&self, host: HostId, refuses: bool) {
-        let mut refusing = self.refusing.borrow_mut();
+        let mut refusing = self.refusing_hosts.borrow_mut();
         if refuses {
             refusing.push(host);
         } else if let Some(index) = refusing.iter().position(|known| *known == host) {
@@ -97,8 +97,8 @@ impl LiveNetworkFaults {
         self.changed.notify_waiters();
     }
 
-    pub(crate) fn refuses(&self, host: HostId) -> bool {
-        self.refusing.borrow().contains(&host)
+    pub(crate) fn refuses_connections(&self, host: HostId) -> bool {
+        self.refusing_hosts.borrow().contains(&host)
     }
 
     /// Wakes the proxies after a process was killed or started.
@@ -138,7 +138,7 @@ impl LiveNetworkFaults {
 
     /// Returns whether a clog holds arriving data.
     pub fn held(&self, ends: (HostId, HostId), way: Direction) -> bool {
-        self.covers(ends, way, |fault| match fault {
+        self.covers_direction(ends, way, |fault| match fault {
             PathFault::Clog(only) => Some(only),
             PathFault::Cut(_) | PathFault::Spike(_) | PathFault::Loss(_) => None,
         })
@@ -146,7 +146,7 @@ impl LiveNetworkFaults {
 
     /// Returns whether data sent now is lost, so that TCP retransmits it later.
     pub fn cut(&self, ends: (HostId, HostId), way: Direction) -> bool {
-        self.covers(ends, way, |fault| match fault {
+        self.covers_direction(ends, way, |fault| match fault {
             PathFault::Cut(only) => Some(only),
             PathFault::Clog(_) | PathFault::Spike(_) | PathFault::Loss(_) => None,
         })
@@ -154,14 +154,14 @@ impl LiveNetworkFaults {
 
     /// Returns whether an active fault covers this direction. `hits` returns `None` to ignore a
     /// fault, and otherwise its direction, or `Some(None)` for both.
-    fn covers(
+    fn covers_direction(
         &self,
         ends: (HostId, HostId),
         way: Direction,
         hits: impl Fn(PathFault) -> Option<Option<Direction>>,
     ) -> bool {
         self.faults.borrow().iter().any(|fault| {
-            let here = hits(fault.what).is_some_and(|only| only.is_none_or(|only| only == way));
+            let here = hits(fault.fault).is_some_and(|only| only.is_none_or(|only| only == way));
             here && fault.paths.contains(&ends)
         })
     }
@@ -187,13 +187,13 @@ impl LiveNetworkFaults {
     /// Returns the latency to add in this direction: the scenario's, plus any active spikes.
     pub fn delay(&self, plan: &Plan, ends: (HostId, HostId), way: Direction) -> time::Duration {
         let faults = self.faults.borrow();
-        let spikes = faults.iter().filter_map(|fault| match fault.what {
+        let spikes = faults.iter().filter_map(|fault| match fault.fault {
             PathFault::Spike(extra) if fault.paths.contains(&ends) => Some(extra),
             PathFault::Spike(_) | PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Loss(_) => {
                 None
             }
         });
-        let extra: time::Duration = spikes.map(duration).sum();
+        let extra: time::Duration = spikes.map(to_wall_duration).sum();
         base_latency(plan, ends.0, ends.1, way) + extra
     }
 }
@@ -210,7 +210,7 @@ fn base_latency(plan: &Plan, from: HostId, to: HostId, way: Direction) -> time::
         Direction::Backward => path.backward,
     };
     match plan.network.profiles[profile].latency {
-        Distribution::Constant(span) => duration(span),
+        Distribution::Constant(span) => to_wall_duration(span),
         Distribution::Uniform { .. } | Distribution::Table(_) => time::Duration::ZERO,
     }
 }
@@ -252,8 +252,8 @@ mod tests {
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), false);
-        assert!(paths.refuses(HostId(1)));
+        assert!(paths.refuses_connections(HostId(1)));
         paths.refuse(HostId(1), false);
-        assert!(!paths.refuses(HostId(1)));
+        assert!(!paths.refuses_connections(HostId(1)));
     }
 }

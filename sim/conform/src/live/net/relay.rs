@@ -13,11 +13,11 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::faults::{LiveNetworkFaults, duration};
+use super::faults::{LiveNetworkFaults, to_wall_duration};
 
 /// Bytes in flight, with an annotation of type `T`.
 pub struct DelayedBytes<T> {
-    sent: Instant,
+    sent_at: Instant,
     delay: Duration,
     /// True if the path was cut at the time of sending.
     lost: bool,
@@ -44,7 +44,7 @@ pub struct EmulatedPathDirection<'a> {
 }
 
 /// Converts a wall-clock duration to a model duration.
-fn span(time: Duration) -> Span {
+fn to_model_duration(time: Duration) -> Span {
     Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
@@ -70,8 +70,8 @@ impl<'a> EmulatedNetworkPath<'a> {
                 self.paths.wait_until_uncut(self.ends, lane.way).await;
             }
             let tcp = &self.plan.network.tcp;
-            match tcp.syn_retransmission_after(span(began.elapsed())) {
-                Some(again) => sleep_until(began + duration(again)).await,
+            match tcp.syn_retransmission_after(to_model_duration(began.elapsed())) {
+                Some(again) => sleep_until(began + to_wall_duration(again)).await,
                 // The connecting side gives up before the next SYN.
                 None => std::future::pending().await,
             }
@@ -89,7 +89,7 @@ impl EmulatedPathDirection<'_> {
     pub fn send<T>(&self, bytes: Vec<u8>, annotation: T) -> DelayedBytes<T> {
         let EmulatedNetworkPath { plan, paths, ends } = self.route;
         DelayedBytes {
-            sent: Instant::now(),
+            sent_at: Instant::now(),
             delay: paths.delay(plan, ends, self.way),
             lost: self.is_cut(),
             bytes,
@@ -102,13 +102,13 @@ impl EmulatedPathDirection<'_> {
     async fn arrival<T>(&self, chunk: &DelayedBytes<T>, resumed: &mut Option<Instant>) -> bool {
         let EmulatedNetworkPath { plan, paths, ends } = self.route;
         let mut late = false;
-        if chunk.lost && resumed.is_none_or(|resumed| resumed < chunk.sent) {
+        if chunk.lost && resumed.is_none_or(|resumed| resumed < chunk.sent_at) {
             late = true;
-            let (tcp, latency) = (&plan.network.tcp, span(chunk.delay));
+            let (tcp, latency) = (&plan.network.tcp, to_model_duration(chunk.delay));
             loop {
                 paths.wait_until_uncut(ends, self.way).await;
-                let again = tcp.retransmission_after(latency, span(chunk.sent.elapsed()));
-                sleep_until(chunk.sent + duration(again)).await;
+                let again = tcp.retransmission_after(latency, to_model_duration(chunk.sent_at.elapsed()));
+                sleep_until(chunk.sent_at + to_wall_duration(again)).await;
                 if !self.is_cut() {
                     break;
                 }
@@ -116,7 +116,7 @@ impl EmulatedPathDirection<'_> {
             *resumed = Some(Instant::now());
             sleep(chunk.delay).await;
         }
-        let due = chunk.sent + chunk.delay;
+        let due = chunk.sent_at + chunk.delay;
         if due > Instant::now() {
             late = true;
             sleep_until(due).await;

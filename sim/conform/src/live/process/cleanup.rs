@@ -22,14 +22,14 @@ static REGISTRY: Mutex<CleanupRegistry> = Mutex::new(CleanupRegistry {
     folders: Vec::new(),
 });
 
-fn registry() -> MutexGuard<'static, CleanupRegistry> {
+fn lock_registry() -> MutexGuard<'static, CleanupRegistry> {
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Starts and registers a process. The caller must report its end with [`ended`].
 pub fn spawn(command: &mut Command) -> std::io::Result<Child> {
     // Spawn under the lock, so that the signal handler never misses a process.
-    let mut registry = registry();
+    let mut registry = lock_registry();
     let child = command.spawn()?;
     registry.processes.push(pid(&child));
     Ok(child)
@@ -41,7 +41,7 @@ pub fn pid(child: &Child) -> Pid {
 
 /// Unregisters a process that has been reaped, because its ID may be reused.
 pub fn ended(process: Pid) {
-    registry().processes.retain(|known| *known != process);
+    lock_registry().processes.retain(|known| *known != process);
 }
 
 /// A temporary directory for the servers of one run.
@@ -80,7 +80,7 @@ impl ServerTempDir {
     pub fn new() -> Result<ServerTempDir, LiveError> {
         static FIRST: Once = Once::new();
         FIRST.call_once(remove_abandoned);
-        let mut registry = registry();
+        let mut registry = lock_registry();
         let folder = tempfile::Builder::new().prefix(PREFIX).tempdir();
         let folder = folder.map_err(|error| {
             LiveError::new(format!("cannot make a folder for the servers: {error}"))
@@ -109,7 +109,7 @@ impl Drop for ServerTempDir {
             let path = folder.path().to_owned();
             // Anything that cannot be removed is left to the system's cleanup.
             let _ = folder.close();
-            registry().folders.retain(|known| *known != path);
+            lock_registry().folders.retain(|known| *known != path);
         }
     }
 }
@@ -144,7 +144,7 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
         });
         ending();
         // Hold the lock until exit, so that no new process is started.
-        let registry = registry();
+        let registry = lock_registry();
         for process in &registry.processes {
             let _ = kill_process(*process, Signal::KILL);
         }

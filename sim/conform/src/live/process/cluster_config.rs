@@ -58,7 +58,7 @@ pub(crate) fn restore_timeout(config: &Config) -> String {
 }
 
 /// Returns the cluster directives of a node's configuration file.
-pub(crate) fn directives(
+pub(crate) fn cluster_directives(
     config: &Config,
     ports: ServerPorts,
     bus: BusPorts,

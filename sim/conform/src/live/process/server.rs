@@ -58,7 +58,7 @@ impl LiveProcess {
         let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(rebound_sim::scenario::portable_file_name(&plan.name));
-        let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
+        let mut lines = server_config_lines(plan, &folder, ports, binary.is_at_least(7, 0));
         if saves && plan.config.persistence != Persistence::None && plan.config.save.is_none() {
             // This save point is never reached, but having one makes `SHUTDOWN` save.
             lines.push("save 1000000000 1000000000".to_owned());
@@ -70,7 +70,7 @@ impl LiveProcess {
                 lines.push(format!("replicaof 127.0.0.1 {primary}"));
             }
             (InitialServerRole::InCluster(nodes), Some(bus)) => {
-                lines.extend(cluster_config::directives(&plan.config, ports, bus, binary));
+                lines.extend(cluster_config::cluster_directives(&plan.config, ports, bus, binary));
                 first_arguments.extend(cluster_config::startup_arguments(&plan.config));
                 write_file(&folder, "nodes.conf", &nodes)?;
             }
@@ -92,7 +92,7 @@ impl LiveProcess {
     }
 
     /// Creates a Sentinel's directory with this configuration, without starting it.
-    pub(crate) fn sentinel(
+    pub(crate) fn prepare_sentinel(
         binary: &ServerBinary,
         name: String,
         root: &Path,
@@ -101,7 +101,7 @@ impl LiveProcess {
     ) -> Result<LiveProcess, LiveError> {
         let folder = root.join(&name);
         let mut text = lines.join("\n") + "\n";
-        let _ = writeln!(text, "dir {}", quoted(&folder));
+        let _ = writeln!(text, "dir {}", quote_path(&folder));
         write_file(&folder, "server.conf", &text)?;
         Ok(LiveProcess {
             name,
@@ -166,7 +166,7 @@ impl LiveProcess {
     }
 
     /// Returns true once after the process has exited without being killed.
-    pub(crate) fn died(&mut self) -> bool {
+    pub(crate) fn take_unexpected_exit(&mut self) -> bool {
         !self.is_running() && std::mem::take(&mut self.died)
     }
 
@@ -204,7 +204,7 @@ impl LiveProcess {
         text[..end]
             .lines()
             .map(|line| match split_timestamp(line) {
-                Some((at, text)) => (age(at, now), text.to_owned()),
+                Some((at, text)) => (timestamp_age(at, now), text.to_owned()),
                 None => (std::time::Duration::ZERO, line.to_owned()),
             })
             .filter(|(_, line)| !line.is_empty())
@@ -270,7 +270,7 @@ fn split_timestamp(line: &str) -> Option<(std::time::Duration, &str)> {
 }
 
 /// Returns the age of the timestamp `at`, given the time since the Unix epoch.
-fn age(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
+fn timestamp_age(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
     let quarter = std::time::Duration::from_secs(QUARTER);
     let now = now.as_nanos() % quarter.as_nanos();
     let ago = (now + quarter.as_nanos() - at.as_nanos()) % quarter.as_nanos();
@@ -291,7 +291,7 @@ fn has_shutdown(plan: &Plan) -> bool {
 
 /// Returns a server's configuration, except `replicaof`. Redis 6.2 lacks some options of 7.0 and
 /// exits on an unknown option.
-fn configuration(
+fn server_config_lines(
     plan: &NodePlan,
     folder: &Path,
     ports: ServerPorts,
@@ -306,7 +306,7 @@ fn configuration(
         format!("port {}", ports.own),
         "protected-mode no".to_owned(),
         "save \"\"".to_owned(),
-        format!("dir {}", quoted(folder)),
+        format!("dir {}", quote_path(folder)),
         "replica-announce-ip 127.0.0.1".to_owned(),
         format!("replica-announce-port {}", ports.proxy),
     ];
@@ -322,7 +322,7 @@ fn configuration(
 }
 
 /// Quotes a path for a configuration file.
-fn quoted(path: &Path) -> String {
+fn quote_path(path: &Path) -> String {
     let text = path.display().to_string();
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
@@ -348,7 +348,7 @@ mod tests {
             from: Some(Ipv4Addr::new(127, 0, 0, 2)),
             bus: None,
         };
-        configuration(&plan, std::path::Path::new("/tmp/a"), ports, since_7_0)
+        server_config_lines(&plan, std::path::Path::new("/tmp/a"), ports, since_7_0)
     }
 
     /// Logs use local time, which may differ from the driver's.
@@ -360,9 +360,9 @@ mod tests {
         let millis = std::time::Duration::from_millis;
         assert_eq!(at, millis(61_250));
         let five_hours = 5 * 3_600_000;
-        assert_eq!(age(at, millis(five_hours + 61_300)), millis(50));
-        assert_eq!(age(millis(899_990), millis(five_hours + 10)), millis(20));
-        assert_eq!(age(at, millis(five_hours + 61_240)), millis(0));
+        assert_eq!(timestamp_age(at, millis(five_hours + 61_300)), millis(50));
+        assert_eq!(timestamp_age(millis(899_990), millis(five_hours + 10)), millis(20));
+        assert_eq!(timestamp_age(at, millis(five_hours + 61_240)), millis(0));
         assert_eq!(split_timestamp("no stamp"), None);
     }
 

@@ -68,7 +68,7 @@ pub async fn serve(timeline: Rc<LiveTimelineExecutor>, node: NodeId, mut listene
     let proxy_name = format!("P{}", node_letter(node));
     let context = timeline.context.clone();
     loop {
-        let open = !context.paths.refuses(context.host(node));
+        let open = !context.paths.refuses_connections(context.host(node));
         match listener.set(open) {
             Ok(true) if open => context.record_line(&proxy_name, RecordedEvent::PxListen),
             Ok(true) => context.record_line(&proxy_name, RecordedEvent::PxRefuse),
@@ -90,7 +90,7 @@ pub async fn serve(timeline: Rc<LiveTimelineExecutor>, node: NodeId, mut listene
         links += 1;
         let from = context.connecting_node(node, peer.ip());
         let link = open_connection(&timeline, links, from, node);
-        if context.paths.refuses(context.host(node)) {
+        if context.paths.refuses_connections(context.host(node)) {
             // This connection has triggered a step that refuses connections.
             let _ = stream.set_zero_linger();
             continue;

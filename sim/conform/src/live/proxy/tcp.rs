@@ -87,7 +87,7 @@ pub(super) async fn relay_connection(
     reset: impl Future<Output = ()>,
     forward_lane: impl AsyncFn(EmulatedPathDirection<'_>, (Vec<u8>, &TcpStream), &TcpStream),
 ) {
-    let route = context.route(link.ends);
+    let route = context.path_between(link.ends);
     let record = |event| {
         if let Some(name) = &link.recorded_as {
             context.record_line(name, event);

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, POLL};
-use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference, observation};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, mismatch_at, compared_aspect};
 use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
@@ -68,7 +68,7 @@ pub fn compare_distributions(
 /// A history with its milestones indexed by description.
 struct IndexedClusterHistory<'a> {
     history: &'a ClusterHistory,
-    keyed: Vec<(String, &'a ClusterNodeEvent)>,
+    described_milestones: Vec<(String, &'a ClusterNodeEvent)>,
     at: BTreeMap<String, &'a ClusterNodeEvent>,
 }
 
@@ -77,16 +77,16 @@ type IndexedRuns<'a> = &'a [IndexedClusterHistory<'a>];
 
 impl IndexedClusterHistory<'_> {
     fn of(history: &ClusterHistory) -> IndexedClusterHistory<'_> {
-        let keyed = history.keyed();
+        let keyed = history.described_milestones();
         IndexedClusterHistory {
             history,
             at: keyed.iter().cloned().collect(),
-            keyed,
+            described_milestones: keyed,
         }
     }
 
     fn events(&self) -> Vec<(String, Millis)> {
-        Vec::from_iter(self.keyed.iter().map(|(key, m)| (key.clone(), m.at)))
+        Vec::from_iter(self.described_milestones.iter().map(|(key, m)| (key.clone(), m.at)))
     }
 }
 
@@ -99,7 +99,7 @@ fn compare_events(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compared
         in_model.event_differences(&run.events(), is_due)
     });
     let compared = recorded.iter().map(|run| run.at.len()).sum();
-    observation("node events", compared, differences)
+    compared_aspect("node events", compared, differences)
 }
 
 /// Compares the share of runs in which each event occurs.
@@ -117,10 +117,10 @@ fn compare_frequencies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Com
         if binomial_p_value(real, all, share) * (keys.len() as f64) < SIGNIFICANCE {
             let real = format!("{key}: in {real} of {all}");
             let in_model = format!("in {in_model} of {}", model.len());
-            differences.push(difference(0.0, real, in_model));
+            differences.push(mismatch_at(0.0, real, in_model));
         }
     }
-    observation("event frequencies", keys.len(), differences)
+    compared_aspect("event frequencies", keys.len(), differences)
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
@@ -137,8 +137,8 @@ fn compare_order(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedA
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
-        for (index, (then, later)) in run.keyed.iter().enumerate() {
-            for (first, earlier) in &run.keyed[..index] {
+        for (index, (then, later)) in run.described_milestones.iter().enumerate() {
+            for (first, earlier) in &run.described_milestones[..index] {
                 let between = |run: &IndexedClusterHistory<'_>| {
                     Some(run.at.get(then)?.at - run.at.get(first)?.at)
                 };
@@ -152,19 +152,19 @@ fn compare_order(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedA
                 if let Some(most) = most.filter(|most| *most < 0.0) {
                     let real = format!("{first}, then {then} {recorded:.0} ms later");
                     let always = format!("in the opposite order, by at least {:.1} ms", -most);
-                    differences.push(difference(later.at, real, always));
+                    differences.push(mismatch_at(later.at, real, always));
                 }
             }
         }
     }
-    observation("order of events", compared, differences)
+    compared_aspect("order of events", compared, differences)
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
 fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let steps = |run: &IndexedClusterHistory<'_>, node: &str| {
         let steps = run
-            .keyed
+            .described_milestones
             .iter()
             .filter(|(_, milestone)| milestone.node == node && milestone.is_takeover_step());
         let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
@@ -177,15 +177,15 @@ fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
         })
     });
     let compared = recorded.iter().map(|run| run.history.nodes.len()).sum();
-    observation("steps of each takeover", compared, differences)
+    compared_aspect("steps of each takeover", compared, differences)
 }
 
 /// Returns the time from its cause for each milestone that has one.
 fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
     let mut phases = Vec::new();
-    for (index, (then, later)) in run.keyed.iter().enumerate() {
+    for (index, (then, later)) in run.described_milestones.iter().enumerate() {
         let since = |cause: &dyn Fn(&ClusterNodeEvent) -> bool| {
-            let before = run.keyed[..index].iter().rev();
+            let before = run.described_milestones[..index].iter().rev();
             let mut before = before.map(|(_, milestone)| *milestone);
             before.find(|milestone| cause(milestone)).map(|m| m.at)
         };
@@ -207,7 +207,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
                 DELAYED_ACK,
             ),
             ClusterMilestoneKind::Asks(_) => {
-                let planned = run.keyed[..index].iter().rev().find_map(|(_, m)| {
+                let planned = run.described_milestones[..index].iter().rev().find_map(|(_, m)| {
                     if let ClusterMilestoneKind::Plans { delay, .. } = m.what
                         && here(m)
                     {
@@ -257,7 +257,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
             | ClusterMilestoneKind::Promoted => (None, 0.0),
         };
         phases.extend(from.map(|from| TimeToMilestone {
-            what: then.clone(),
+            description: then.clone(),
             at: later.at,
             took: later.at - from,
             slack: slack + LOG_RESOLUTION,
@@ -269,20 +269,20 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
 fn compare_phases(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
-        modelled.entry(phase.what).or_default().push(phase.took);
+        modelled.entry(phase.description).or_default().push(phase.took);
     }
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for phase in phases_of(run) {
-            let in_model = modelled.get(&phase.what);
+            let in_model = modelled.get(&phase.description);
             if let Some(range) = in_model.and_then(|all| expected_range(all)) {
                 compared += 1;
-                differences.extend(phase.outside(range, run.history.late));
+                differences.extend(phase.mismatch_if_out_of_range(range, run.history.late));
             }
         }
     }
-    observation("how long each step takes", compared, differences)
+    compared_aspect("how long each step takes", compared, differences)
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
@@ -324,10 +324,10 @@ fn compare_delays(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compared
         {
             let of = format!("rank {rank}, primary rank {primaries}");
             let real = format!("{of}: {}", describe(&real));
-            differences.push(difference(0.0, real, describe(in_model)));
+            differences.push(mismatch_at(0.0, real, describe(in_model)));
         }
     }
-    observation("delays of elections", compared, differences)
+    compared_aspect("delays of elections", compared, differences)
 }
 
 /// Checks that the value of `of` for a recorded run is also its value for some model run.
@@ -342,13 +342,13 @@ fn compare_value(
 }
 
 fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
-    let owners = |run: &IndexedClusterHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
-    let winners = |run: &IndexedClusterHistory<'_>| run.history.winners();
+    let owners = |run: &IndexedClusterHistory<'_>| Vec::from_iter(run.history.describe_final_owners()).join(", ");
+    let winners = |run: &IndexedClusterHistory<'_>| run.history.describe_winners();
     let runs = || recorded.iter();
     let owners = runs().filter_map(|run| compare_value("", run, model, owners));
     let winners = runs().filter_map(|run| compare_value("by epoch: ", run, model, winners));
     let differences = owners.chain(winners);
-    observation("final slot owners", 2 * recorded.len(), differences)
+    compared_aspect("final slot owners", 2 * recorded.len(), differences)
 }
 
 fn compare_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
@@ -358,7 +358,7 @@ fn compare_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compare
     };
     let runs = recorded.iter();
     let differences = runs.filter_map(|run| compare_value("", run, model, replies));
-    observation("replies to CLUSTER FAILOVER", recorded.len(), differences)
+    compared_aspect("replies to CLUSTER FAILOVER", recorded.len(), differences)
 }
 
 fn compare_client_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
@@ -369,9 +369,9 @@ fn compare_client_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> 
     let differences = real.difference(&in_model).map(|(node, said)| {
         let others = in_model.iter().filter(|(by, _)| by == node);
         let others: Vec<&str> = others.map(|(_, said)| said.as_str()).collect();
-        difference(0.0, format!("{node}, {said}"), others.join(" | "))
+        mismatch_at(0.0, format!("{node}, {said}"), others.join(" | "))
     });
-    observation("answers to clients", real.len(), differences)
+    compared_aspect("answers to clients", real.len(), differences)
 }
 
 fn compare_redirects(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
@@ -379,8 +379,8 @@ fn compare_redirects(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
     let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
     let describe = |most: u32| format!("{most} at most");
     let differences =
-        (real > in_model).then(|| difference(0.0, describe(real), describe(in_model)));
-    observation("redirects in a row", recorded.len(), differences)
+        (real > in_model).then(|| mismatch_at(0.0, describe(real), describe(in_model)));
+    compared_aspect("redirects in a row", recorded.len(), differences)
 }
 
 fn compare_outages(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
@@ -403,9 +403,9 @@ fn compare_outages(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compare
             if *took < least - slack || *took > most + slack + longer {
                 let real = format!("no write to {shard}'s slots for {took:.0} ms");
                 let in_model = format!("for {least:.0} to {most:.0} ms");
-                differences.push(difference(0.0, real, in_model));
+                differences.push(mismatch_at(0.0, real, in_model));
             }
         }
     }
-    observation("how long writes fail", compared, differences)
+    compared_aspect("how long writes fail", compared, differences)
 }

@@ -107,7 +107,7 @@ pub enum ClusterMilestoneKind {
 impl ClusterNodeEvent {
     /// Describes the milestone without its times. An election is numbered by its position in
     /// `epochs`, because a real cluster may start at any epoch.
-    fn key(&self, epochs: &BTreeSet<u64>) -> String {
+    fn describe_without_times(&self, epochs: &BTreeSet<u64>) -> String {
         let node = &self.node;
         let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
         match &self.what {
@@ -212,7 +212,7 @@ impl ClusterHistory {
                     was
                 }
                 ClusterMilestoneKind::Learns(owner) => {
-                    let shard = shard(nodes, owner).to_owned();
+                    let shard = initial_primary_of(nodes, owner).to_owned();
                     let before = owners.insert((by, shard.clone()), owner.clone());
                     before.unwrap_or(shard) != *owner
                 }
@@ -270,17 +270,17 @@ impl ClusterHistory {
         else {
             return false;
         };
-        shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
+        initial_primary_of(&self.nodes, to) == initial_primary_of(&self.nodes, &milestone.node)
     }
 
     /// Returns the milestones with their descriptions. Repeated descriptions are numbered.
-    pub(super) fn keyed(&self) -> Vec<(String, &ClusterNodeEvent)> {
-        let epochs = self.epochs();
+    pub(super) fn described_milestones(&self) -> Vec<(String, &ClusterNodeEvent)> {
+        let epochs = self.election_epochs();
         let mut times: BTreeMap<String, u32> = BTreeMap::new();
         let milestones = self.milestones.iter();
         let milestones = milestones.filter(|milestone| !self.is_timing_dependent(milestone));
         let keyed = milestones.map(|milestone| {
-            let key = milestone.key(&epochs);
+            let key = milestone.describe_without_times(&epochs);
             let time = times.entry(key.clone()).or_default();
             *time += 1;
             match *time {
@@ -292,7 +292,7 @@ impl ClusterHistory {
     }
 
     /// Returns the epochs in which votes were requested.
-    fn epochs(&self) -> BTreeSet<u64> {
+    fn election_epochs(&self) -> BTreeSet<u64> {
         let asked = self.milestones.iter().filter_map(|milestone| {
             if let ClusterMilestoneKind::Asks(epoch) = milestone.what {
                 Some(epoch)
@@ -304,11 +304,11 @@ impl ClusterHistory {
     }
 
     /// Describes each node's final view of the slots that changed owner.
-    pub(super) fn owners(&self) -> BTreeSet<String> {
+    pub(super) fn describe_final_owners(&self) -> BTreeSet<String> {
         let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         for milestone in &self.milestones {
             if let ClusterMilestoneKind::Learns(owner) = &milestone.what {
-                owners.insert((&milestone.node, shard(&self.nodes, owner)), owner);
+                owners.insert((&milestone.node, initial_primary_of(&self.nodes, owner)), owner);
             }
         }
         let lines = owners
@@ -318,7 +318,7 @@ impl ClusterHistory {
     }
 
     /// Lists the nodes that took a new config epoch, ordered by their final epoch.
-    pub(super) fn winners(&self) -> String {
+    pub(super) fn describe_winners(&self) -> String {
         let mut epochs: BTreeMap<&str, u64> = BTreeMap::new();
         for milestone in &self.milestones {
             if let ClusterMilestoneKind::Wins(epoch) | ClusterMilestoneKind::TakesEpoch(epoch) =
@@ -334,7 +334,7 @@ impl ClusterHistory {
 }
 
 /// Returns the initial primary of the node's shard.
-pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a str) -> &'a str {
+pub(super) fn initial_primary_of<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a str) -> &'a str {
     match nodes.get(node) {
         Some(Some(primary)) => primary,
         Some(None) | None => node,
@@ -367,7 +367,7 @@ impl<'a> ShardWriteTimes<'a> {
 
     /// Returns each shard's longest gap between successful writes, from the first action to the
     /// last write to any shard.
-    pub(super) fn outages(
+    pub(super) fn longest_outages(
         mut self,
         nodes: &BTreeMap<String, Option<String>>,
     ) -> BTreeMap<String, Millis> {
@@ -377,7 +377,7 @@ impl<'a> ShardWriteTimes<'a> {
             at.extend([0.0, last]);
             at.compact_sort_by(f64::total_cmp);
             let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
-            (shard(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
+            (initial_primary_of(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
         });
         longest.collect()
     }

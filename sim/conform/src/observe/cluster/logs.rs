@@ -177,7 +177,7 @@ impl ClusterHistory {
                 _ => {}
             }
         }
-        history.outages = served.outages(&history.nodes);
+        history.outages = served.longest_outages(&history.nodes);
         history.normalize();
         (history, unparsed)
     }
@@ -223,7 +223,7 @@ impl ClusterHistory {
         else {
             return;
         };
-        let verb = verb(kind, cmd);
+        let verb = command_label(kind, cmd);
         let redirects = hops
             .iter()
             .map(|RecordedRedirect(by, _, text)| (by, &**text));
@@ -243,7 +243,7 @@ impl ClusterHistory {
 }
 
 /// Returns the command's name, followed by `after READONLY` if its client sent that.
-fn verb(kind: &str, command: &str) -> String {
+fn command_label(kind: &str, command: &str) -> String {
     let verb = command.split(' ').next().unwrap_or_default();
     let readonly = kind.ends_with("+ro");
     format!("{verb}{}", if readonly { " after READONLY" } else { "" })

@@ -27,7 +27,7 @@ pub struct RecordedClusterScenario {
     /// `cluster-node-timeout`.
     timeout: Millis,
     /// The time from the first action to the end.
-    lasts: Millis,
+    duration: Millis,
 }
 
 /// Latency of loopback.
@@ -77,13 +77,13 @@ impl RecordedClusterScenario {
             clients: Vec::new(),
             config: Value::Null,
             timeout: 15_000.0,
-            lasts,
+            duration: lasts,
         };
         for (index, line) in recording.iter().enumerate() {
             script.read(recording, index, line.t >= paired);
         }
         script.configure(recording);
-        script.clients = clients(recording, begins, begins + lasts);
+        script.clients = client_groups(recording, begins, begins + lasts);
         Ok(script)
     }
 
@@ -118,9 +118,9 @@ impl RecordedClusterScenario {
                             target.is_some_and(|to| to.to_lowercase() == node)
                         };
                         let until = recording[index..].iter().find(continued);
-                        let lasts = until.map_or(self.lasts - at, |until| until.t - line.t);
-                        let lasts = lasts.min(self.lasts - at);
-                        self.add_step(at, json!({"pause": {"node": node, "lasts": time(lasts)}}));
+                        let lasts = until.map_or(self.duration - at, |until| until.t - line.t);
+                        let lasts = lasts.min(self.duration - at);
+                        self.add_step(at, json!({"pause": {"node": node, "lasts": format_millis(lasts)}}));
                     }
                     "SIGCONT" => {}
                     other => {
@@ -189,7 +189,7 @@ impl RecordedClusterScenario {
         });
         let lasts = released.map_or(Millis::INFINITY, |line| line.t - lines[0].t);
         let [from, to] = [from, to].map(|node| format!("{}@bus", node.to_lowercase()));
-        let lasts = time(lasts.min(self.lasts - at));
+        let lasts = format_millis(lasts.min(self.duration - at));
         self.add_step(
             at,
             json!({"clog": {"from": from, "to": to, "lasts": lasts}}),
@@ -237,10 +237,10 @@ impl RecordedClusterScenario {
         });
         let boot = starts.reduce(Millis::max).unwrap_or(BOOT);
         self.config = json!({
-            "cluster-node-timeout": time(self.timeout),
+            "cluster-node-timeout": format_millis(self.timeout),
             "cluster-require-full-coverage": !partly,
             "persistence": "none",
-            "boot": time(boot),
+            "boot": format_millis(boot),
         });
     }
 
@@ -258,18 +258,18 @@ impl RecordedClusterScenario {
 
     /// Returns the bus paths of a run. Every other run delays the packets to one node or to all,
     /// because real nodes save `nodes.conf` before they send.
-    fn paths(&self, run: u64) -> Vec<Value> {
+    fn bus_paths(&self, run: u64) -> Vec<Value> {
         let mut paths = Vec::new();
         let mut slowest: Millis = 0.0;
         for (to, delay) in &self.delays {
             slowest = slowest.max(*delay);
-            paths.push(json!({"from": "bus", "to": to, "latency": time(delay + LATENCY)}));
+            paths.push(json!({"from": "bus", "to": to, "latency": format_millis(delay + LATENCY)}));
         }
         if run % 2 == 1 {
             let names = self.nodes.iter().map(|node| node["name"].as_str());
             let names: Vec<&str> = names.flatten().collect();
             let to = names.get(run as usize / 2 % (names.len() + 1));
-            let (least, most) = (time(slowest + LATENCY), time(slowest + NODES_CONF_WRITE));
+            let (least, most) = (format_millis(slowest + LATENCY), format_millis(slowest + NODES_CONF_WRITE));
             paths.push(json!({
                 "from": "bus",
                 "to": to.map_or("bus".to_owned(), |node| format!("{node}@bus")),
@@ -281,15 +281,15 @@ impl RecordedClusterScenario {
     }
 
     /// Returns the scenario of a run as JSON.
-    pub(crate) fn scenario(&self, run: u64) -> String {
+    pub(crate) fn scenario_json(&self, run: u64) -> String {
         let start = self.start(run);
-        let end = time(start + self.lasts);
+        let end = format_millis(start + self.duration);
         let timeline = self.timeline.iter();
-        let timeline = timeline.map(|(at, what)| json!({"at": time(start + at), "do": what}));
+        let timeline = timeline.map(|(at, what)| json!({"at": format_millis(start + at), "do": what}));
         let mut clients = self.clients.clone();
         for group in &mut clients {
             if let Some(from) = group["arrive"].get("from").and_then(Value::as_f64) {
-                group["arrive"] = json!({"from": time(start + from), "to": end});
+                group["arrive"] = json!({"from": format_millis(start + from), "to": end});
             }
         }
         json!({
@@ -298,7 +298,7 @@ impl RecordedClusterScenario {
             "allow_several_primaries": true,
             "config": self.config,
             "nodes": self.nodes,
-            "network": {"latency": time(LATENCY), "paths": self.paths(run)},
+            "network": {"latency": format_millis(LATENCY), "paths": self.bus_paths(run)},
             "clients": clients,
             "timeline": timeline.collect::<Vec<Value>>(),
             "phases": {"faults_until": end, "load_until": end, "settle_within": "1s"},
@@ -307,7 +307,7 @@ impl RecordedClusterScenario {
     }
 }
 
-fn time(millis: Millis) -> String {
+fn format_millis(millis: Millis) -> String {
     format!("{}us", (millis * 1e3).round().max(0.0))
 }
 
@@ -334,7 +334,7 @@ fn is_action(line: &RecordingFileLine) -> bool {
 /// Returns client groups that imitate the recorded clients. A client that stays where it was served
 /// becomes a closed-loop group. A client that sends every command to the same node first becomes
 /// one one-shot client for each command.
-fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<Value> {
+fn client_groups(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<Value> {
     struct RecordedClientStats<'a> {
         readonly: bool,
         starts: BTreeSet<&'a str>,
@@ -422,7 +422,7 @@ fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<
                 "workload": {
                     "keys": 1,
                     "own_keys": true,
-                    "pace": {"closed": {"workers": 1, "think": time(think)}},
+                    "pace": {"closed": {"workers": 1, "think": format_millis(think)}},
                 },
             })
         }

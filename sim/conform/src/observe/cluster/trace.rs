@@ -138,7 +138,7 @@ impl ClusterHistory {
             }
         }
         history.milestones.retain(|milestone| milestone.at >= 0.0);
-        history.outages = served.outages(&history.nodes);
+        history.outages = served.longest_outages(&history.nodes);
         history.normalize();
         history
     }

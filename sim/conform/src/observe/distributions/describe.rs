@@ -4,11 +4,11 @@ use rebound_sim::scenario::Plan;
 
 use super::MetricComparison;
 use super::measurements::{ClientMetricKind, PhaseOrCountMetricKey, TO_THE_END};
-use crate::agreement::{ModelVsRecordingMismatch, difference};
+use crate::agreement::{ModelVsRecordingMismatch, mismatch_at};
 
 impl PhaseOrCountMetricKey {
     /// Returns the title of the table row that the metric belongs to.
-    pub(super) fn row(&self, plan: &Plan) -> String {
+    pub(super) fn row_title(&self, plan: &Plan) -> String {
         match self {
             PhaseOrCountMetricKey::Phase(node, ..) => {
                 format!("{}: time spent in each state", plan.node_name(*node))
@@ -40,16 +40,16 @@ impl PhaseOrCountMetricKey {
 
 impl MetricComparison<'_> {
     /// Describes both distributions and the p-value.
-    pub(super) fn difference(&self) -> ModelVsRecordingMismatch {
+    pub(super) fn to_mismatch(&self) -> ModelVsRecordingMismatch {
         let p_value = match self.probability {
             Some(probability) if probability >= MIN_P_VALUE => {
-                format!("p = {}", rounded(probability))
+                format!("p = {}", format_probability(probability))
             }
             _ => format!("p < {MIN_P_VALUE}"),
         };
         let (name, model) = (self.metric.name(), self.metric.describe(&self.model));
         let real = format!("{name}: {}", self.metric.describe(&self.real));
-        difference(0.0, real, format!("{model}, {p_value}"))
+        mismatch_at(0.0, real, format!("{model}, {p_value}"))
     }
 }
 
@@ -57,7 +57,7 @@ impl MetricComparison<'_> {
 const MIN_P_VALUE: f64 = 0.000_001;
 
 /// Formats a probability with one significant digit.
-fn rounded(probability: f64) -> String {
+fn format_probability(probability: f64) -> String {
     let digits = (-probability.log10()).ceil().max(1.0);
     format!("{probability:.0$}", digits as usize)
 }
@@ -67,14 +67,14 @@ impl PhaseOrCountMetricKey {
     /// ends.
     fn describe(&self, values: &[u64]) -> String {
         let PhaseOrCountMetricKey::Phase(..) = self else {
-            return range(values.to_vec(), 1, "");
+            return format_range(values.to_vec(), 1, "");
         };
         let count = |wanted: u64| values.iter().filter(|value| **value == wanted).count();
         let lasting = values.iter().copied();
         let lasting: Vec<u64> = lasting.filter(|v| *v != 0 && *v != TO_THE_END).collect();
         let mut parts = Vec::new();
         if !lasting.is_empty() {
-            parts.push(range(lasting, 1_000_000, " ms"));
+            parts.push(format_range(lasting, 1_000_000, " ms"));
         }
         for (count, what) in [(count(0), "not at all"), (count(TO_THE_END), "to the end")] {
             if count == values.len() {
@@ -87,7 +87,7 @@ impl PhaseOrCountMetricKey {
     }
 }
 
-fn range(mut values: Vec<u64>, per: u64, unit: &str) -> String {
+fn format_range(mut values: Vec<u64>, per: u64, unit: &str) -> String {
     values.sort_unstable();
     let scaled = |value: Option<&u64>| value.map_or(0, |value| value / per);
     let (least, most) = (scaled(values.first()), scaled(values.last()));

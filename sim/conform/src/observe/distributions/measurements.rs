@@ -48,7 +48,7 @@ pub struct PhaseTimesAndCounts {
     /// One set for each threshold in [`BRIEF`].
     pub(super) values: [MetricValues; BRIEF.len()],
     /// The error of the durations.
-    pub(super) late: Duration,
+    pub(super) timing_error: Duration,
 }
 
 impl PhaseTimesAndCounts {
@@ -75,7 +75,7 @@ impl PhaseTimesAndCounts {
             let mut values = counts.clone();
             for (node, states) in (0..).map(NodeId).zip(&observed.states) {
                 let mut times: BTreeMap<&str, u32> = BTreeMap::new();
-                for (state, lasts) in phases(states, observed.begins..plan.limits.load_until, brief)
+                for (state, lasts) in phases(states, observed.begins_at..plan.limits.load_until, brief)
                 {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();
@@ -93,7 +93,7 @@ impl PhaseTimesAndCounts {
         let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
         PhaseTimesAndCounts {
             values,
-            late: Duration(late.0 + START_JITTER.times(starts as u64).0),
+            timing_error: Duration(late.0 + START_JITTER.times(starts as u64).0),
         }
     }
 }

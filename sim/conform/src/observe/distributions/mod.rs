@@ -19,9 +19,9 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::live_plan::after_warm_up;
 use super::observed::ObservedRun;
-use super::statistics::holm;
-use super::statistics::kuiper::{MeasurementWithBounds, probability};
-use crate::agreement::{self, ComparedAspect, observation};
+use super::statistics::holm_threshold;
+use super::statistics::kuiper::{MeasurementWithBounds, p_value};
+use crate::agreement::{self, ComparedAspect, compared_aspect};
 use measurements::{PhaseOrCountMetricKey, TO_THE_END};
 
 pub use measurements::PhaseTimesAndCounts;
@@ -93,22 +93,22 @@ fn compare_samples(
     let compared = metrics.into_iter().map(|one| one.compare(real, model));
     let compared: Vec<MetricComparison<'_>> = compared.collect();
     let p_values = compared.iter().filter_map(|one| one.probability);
-    let limit = holm(p_values.collect(), LEVEL);
-    let what = |one: &MetricComparison<'_>| one.metric.row(plan);
+    let limit = holm_threshold(p_values.collect(), LEVEL);
+    let what = |one: &MetricComparison<'_>| one.metric.row_title(plan);
     let rows = compared.chunk_by(|one, next| what(one) == what(next));
     let differs =
         |one: &&MetricComparison<'_>| one.probability.is_some_and(|p_value| p_value <= limit);
     rows.map(|row| {
         let differing = row.iter().filter(differs);
-        let differences = differing.map(MetricComparison::difference);
-        observation(what(&row[0]), row.len(), differences)
+        let differences = differing.map(MetricComparison::to_mismatch);
+        compared_aspect(what(&row[0]), row.len(), differences)
     })
     .collect()
 }
 
 impl PhaseOrCountMetricKey {
     /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
-    fn bounds(&self, measured: u64, late: Duration) -> MeasurementWithBounds {
+    fn measurement_bounds(&self, measured: u64, late: Duration) -> MeasurementWithBounds {
         let by = match self {
             PhaseOrCountMetricKey::Phase(..) if measured == TO_THE_END => 0,
             PhaseOrCountMetricKey::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
@@ -117,9 +117,9 @@ impl PhaseOrCountMetricKey {
             }
         };
         MeasurementWithBounds {
-            least: measured.saturating_sub(by),
+            lower_bound: measured.saturating_sub(by),
             measured,
-            most: measured + by,
+            upper_bound: measured + by,
         }
     }
 
@@ -130,21 +130,21 @@ impl PhaseOrCountMetricKey {
         real: &[PhaseTimesAndCounts],
         model: &[PhaseTimesAndCounts],
     ) -> MetricComparison<'_> {
-        let latest = real.iter().map(|run| run.late).max().unwrap_or_default();
+        let latest = real.iter().map(|run| run.timing_error).max().unwrap_or_default();
         let [one, other] = [0, 1].map(|brief| {
             let value =
                 |run: &PhaseTimesAndCounts| run.values[brief].get(self).copied().unwrap_or(0);
             let values =
                 |runs: &[PhaseTimesAndCounts]| -> Vec<u64> { runs.iter().map(value).collect() };
-            let ranges = real.iter().map(|run| self.bounds(value(run), run.late));
+            let ranges = real.iter().map(|run| self.measurement_bounds(value(run), run.timing_error));
             let ranges: Vec<MeasurementWithBounds> = ranges.collect();
             let (real, model) = (values(real), values(model));
             let all = || real.iter().chain(&model).copied();
             let (least, most) = (all().min().unwrap_or(0), all().max().unwrap_or(0));
-            let varies = most > self.bounds(least, latest).most;
+            let varies = most > self.measurement_bounds(least, latest).upper_bound;
             MetricComparison {
                 metric: self,
-                probability: varies.then(|| probability(&ranges, &model)),
+                probability: varies.then(|| p_value(&ranges, &model)),
                 real,
                 model,
             }

@@ -8,7 +8,7 @@ use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
 use crate::ConformanceOutcome;
-use crate::observe::statistics::kuiper::{MeasurementWithBounds, probability, statistic};
+use crate::observe::statistics::kuiper::{MeasurementWithBounds, p_value, scaled_statistic};
 
 /// A primary restarts, and its replica's cron decides when the replica reconnects.
 const SCENARIO: &str = r#"{
@@ -124,9 +124,9 @@ fn few_runs_are_not_compared() {
 
 const fn exactly(measured: u64) -> MeasurementWithBounds {
     MeasurementWithBounds {
-        least: measured,
+        lower_bound: measured,
         measured,
-        most: measured,
+        upper_bound: measured,
     }
 }
 
@@ -144,9 +144,9 @@ fn of_phase(real: &[u64], model: &[u64]) -> f64 {
         PhaseOrCountMetricKey::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
     let real: Vec<MeasurementWithBounds> = real
         .iter()
-        .map(|value| phase.bounds(*value, Duration::ZERO))
+        .map(|value| phase.measurement_bounds(*value, Duration::ZERO))
         .collect();
-    probability(&real, model)
+    p_value(&real, model)
 }
 
 /// The significance threshold for one of ten distributions.
@@ -172,7 +172,7 @@ fn the_same_distribution_differs_as_seldom_as_it_says() {
         let model = drawn(seed, 0, 300, 100);
         let mut real = drawn(seed + SAMPLES, 0, 300, 10);
         let exact: Vec<MeasurementWithBounds> = real.iter().copied().map(exactly).collect();
-        found[0] += u64::from(probability(&exact, &model) <= 0.1);
+        found[0] += u64::from(p_value(&exact, &model) <= 0.1);
         let late = drawn(seed + 2 * SAMPLES, 0, 20, real.len());
         for (value, late) in real.iter_mut().zip(late) {
             *value += late;
@@ -198,7 +198,7 @@ fn the_p_value_matches_full_enumeration() {
             let real: Vec<MeasurementWithBounds> =
                 to(1).map(|(_, value)| exactly(*value)).collect();
             let model: Vec<u64> = to(0).map(|(_, value)| *value).collect();
-            (statistic(&real, &model), probability(&real, &model))
+            (scaled_statistic(&real, &model), p_value(&real, &model))
         });
         let dealt: Vec<(i64, f64)> = dealt.collect();
         for (differ, probability) in &dealt {

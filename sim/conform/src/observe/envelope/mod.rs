@@ -23,8 +23,8 @@ use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
 use super::sentinels::{self, SentinelHistory, SentinelTraceSink};
-use crate::agreement::{ComparedAspect, difference, observation};
-use crate::recording::ms;
+use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
+use crate::recording::to_millis;
 
 /// A live run must show a command outcome that every model run has at least this often.
 const MIN_OCCURRENCES: u32 = 5;
@@ -47,7 +47,7 @@ struct ModelRunResult {
     /// The checks that still have findings if every state is shortened by [`SLACK`].
     robust: BTreeSet<CheckId>,
     /// Indices of the timeline items whose trigger never fired.
-    missed: BTreeSet<usize>,
+    untriggered_items: BTreeSet<usize>,
 }
 
 /// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
@@ -87,7 +87,7 @@ fn with_polling_slack(plan: &Plan) -> Arc<Plan> {
 /// The model's runs of one scenario, against which live runs are compared.
 pub struct ReferenceModelRuns {
     plan: Arc<Plan>,
-    begins: Time,
+    begins_at: Time,
     behaviour: &'static Behaviour,
     /// The number of seeds that run with exact timing. Later seeds, which run only if something
     /// differs, have jitter.
@@ -107,7 +107,7 @@ impl ReferenceModelRuns {
         let (plan, begins) = after_warm_up(&plan);
         let plan = Arc::new(plan);
         let mut envelope = ReferenceModelRuns {
-            begins,
+            begins_at: begins,
             behaviour,
             exact_seeds: seeds,
             runner: ScenarioRunner::new(plan.clone(), behaviour),
@@ -132,7 +132,7 @@ impl ReferenceModelRuns {
 
     fn grow(&mut self, seeds: u64) {
         for seed in self.seeds()..seeds {
-            let mut begins = self.begins;
+            let mut begins = self.begins_at;
             let mut plan = self.plan.clone();
             if seed >= self.exact_seeds {
                 let (late, idle) = with_jitter(&self.plan, seed);
@@ -175,7 +175,7 @@ impl ReferenceModelRuns {
                 observed,
                 robust: totals.keys().copied().filter(robust).collect(),
                 totals,
-                missed: self.runner.missed().collect(),
+                untriggered_items: self.runner.missed().collect(),
             });
         }
     }
@@ -232,9 +232,9 @@ impl ReferenceModelRuns {
         let mut found = Vec::new();
         for (item, _) in waiting {
             let model =
-                ModelValuesByFact::of(self.runs.iter().map(|run| [!run.missed.contains(&item)]));
+                ModelValuesByFact::of(self.runs.iter().map(|run| [!run.untriggered_items.contains(&item)]));
             let came = !missed.contains(&item);
-            let differs = !model.allows(&came);
+            let differs = !model.some_run_has(&came);
             let real = if came { "came" } else { "never came" };
             let model = format!(
                 "came in {} of {} runs",
@@ -242,8 +242,8 @@ impl ReferenceModelRuns {
                 self.seeds()
             );
             let what = format!("timeline[{item}]: trigger");
-            let differences = differs.then(|| difference(0.0, real, model));
-            found.push(observation(what, 1, differences));
+            let differences = differs.then(|| mismatch_at(0.0, real, model));
+            found.push(compared_aspect(what, 1, differences));
         }
         found
     }
@@ -263,39 +263,39 @@ impl ReferenceModelRuns {
         }
         let model = ModelValuesByFact::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
         let first = live.operator.get(&node).and_then(|entries| entries.first());
-        let at = first.map_or(0.0, |(at, _)| ms(*at));
+        let at = first.map_or(0.0, |(at, _)| to_millis(*at));
         let differences = model.value_difference(at, real.join("; "));
         let what = format!("{}: replies to operator commands", self.name(node));
-        Some(observation(what, real.len(), differences))
+        Some(compared_aspect(what, real.len(), differences))
     }
 
     /// Compares a node's states. Polls can miss short ones, so the live states must be a
     /// subsequence of some run's, and must include every state that lasts long in all runs.
     fn compare_states(&self, live: &ObservedRun, node: NodeId) -> ComparedAspect {
         let index = usize::from(node.0);
-        let real: Vec<&str> = texts(&live.states[index]);
+        let real: Vec<&str> = state_texts(&live.states[index]);
         let runs = || self.observed_runs().map(|run| &run.states[index]);
         let mut unexpected = Vec::new();
         let fits = |modelled: Vec<&str>| {
             modelled.last() == real.last() && is_subsequence(&real, &modelled)
         };
-        if !runs().any(|states| fits(texts(states))) {
+        if !runs().any(|states| fits(state_texts(states))) {
             unexpected.push(real.join(" > "));
         }
         let lasting = ModelValuesByFact::of(runs().map(|states| lasting_states(states)));
-        for (state, _) in lasting.required() {
+        for (state, _) in lasting.facts_of_every_run() {
             if !real.contains(state) {
                 unexpected.push(format!("never {state}"));
             }
         }
-        let at = live.states[index].first().map_or(0.0, |(at, _)| ms(*at));
+        let at = live.states[index].first().map_or(0.0, |(at, _)| to_millis(*at));
         let differences = unexpected.into_iter().map(|real| {
-            let model = ModelValuesByFact::of(runs().map(|states| [texts(states).join(" > ")]));
-            difference(at, real, model.alternatives())
+            let model = ModelValuesByFact::of(runs().map(|states| [state_texts(states).join(" > ")]));
+            mismatch_at(at, real, model.describe_alternatives())
         });
         let name = self.name(node);
         let what = format!("{name}: role, failover state and link, in order");
-        observation(what, real.len(), differences)
+        compared_aspect(what, real.len(), differences)
     }
 
     fn compare_final_states(&self, live: &ObservedRun) -> ComparedAspect {
@@ -305,7 +305,7 @@ impl ReferenceModelRuns {
         };
         let model = ModelValuesByFact::of(self.observed_runs().map(|run| [words(run)]));
         let differences = model.value_difference(0.0, words(live));
-        observation("final node states", self.plan.nodes.len(), differences)
+        compared_aspect("final node states", self.plan.nodes.len(), differences)
     }
 
     /// Compares handshakes. A connection may close early, so a live handshake must be a prefix of
@@ -333,7 +333,7 @@ impl ReferenceModelRuns {
         let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
         let model = ModelValuesByFact::of(runs.iter().map(|run| run.keys().cloned()));
-        if real.is_empty() && model.allowed().next().is_none() {
+        if real.is_empty() && model.facts_of_some_run().next().is_none() {
             return None;
         }
         let begins = |text: &str, whole: &str| {
@@ -342,19 +342,19 @@ impl ReferenceModelRuns {
         };
         let mut differences = Vec::new();
         for (text, at) in &real {
-            if !model.allowed().any(|whole| begins(text, whole)) {
-                differences.push(difference(ms(*at), text, model.alternatives()));
+            if !model.facts_of_some_run().any(|whole| begins(text, whole)) {
+                differences.push(mismatch_at(to_millis(*at), text, model.describe_alternatives()));
             }
         }
-        for (text, _) in model.required() {
+        for (text, _) in model.facts_of_every_run() {
             if !all_longer(&runs, text) && !real.keys().any(|whole| begins(text, whole)) {
-                let real = ModelValuesByFact::of([real.keys().cloned()]).alternatives();
-                differences.push(difference(0.0, real, text));
+                let real = ModelValuesByFact::of([real.keys().cloned()]).describe_alternatives();
+                differences.push(mismatch_at(0.0, real, text));
             }
         }
         let (from, to) = (self.name(from), self.name(to));
         let what = format!("{from} to {to}: handshake, in order");
-        Some(observation(what, real.len(), differences))
+        Some(compared_aspect(what, real.len(), differences))
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> ComparedAspect {
@@ -363,22 +363,22 @@ impl ReferenceModelRuns {
         let mut total = 0;
         for (key, outcome) in live.commands.iter().filter(|(key, _)| key.0 == group) {
             total += outcome.count;
-            if !model.allows(&key) {
+            if !model.some_run_has(&key) {
                 let real = format!("{} times {}", outcome.count, key.1);
-                differences.push(difference(ms(outcome.first), real, "in no run"));
+                differences.push(mismatch_at(to_millis(outcome.first), real, "in no run"));
             }
         }
-        for (&key, outcomes) in model.required().filter(|(key, _)| key.0 == group) {
+        for (&key, outcomes) in model.facts_of_every_run().filter(|(key, _)| key.0 == group) {
             let counts = outcomes.iter().map(|outcome| outcome.count);
             let least = counts.min().unwrap_or(0);
             if least >= MIN_OCCURRENCES && !live.commands.contains_key(key) {
                 let model = format!("in each run, at least {least} times {}", key.1);
-                differences.push(difference(0.0, "never", model));
+                differences.push(mismatch_at(0.0, "never", model));
             }
         }
         let name = &self.plan.groups[group].name;
         let what = format!("{name}: redirects and command outcomes");
-        observation(what, total as usize, differences)
+        compared_aspect(what, total as usize, differences)
     }
 
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<ComparedAspect> {
@@ -390,18 +390,18 @@ impl ReferenceModelRuns {
         for check in CheckId::ALL.into_iter().filter(observed) {
             let (with, runs) = (possible.runs_with(&check), self.seeds());
             let real = findings.totals.get(&check).copied().unwrap_or(0);
-            let differs = (real > 0 && with == 0) || (real == 0 && robust.requires(&check));
+            let differs = (real > 0 && with == 0) || (real == 0 && robust.every_run_has(&check));
             let differences = differs.then(|| {
                 let model = format!("findings in {with} of {runs} runs");
                 let mut all = findings.found.iter();
                 let Some(first) = all.find(|found| found.cause.check() == check) else {
-                    return difference(0.0, "no finding", model);
+                    return mismatch_at(0.0, "no finding", model);
                 };
                 let real = format!("{real} findings, first: {}", first.why);
-                difference(ms(first.at), real, model)
+                mismatch_at(to_millis(first.at), real, model)
             });
             let what = format!("check {}", check.name());
-            found.push(observation(what, 1, differences));
+            found.push(compared_aspect(what, 1, differences));
         }
         found
     }
@@ -414,7 +414,7 @@ fn all_longer(runs: &[BTreeMap<String, Time>], text: &str) -> bool {
         .all(|run| run.keys().any(|whole| whole.starts_with(&longer)))
 }
 
-fn texts(states: &[(Time, String)]) -> Vec<&str> {
+fn state_texts(states: &[(Time, String)]) -> Vec<&str> {
     states.iter().map(|(_, text)| text.as_str()).collect()
 }
 

@@ -1,7 +1,7 @@
 //! Statistical comparison of the events in real Sentinel runs with those in simulated runs.
 
 use super::history::{SentinelHistory, SentinelMilestone};
-use crate::agreement::{ComparedAspect, difference, observation};
+use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
 use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,
@@ -27,7 +27,7 @@ fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Comp
     let in_model = ModelValuesByFact::with_values(model.iter().map(SentinelHistory::by_role));
     let is_due = |latest| latest + SLACK + recorded.late < recorded.end;
     let differences = in_model.event_differences(&events, is_due);
-    observation("Sentinel events", events.len(), differences)
+    compared_aspect("Sentinel events", events.len(), differences)
 }
 
 fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> ComparedAspect {
@@ -39,19 +39,19 @@ fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Compa
         };
         let in_model: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
         let step = TimeToMilestone {
-            what: of.name().to_owned(),
+            description: of.name().to_owned(),
             at: real,
             took: real,
             slack: SLACK,
         };
         if let Some(range) = expected_range(&in_model) {
             compared += 1;
-            differences.extend(step.outside(range, recorded.late));
+            differences.extend(step.mismatch_if_out_of_range(range, recorded.late));
         } else {
             differences.push(step.differs_from("never"));
         }
     }
-    observation("when", compared, differences)
+    compared_aspect("when", compared, differences)
 }
 
 /// Compares the distribution of each milestone's time over several runs of one script. Milestones
@@ -79,9 +79,9 @@ pub fn compare_distributions(
         };
         let differences = p_value < SIGNIFICANCE;
         let differences =
-            differences.then(|| difference(0.0, describe(&real), describe(&in_model)));
+            differences.then(|| mismatch_at(0.0, describe(&real), describe(&in_model)));
         let what = format!("{} recordings: {}", real.len(), of.name());
-        Some(observation(what, real.len(), differences))
+        Some(compared_aspect(what, real.len(), differences))
     };
     SentinelMilestone::ALL
         .into_iter()

@@ -17,7 +17,7 @@ const CLOCK: Millis = 10.0;
 impl SentinelHistory {
     /// Reads the history of a recording from the first action of its script on.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
-    pub(super) fn recorded(
+    pub(super) fn from_recording(
         recording: &[RecordingFileLine],
         script: &RecordedSentinelScenario,
     ) -> SentinelHistory {

@@ -55,9 +55,9 @@ pub(crate) fn compare_recording(
     behaviour: &'static Behaviour,
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
     let script = RecordedSentinelScenario::of(recording)?;
-    let history = SentinelHistory::recorded(recording, &script);
+    let history = SentinelHistory::from_recording(recording, &script);
     let plan = plan_of(&script)?;
-    let begins = script.begins();
+    let begins = script.first_action_time();
     let run = |seeds| Ok(model_histories(plan.clone(), begins, behaviour, seeds));
     compare_with_more_runs(MAX_RUNS, run, |model| compare_histories(&history, model))
 }
@@ -82,12 +82,12 @@ pub fn histories(
     change: impl Fn(&mut SentinelConfig),
 ) -> Result<(SentinelHistory, Vec<SentinelHistory>), RecordingError> {
     let script = RecordedSentinelScenario::of(recording)?;
-    let history = SentinelHistory::recorded(recording, &script);
+    let history = SentinelHistory::from_recording(recording, &script);
     let mut plan = plan_of(&script)?;
     if let Some(sentinel) = &mut plan.sentinel {
         change(&mut sentinel.config);
     }
-    let model = model_histories(plan, script.begins(), behaviour, runs);
+    let model = model_histories(plan, script.first_action_time(), behaviour, runs);
     Ok((history, model))
 }
 

@@ -45,12 +45,12 @@ pub struct RecordedSentinelScenario {
     pub(super) began: Millis,
     /// The Sentinels' uptime at the first action.
     uptime: Millis,
-    lasts: Millis,
+    duration: Millis,
     pub(super) names: SentinelLogNameMap,
     sentinel: Value,
     nodes: Vec<String>,
     /// The replica that the recorder acted on as soon as a Sentinel selected it.
-    selected: Option<String>,
+    selected_replica: Option<String>,
     /// Each client, with the time of its first command.
     clients: BTreeMap<String, Millis>,
     timeline: Vec<Value>,
@@ -75,11 +75,11 @@ impl RecordedSentinelScenario {
         let mut script = RecordedSentinelScenario {
             began: mark.t,
             uptime: 0.0,
-            lasts: 0.0,
+            duration: 0.0,
             names: SentinelLogNameMap::default(),
             sentinel: Value::Null,
             nodes: Vec::new(),
-            selected: None,
+            selected_replica: None,
             clients: BTreeMap::new(),
             timeline: Vec::new(),
             diskless_delay: 0.0,
@@ -150,7 +150,7 @@ impl RecordedSentinelScenario {
                 let begun = self.clients.entry(line.who.clone());
                 begun.or_insert(t0 - self.began);
             }
-            RecordedEvent::End { .. } => self.lasts = at,
+            RecordedEvent::End { .. } => self.duration = at,
             _ => {}
         }
         Ok(())
@@ -228,7 +228,7 @@ impl RecordedSentinelScenario {
         });
         if let Some((_, what, _)) = cause {
             if what == SentinelEvent::Selected {
-                self.selected = Some(node.to_lowercase());
+                self.selected_replica = Some(node.to_lowercase());
             }
             let when = json!({"node": "sentinel", "says": what.name()});
             self.timeline.push(json!({"when": when, "do": action}));
@@ -335,7 +335,7 @@ impl RecordedSentinelScenario {
     }
 
     /// Returns the scenario's client groups.
-    fn groups(&self) -> Vec<Value> {
+    fn client_groups(&self) -> Vec<Value> {
         let group = |name: &str, count: usize, policy: Value, begun: Millis, think: &str| {
             json!({
                 "name": name, "count": count, "start": "a", "policy": policy,
@@ -361,14 +361,14 @@ impl RecordedSentinelScenario {
     }
 
     /// Returns the model's time of the first action, which gives its Sentinels the recorded uptime.
-    pub(super) fn begins(&self) -> Time {
+    pub(super) fn first_action_time(&self) -> Time {
         Time((self.uptime * 1e6) as u64)
     }
 
     /// Returns the scenario as JSON.
     pub fn scenario(&self) -> Value {
         let node = |name: &String| {
-            let priority = if self.selected.as_ref() == Some(name) {
+            let priority = if self.selected_replica.as_ref() == Some(name) {
                 10
             } else {
                 100
@@ -380,7 +380,7 @@ impl RecordedSentinelScenario {
             node
         };
         let nodes: Vec<Value> = self.nodes.iter().map(node).collect();
-        let end = self.uptime + self.lasts;
+        let end = self.uptime + self.duration;
         json!({
             "name": "recorded",
             "nodes": nodes,
@@ -388,7 +388,7 @@ impl RecordedSentinelScenario {
                 "repl-diskless-sync-delay": format!("{}ms", self.diskless_delay * 1e3),
                 "persistence": "none", "boot": "25ms",
             },
-            "clients": self.groups(),
+            "clients": self.client_groups(),
             "network": {"paths": [{"from": "sentinel", "to": "sentinel", "latency": PROXY_LATENCY}]},
             "sentinel": self.sentinel,
             "timeline": self.timeline,

@@ -13,7 +13,7 @@ pub(crate) struct ExceedanceTestResult {
     /// The p-value, corrected for the thresholds and directions.
     pub p_value: f64,
     /// The smallest p-value of one threshold and direction.
-    pub uncorrected: f64,
+    pub uncorrected_p_value: f64,
     /// `true` if a real value lies outside the model's range.
     pub has_outlier: bool,
 }
@@ -22,7 +22,7 @@ pub(crate) struct ExceedanceTestResult {
 /// bounds, to be as close to `model` as possible, which can only raise the p-value.
 ///
 /// Returns `None` if all values are equal, because such samples cannot differ.
-pub(crate) fn test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<ExceedanceTestResult> {
+pub(crate) fn exceedance_test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<ExceedanceTestResult> {
     let sorted = |values: &mut dyn Iterator<Item = u64>| {
         let mut values: Vec<u64> = values.collect();
         values.sort_unstable();
@@ -35,28 +35,28 @@ pub(crate) fn test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<Exce
     if pooled.len() < 2 {
         return None;
     }
-    let least = sorted(&mut real.iter().map(|value| value.least));
-    let most = sorted(&mut real.iter().map(|value| value.most));
+    let least = sorted(&mut real.iter().map(|value| value.lower_bound));
+    let most = sorted(&mut real.iter().map(|value| value.upper_bound));
     // For the nth largest or smallest real value, the model's values that are as extreme.
     let above =
         (least.iter().rev()).map(|value| model.len() - model.partition_point(|v| v < value));
     let below = (most.iter()).map(|value| model.partition_point(|v| v <= value));
     let (mut uncorrected, mut has_outlier) = (1.0_f64, false);
     for (nth, extreme) in (1..).zip(above).chain((1..).zip(below)) {
-        uncorrected = uncorrected.min(fisher((nth, real.len()), (extreme, model.len())));
+        uncorrected = uncorrected.min(fisher_p_value((nth, real.len()), (extreme, model.len())));
         has_outlier |= extreme == 0 && !model.is_empty();
     }
     let thresholds = real.len().clamp(1, pooled.len() - 1);
     Some(ExceedanceTestResult {
         p_value: (2.0 * thresholds as f64 * uncorrected).min(1.0),
-        uncorrected,
+        uncorrected_p_value: uncorrected,
         has_outlier,
     })
 }
 
 /// Returns the one-sided p-value of Fisher's exact test: the probability that at least `hits` of
 /// the `hits + model_hits` extreme values are among the `real` ones.
-fn fisher((hits, real): (usize, usize), (model_hits, model): (usize, usize)) -> f64 {
+fn fisher_p_value((hits, real): (usize, usize), (model_hits, model): (usize, usize)) -> f64 {
     let (extreme, all) = (hits + model_hits, real + model);
     let ln_choose = |n: usize, k: usize| -> f64 {
         let factors = (0..k).map(|i| ((n - i) as f64 / (i + 1) as f64).ln());
@@ -83,29 +83,29 @@ mod tests {
 
     fn exact(values: impl IntoIterator<Item = u64>) -> Vec<MeasurementWithBounds> {
         let bounds = |measured| MeasurementWithBounds {
-            least: measured,
+            lower_bound: measured,
             measured,
-            most: measured,
+            upper_bound: measured,
         };
         values.into_iter().map(bounds).collect()
     }
 
     #[test]
     fn fishers_lady_tastes_tea() {
-        assert!((fisher((4, 4), (0, 4)) - 1.0 / 70.0).abs() < 1e-12);
-        assert!((fisher((3, 4), (1, 4)) - 17.0 / 70.0).abs() < 1e-12);
-        assert!((fisher((1, 1_000), (1_000, 1_000)) - 1.0).abs() < 1e-12);
+        assert!((fisher_p_value((4, 4), (0, 4)) - 1.0 / 70.0).abs() < 1e-12);
+        assert!((fisher_p_value((3, 4), (1, 4)) - 17.0 / 70.0).abs() < 1e-12);
+        assert!((fisher_p_value((1, 1_000), (1_000, 1_000)) - 1.0).abs() < 1e-12);
     }
 
     #[test]
     fn both_directions_count() {
         for (real, model) in [(0, 1), (1, 0)] {
-            let result = test(&exact([real; 4]), &[model; 100]).expect("two values");
+            let result = exceedance_test(&exact([real; 4]), &[model; 100]).expect("two values");
             // Twice one in 104 choose 4.
             assert!((result.p_value * 4_598_126.0 - 2.0).abs() < 1e-6);
             assert!(result.has_outlier);
         }
-        assert_eq!(test(&exact([7; 4]), &[7; 100]), None);
+        assert_eq!(exceedance_test(&exact([7; 4]), &[7; 100]), None);
     }
 
     /// Every way to pick 3 of 24 values is equally likely under the null hypothesis.
@@ -117,7 +117,7 @@ mod tests {
                 for c in 0..b {
                     let rest = (0..24).filter(|value| ![a, b, c].contains(value));
                     let model: Vec<u64> = rest.map(|value| value / tied).collect();
-                    let result = test(&exact([a, b, c].map(|value| value / tied)), &model);
+                    let result = exceedance_test(&exact([a, b, c].map(|value| value / tied)), &model);
                     p_values.push(result.expect("several values").p_value);
                 }
             }

@@ -9,9 +9,9 @@
 /// A value measured on a busy machine, with bounds on the true value.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct MeasurementWithBounds {
-    pub least: u64,
+    pub lower_bound: u64,
     pub measured: u64,
-    pub most: u64,
+    pub upper_bound: u64,
 }
 
 /// Cap on the statistic, in units of its spread. Beyond it the p-value (about 10⁻¹²) is lost in
@@ -24,7 +24,7 @@ const MAX_STATISTIC: f64 = 4.0;
 ///
 /// The result is exact given the ties: it counts all assignments of the pooled values to the two
 /// samples.
-pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 {
+pub(crate) fn p_value(real: &[MeasurementWithBounds], model: &[u64]) -> f64 {
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
     pooled.sort_unstable();
@@ -32,11 +32,11 @@ pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 
     let sample = PooledSample {
         real: real.len() as i64,
         model: model.len() as i64,
-        ends: ends.collect(),
+        ends_tie: ends.collect(),
     };
     let (k, n) = (sample.real as f64, sample.model as f64);
     let beyond = MAX_STATISTIC * (k * n * (k + n)).sqrt();
-    let differ = statistic(real, model).min(beyond as i64);
+    let differ = scaled_statistic(real, model).min(beyond as i64);
     // The difference of the distribution functions is a multiple of this.
     let step = gcd(sample.real, sample.model).max(1);
     let mut less = 0.0;
@@ -51,13 +51,13 @@ pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 
 }
 
 /// Returns Kuiper's statistic, multiplied by the sizes of both samples.
-pub(crate) fn statistic(real: &[MeasurementWithBounds], model: &[u64]) -> i64 {
+pub(crate) fn scaled_statistic(real: &[MeasurementWithBounds], model: &[u64]) -> i64 {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
         values
     };
-    let least = sorted(real.iter().map(|value| value.least).collect());
-    let most = sorted(real.iter().map(|value| value.most).collect());
+    let least = sorted(real.iter().map(|value| value.lower_bound).collect());
+    let most = sorted(real.iter().map(|value| value.upper_bound).collect());
     let model = sorted(model.to_vec());
     let up_to = |values: &[u64], limit: u64| values.partition_point(|v| *v <= limit) as i64;
     let (k, n) = (real.len() as i64, model.len() as i64);
@@ -84,7 +84,7 @@ struct PooledSample {
     model: i64,
     /// For each value, whether the next one differs. The distribution functions are compared only
     /// there.
-    ends: Vec<bool>,
+    ends_tie: Vec<bool>,
 }
 
 impl PooledSample {
@@ -95,7 +95,7 @@ impl PooledSample {
         // Indexed by the number of values assigned to the real sample so far.
         let mut probabilities = vec![0.0; k as usize + 1];
         probabilities[0] = 1.0;
-        for (assigned, ends) in (0..).zip(&self.ends) {
+        for (assigned, ends) in (0..).zip(&self.ends_tie) {
             let left = (k + n - assigned) as f64;
             for real in (0..=k.min(assigned)).rev() {
                 let here = probabilities[real as usize];

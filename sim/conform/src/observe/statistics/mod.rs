@@ -5,7 +5,7 @@ pub(crate) mod kuiper;
 
 use rebound_engine::CompactSort;
 
-use kuiper::{MeasurementWithBounds, probability};
+use kuiper::{MeasurementWithBounds, p_value};
 
 /// The p-value below which two samples count as different.
 pub(crate) const SIGNIFICANCE: f64 = 0.001;
@@ -15,13 +15,13 @@ const RANGE_PADDING: f64 = 4.0;
 
 /// Returns the range in which further values are expected: that of `values`, padded on both sides.
 pub(crate) fn expected_range(values: &[f64]) -> Option<(f64, f64)> {
-    let (least, most) = range(values.iter().copied())?;
+    let (least, most) = min_and_max(values.iter().copied())?;
     let padding = (most - least) * RANGE_PADDING / values.len() as f64;
     Some((least - padding, most + padding))
 }
 
 /// Returns the minimum and the maximum.
-pub(crate) fn range(values: impl IntoIterator<Item = f64>) -> Option<(f64, f64)> {
+pub(crate) fn min_and_max(values: impl IntoIterator<Item = f64>) -> Option<(f64, f64)> {
     let points = values.into_iter().map(|value| (value, value));
     points.reduce(|(least, most), (value, _)| (least.min(value), most.max(value)))
 }
@@ -37,12 +37,12 @@ pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
 pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], tolerance: f64) -> f64 {
     let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
     let real = real.iter().map(|value| MeasurementWithBounds {
-        least: whole(value - tolerance),
+        lower_bound: whole(value - tolerance),
         measured: whole(*value),
-        most: whole(value + tolerance),
+        upper_bound: whole(value + tolerance),
     });
     let model: Vec<u64> = model.iter().copied().map(whole).collect();
-    probability(&real.collect::<Vec<_>>(), &model)
+    p_value(&real.collect::<Vec<_>>(), &model)
 }
 
 /// Returns the two-sided p-value of a binomial test: `successes` successes in `trials` trials with
@@ -61,7 +61,7 @@ pub(crate) fn binomial_p_value(successes: usize, trials: usize, share: f64) -> f
 
 /// Returns the largest significant p-value by Holm's method, which keeps the probability of any
 /// false difference at most `level`. It is negative if none is significant.
-pub(crate) fn holm(mut p_values: Vec<f64>, level: f64) -> f64 {
+pub(crate) fn holm_threshold(mut p_values: Vec<f64>, level: f64) -> f64 {
     p_values.compact_sort_by(f64::total_cmp);
     let left = (1..=p_values.len()).rev();
     let differ = p_values.into_iter().zip(left);

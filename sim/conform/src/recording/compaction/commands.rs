@@ -24,7 +24,7 @@ type RepeatedCommandKey = (String, String, Vec<String>, String);
 
 /// Returns the line indices of the commands to keep.
 pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
-    let changes = super::changes(recording);
+    let changes = super::state_change_times(recording);
     let mut chosen = BTreeSet::new();
     let intervals = StateChangeBoundaries::of(&changes);
     let cluster_failover = &cluster_failover(recording);
@@ -43,7 +43,7 @@ pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
         if is_slow(&line.event) || reply.is_null() || under_way || in_cluster_failover {
             chosen.insert(index);
         }
-        let key = (kind(line), intervals.at(*t0));
+        let key = (repeated_command_key(line), intervals.interval_at(*t0));
         first.entry(key).or_insert(index);
         clients
             .entry(&line.who)
@@ -72,7 +72,7 @@ fn is_slow(event: &RecordedEvent) -> bool {
     matches!(event, RecordedEvent::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
 }
 
-fn kind(line: &RecordingFileLine) -> RepeatedCommandKey {
+fn repeated_command_key(line: &RecordingFileLine) -> RepeatedCommandKey {
     let RecordedEvent::Op {
         cmd,
         start,

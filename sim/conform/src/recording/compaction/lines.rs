@@ -93,11 +93,11 @@ fn is_stream(dir: ProxyDirection, data: &str) -> bool {
 
 /// Returns the index of the first repetitive line of each kind in each interval.
 pub(crate) fn first_of_repeated(recording: &[RecordingFileLine]) -> Vec<usize> {
-    let intervals = StateChangeBoundaries::of(&super::changes(recording));
+    let intervals = StateChangeBoundaries::of(&super::state_change_times(recording));
     let mut first = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
         if let Some(kind) = repetition_key(&line.event) {
-            let key = (&line.who, kind, intervals.at(line.t));
+            let key = (&line.who, kind, intervals.interval_at(line.t));
             first.entry(key).or_insert(index);
         }
     }

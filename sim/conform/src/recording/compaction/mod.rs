@@ -61,7 +61,7 @@ fn select_lines(recording: &[RecordingFileLine]) -> Vec<bool> {
 }
 
 /// Returns the times of all server state changes and script steps, in order.
-fn changes(recording: &[RecordingFileLine]) -> Vec<f64> {
+fn state_change_times(recording: &[RecordingFileLine]) -> Vec<f64> {
     let changing = recording.iter().filter(|line| lines::is_change(line));
     changing.map(|line| line.t).collect()
 }
@@ -85,7 +85,7 @@ impl StateChangeBoundaries {
     }
 
     /// Returns the index of the interval that contains `t`, and of the [`PERIOD_MS`] period.
-    fn at(&self, t: f64) -> (usize, u64) {
+    fn interval_at(&self, t: f64) -> (usize, u64) {
         let before = self.0.partition_point(|cut| *cut <= t);
         (before, (t / PERIOD_MS) as u64)
     }

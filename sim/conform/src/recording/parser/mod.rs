@@ -211,7 +211,7 @@ fn is_truncated(text: &str) -> bool {
 
 /// Makes a line's times relative to `origin`. Times below `origin` are relative already.
 fn rebase_times(origin: f64, line: &mut RecordingFileLine) {
-    for at in line.timestamps() {
+    for at in line.timestamps_mut() {
         if *at >= origin {
             *at -= origin;
         }
@@ -220,7 +220,7 @@ fn rebase_times(origin: f64, line: &mut RecordingFileLine) {
 
 fn check_length(index: usize, line: &mut RecordingFileLine) -> Result<(), RecordingError> {
     let took = line.latency();
-    let instants = line.timestamps();
+    let instants = line.timestamps_mut();
     let latest = instants
         .into_iter()
         .fold(took, |latest, at| latest.max(*at));

@@ -44,7 +44,7 @@ fn times_are_counted_from_the_first_line_whatever_the_clock() {
     let mut unix = String::new();
     for line in plain.lines() {
         let mut line: RecordingFileLine = serde_json::from_str(line).expect("a line");
-        for at in line.timestamps() {
+        for at in line.timestamps_mut() {
             *at += 1_760_000_000_000.0;
         }
         unix += &(serde_json::to_string(&line).expect("a line is JSON") + "\n");

@@ -5,8 +5,8 @@ use rebound_sim::valkey::{NodeId, Persistence};
 
 use super::{GETACK, SigstopInterval};
 use crate::recording::node_table::NodeTable;
-use crate::recording::traffic::{openers, proxy_chunks};
-use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
+use crate::recording::traffic::{connection_openers, proxy_chunks};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis};
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,15 +40,15 @@ pub(super) fn cron_timing(
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
-    for primary in servers.others(of) {
-        let openers = openers(recording, servers, primary);
+    for primary in servers.other_nodes(of) {
+        let openers = connection_openers(recording, servers, primary);
         let mut asked = None;
         let mut resyncing: Option<Time> = None;
         for s in proxy_chunks(recording, servers, primary) {
             if openers.get(&s.link) != Some(&of) || !s.incoming {
                 continue;
             }
-            match s.way {
+            match s.direction {
                 ProxyDirection::S2c if s.data.starts_with("+FULLRESYNC") => resyncing = Some(s.at),
                 ProxyDirection::S2c if s.data.contains(GETACK) => asked = Some(s.at),
                 ProxyDirection::C2s if s.data.contains(ACK) => {
@@ -67,7 +67,7 @@ pub(super) fn cron_timing(
             if let RecordedEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
             {
-                dials.push(instant(line.t));
+                dials.push(time_from_millis(line.t));
             }
         }
     }
@@ -87,7 +87,7 @@ pub(super) fn cron_timing(
         }
         (tick, _) => tick,
     };
-    let asked = servers.others(of);
+    let asked = servers.other_nodes(of);
     let asked: Vec<Time> = asked
         .flat_map(|primary| getack_times(recording, servers, primary))
         .collect();
@@ -102,7 +102,7 @@ pub(super) fn cron_timing(
         },
         late,
         load,
-        persistence: persistence(recording, servers, of),
+        persistence: infer_persistence(recording, servers, of),
     }
 }
 
@@ -112,13 +112,13 @@ fn killed_at(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -
         let target = line.signal_target("SIGKILL");
         target.and_then(|node| servers.node(node)) == Some(of)
     });
-    killed.map_or(Time::NEVER, |line| instant(line.t))
+    killed.map_or(Time::NEVER, |line| time_from_millis(line.t))
 }
 
-fn persistence(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Persistence {
+fn infer_persistence(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Persistence {
     let died = killed_at(recording, servers, of);
     let loaded = recording.iter().any(|line| {
-        let of_later = servers.node(&line.who) == Some(of) && instant(line.t) > died;
+        let of_later = servers.node(&line.who) == Some(of) && time_from_millis(line.t) > died;
         of_later
             && matches!(&line.event, RecordedEvent::Log { line } if line.starts_with("DB loaded from"))
     });
@@ -180,7 +180,7 @@ pub(super) fn getack_times(
 ) -> Vec<Time> {
     let chunks = proxy_chunks(recording, servers, of);
     let asked =
-        chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
+        chunks.filter(|s| s.incoming && s.direction == ProxyDirection::S2c && s.data.contains(GETACK));
     asked.map(|s| s.at).collect()
 }
 

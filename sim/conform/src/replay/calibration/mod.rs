@@ -11,7 +11,7 @@ use rebound_sim::valkey::NodeId;
 
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{ProxyChunk, proxy_chunks};
-use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis};
 use clocks::{cron_timing, getack_times};
 
 pub(super) use clocks::{InferredServerTiming, cron_second};
@@ -79,7 +79,7 @@ impl RecordingCalibration {
         let nodes = || servers.nodes().map(|(id, _)| id);
         let paths = nodes().map(|of| proxy_timing(recording, servers, of));
         let clocks = nodes().map(|of| cron_timing(recording, servers, of, role_change, stops));
-        let rejections = nodes().flat_map(|of| rejections(recording, servers, of));
+        let rejections = nodes().flat_map(|of| infer_reset_periods(recording, servers, of));
         let asked = nodes().flat_map(|of| unexplained_getacks(recording, servers, of));
         let is_stated =
             |line: &RecordingFileLine| matches!(line.event, RecordedEvent::PxDelay { .. });
@@ -93,7 +93,7 @@ impl RecordingCalibration {
             delays,
             rejections: rejections.collect(),
             asked: asked.collect(),
-            loading: loading(recording, servers),
+            loading: loading_periods(recording, servers),
             sync_delay: sync_delay(recording, servers),
         }
     }
@@ -129,7 +129,7 @@ fn is_early(chunks: &[ProxyChunk<'_>]) -> bool {
     let mut mine = chunks[begin..]
         .iter()
         .filter(|s| s.incoming && s.link == link);
-    let answered = |s: &&ProxyChunk<'_>| s.way == ProxyDirection::S2c;
+    let answered = |s: &&ProxyChunk<'_>| s.direction == ProxyDirection::S2c;
     let first = mine.find(|s| answered(s) || s.data.contains("ip-address"));
     first.is_some_and(|s| !answered(&s))
 }
@@ -142,7 +142,7 @@ fn unexplained_getacks(
     let waits = recording.iter().filter(
         |line| matches!(&line.event, RecordedEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")),
     );
-    let waits = waits.map(|line| instant(line.t));
+    let waits = waits.map(|line| time_from_millis(line.t));
     let waits: Vec<Time> = waits.collect();
     let asked = getack_times(recording, servers, of).into_iter();
     let unexplained = asked.filter(|asked| {
@@ -152,7 +152,7 @@ fn unexplained_getacks(
     unexplained.map(|asked| (asked, of)).collect()
 }
 
-fn loading(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
+fn loading_periods(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
     let mut all = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
@@ -165,12 +165,12 @@ fn loading(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId,
                 ReplicationLogEvent::FullResyncBegins | ReplicationLogEvent::SnapshotDownloaded,
             ) = event
             {
-                since.insert(node, instant(line.t));
+                since.insert(node, time_from_millis(line.t));
             } else if event == Some(ReplicationLogEvent::FullResyncFinished)
                 && let Some(from) = since.remove(&node)
             {
                 // Log timestamps are rounded down.
-                all.push((node, from, instant(line.t) + Duration::millis(2)));
+                all.push((node, from, time_from_millis(line.t) + Duration::millis(2)));
             }
         }
     }
@@ -184,25 +184,25 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
     let link = chunks[pong].link;
     let mine = |s: &&ProxyChunk<'_>| s.link == link;
     let before = chunks[..pong].iter().rev().filter(mine);
-    let ping = before.clone().find(|s| s.way == ProxyDirection::C2s)?;
+    let ping = before.clone().find(|s| s.direction == ProxyDirection::C2s)?;
     let to_server = chunks[pong].at.since(ping.at);
     let mut after = chunks[pong + 1..].iter().filter(mine);
-    let next = after.find(|s| s.way == ProxyDirection::C2s && s.incoming)?;
+    let next = after.find(|s| s.direction == ProxyDirection::C2s && s.incoming)?;
     let went_on = chunks[pong..].iter().filter(mine);
-    let went_on = went_on.filter(|s| s.way == ProxyDirection::S2c && s.at <= next.at);
+    let went_on = went_on.filter(|s| s.direction == ProxyDirection::S2c && s.at <= next.at);
     let from = went_on.map(|s| s.at).max()?;
     Some(Duration((to_server.0 + next.at.since(from).0) / 2))
 }
 
 /// Returns the periods in which a proxy held data.
-fn holds(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
+fn proxy_hold_periods(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
     for line in servers.proxy_lines(recording, of) {
         match (&line.event, since) {
-            (RecordedEvent::PxHold { .. }, None) => since = Some(instant(line.t)),
+            (RecordedEvent::PxHold { .. }, None) => since = Some(time_from_millis(line.t)),
             (RecordedEvent::PxRelease { .. }, Some(from)) => {
-                holds.push((from, instant(line.t)));
+                holds.push((from, time_from_millis(line.t)));
                 since = None;
             }
             _ => {}
@@ -220,7 +220,7 @@ fn infer_delays(
     of: NodeId,
 ) -> Vec<InferredProxyDelay> {
     let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
-    let holds = holds(recording, servers, of);
+    let holds = proxy_hold_periods(recording, servers, of);
     let mut delays = Vec::new();
     for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
         let gaps = forward_gaps(&chunks, way, &holds);
@@ -251,7 +251,7 @@ fn infer_delays(
 
 /// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
 /// connection that it reset and one that it accepted.
-fn rejections(
+fn infer_reset_periods(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
@@ -268,7 +268,7 @@ fn rejections(
         {
             continue;
         }
-        let at = instant(line.t);
+        let at = time_from_millis(line.t);
         if rejects != before {
             rejections.push(ProxyResetModeChange {
                 at: last + Duration(at.since(last).0 / 2),
@@ -291,7 +291,7 @@ fn forward_gaps(
     let mut gaps: Vec<(Time, Option<Duration>)> = Vec::new();
     // Chunks not yet seen to be forwarded: link, size, index in `gaps`.
     let mut waiting: Vec<(u32, u64, usize)> = Vec::new();
-    for s in chunks.iter().filter(|s| s.way == way) {
+    for s in chunks.iter().filter(|s| s.direction == way) {
         if s.incoming {
             waiting.push((s.link, s.bytes, gaps.len()));
             gaps.push((s.at, None));
@@ -320,7 +320,7 @@ fn sync_delay(recording: &[RecordingFileLine], servers: &NodeTable) -> Duration 
     for (of, _) in servers.nodes() {
         let mut asked = None;
         for s in proxy_chunks(recording, servers, of) {
-            match (s.way, asked) {
+            match (s.direction, asked) {
                 (ProxyDirection::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
                 (ProxyDirection::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
                     let slow = s.at.since(at) > Duration::secs(1);
@@ -336,7 +336,7 @@ fn sync_delay(recording: &[RecordingFileLine], servers: &NodeTable) -> Duration 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::traffic::openers;
+    use crate::recording::traffic::connection_openers;
 
     fn lines(text: &str) -> Vec<RecordingFileLine> {
         let parse = |line| serde_json::from_str(line).expect("a line");
@@ -355,7 +355,7 @@ mod tests {
 {"t":3,"who":"PA","ev":"px","link":1,"dir":"c2s","n":49,"data":"*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n7013\r\n"}"#,
         );
         let servers = NodeTable::of(&recording).expect("three servers");
-        let openers = openers(&recording, &servers, NodeId(0));
+        let openers = connection_openers(&recording, &servers, NodeId(0));
         let expected = [(1, NodeId(2)), (2, NodeId(1))];
         assert_eq!(openers, BTreeMap::from(expected));
     }

@@ -18,7 +18,7 @@ const WAITED: Duration = Duration::millis(60);
 pub(super) struct UnmatchedCommands {
     open: Vec<usize>,
     /// The result of each in the first replay, for the report.
-    first: BTreeMap<usize, String>,
+    first_results: BTreeMap<usize, String>,
 }
 
 impl UnmatchedCommands {
@@ -27,7 +27,7 @@ impl UnmatchedCommands {
         let supported = ops.filter(|(_, op)| op.command.is_ok());
         UnmatchedCommands {
             open: supported.map(|(index, _)| index).collect(),
-            first: BTreeMap::new(),
+            first_results: BTreeMap::new(),
         }
     }
 
@@ -39,15 +39,15 @@ impl UnmatchedCommands {
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         let ops = &cx.plan.clients.ops;
         self.open
-            .retain(|index| !agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
+            .retain(|index| !command_agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
         for index in &self.open {
             let text = || describe_modelled(cx, &run.playback.ops[*index]);
-            self.first.entry(*index).or_insert_with(text);
+            self.first_results.entry(*index).or_insert_with(text);
         }
     }
 
     /// Returns one observation for each group of clients whose names differ only in a number.
-    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
+    pub(super) fn compared_aspects(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
         let mut groups: BTreeMap<&str, ConformanceCheckBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
         for (index, op) in cx.plan.clients.ops.iter().enumerate() {
@@ -64,7 +64,7 @@ impl UnmatchedCommands {
             if self.open.contains(&index) {
                 let (start, way) = (cx.plan.servers.name(op.start), describe_recorded(cx, op));
                 let recorded = format!("{} {} at {start}: {way}", op.who, op.text);
-                builder.differ(op.issued, recorded, self.first[&index].clone());
+                builder.add_mismatch(op.issued, recorded, self.first_results[&index].clone());
             }
         }
         let compared = groups.into_values().map(ConformanceCheckBuilder::finish);
@@ -75,7 +75,7 @@ impl UnmatchedCommands {
     }
 }
 
-fn agrees(
+fn command_agrees(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
     op: &RecordedCommand,
@@ -86,7 +86,7 @@ fn agrees(
     };
     if op.last == "no reply" {
         // The recorder stopped waiting, so the model's reply must come after that.
-        let left = run.time_map.modelled(op.ended);
+        let left = run.time_map.to_model_time(op.ended);
         return *at + cx.lag() >= left && same_redirects(&op.redirects, &model.redirects, true);
     }
     let class = |count: usize| count.min(3);

@@ -19,7 +19,7 @@ struct RecordedReplIds {
     /// `None` if the recorder did not keep it.
     replid2: Option<String>,
     /// The server's initial replication ID.
-    first: String,
+    initial_id: String,
 }
 
 fn recorded_ids_of(cx: &CompareContext<'_>, name: &str) -> RecordedReplIds {
@@ -31,8 +31,8 @@ fn recorded_ids_of(cx: &CompareContext<'_>, name: &str) -> RecordedReplIds {
         let field = |name: &str| d.get(name)?.as_str();
         if let Some(id) = field("master_replid") {
             id.clone_into(&mut ids.replid);
-            if ids.first.is_empty() {
-                id.clone_into(&mut ids.first);
+            if ids.initial_id.is_empty() {
+                id.clone_into(&mut ids.initial_id);
             }
         }
         if let Some(id) = field("master_replid2") {
@@ -63,7 +63,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
     for (NodeId(n), member) in plan.servers.nodes() {
-        let Some(state) = states::recorded(cx.recording, &member.name).last().copied() else {
+        let Some(state) = states::recorded_states(cx.recording, &member.name).last().copied() else {
             continue;
         };
         let ending = &playback.final_states[usize::from(n)];
@@ -75,7 +75,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
         builder.compare_texts(end, &about, &state.1.to_string(), &modelled.to_string());
         let ids = recorded_ids_of(cx, &member.name);
         if recorded_ids.is_empty() {
-            recorded_ids.push(ids.first.clone());
+            recorded_ids.push(ids.initial_id.clone());
         }
         builder.compare_texts(
             end,

@@ -13,7 +13,7 @@ use rebound_sim::valkey::{Command, Message, NodeId, Request};
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
 use crate::harness::WireEvent;
-use crate::recording::traffic::{self, HandshakeLog, first_word, openers};
+use crate::recording::traffic::{self, HandshakeLog, first_word, connection_openers};
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;
 
@@ -27,8 +27,8 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     for (to, member) in cx.plan.servers.nodes() {
         for (from, other) in cx.plan.servers.nodes().filter(|(from, _)| *from != to) {
             let (name, opener) = (&member.name, &other.name);
-            let recorded = recorded(cx, from, to);
-            let (model, dials) = modelled(cx, run, from, to);
+            let recorded = recorded_handshakes(cx, from, to);
+            let (model, dials) = modelled_handshakes(cx, run, from, to);
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
@@ -39,7 +39,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
             builder.compared += 1;
             if tries.abs_diff(dials) > (tries / 10).max(1) {
                 let at = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
-                builder.differ(at, format!("{tries} tries"), format!("{dials} tries"));
+                builder.add_mismatch(at, format!("{tries} tries"), format!("{dials} tries"));
             }
             observations.push(builder.finish());
         }
@@ -69,7 +69,7 @@ fn compare_handshakes(
         builder.compared += (one.requests.len() + one.replies.len()) as u32;
         if one != other {
             let at = at.map_or(Time::ZERO, |(at, _)| *at);
-            builder.differ(at, one.to_string(), other.to_string());
+            builder.add_mismatch(at, one.to_string(), other.to_string());
         }
     }
 }
@@ -103,19 +103,19 @@ fn count_rejected(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
         let RecordedEvent::PxReject { from: named } = &line.event else {
             return false;
         };
-        servers.opener(named.as_deref(), to) == Some(from)
+        servers.connecting_node(named.as_deref(), to) == Some(from)
     });
     rejected.count()
 }
 
-fn recorded(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> Vec<(Time, HandshakeLog)> {
-    let openers = openers(cx.recording, &cx.plan.servers, to);
-    let handshakes = traffic::handshakes(cx.recording, &cx.plan.servers, to).into_iter();
+fn recorded_handshakes(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> Vec<(Time, HandshakeLog)> {
+    let openers = connection_openers(cx.recording, &cx.plan.servers, to);
+    let handshakes = traffic::recorded_handshakes(cx.recording, &cx.plan.servers, to).into_iter();
     let mine = handshakes.filter(|(link, _)| openers.get(link) == Some(&from));
     mine.map(|(_, handshake)| handshake).collect()
 }
 
-fn modelled(
+fn modelled_handshakes(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
     from: NodeId,
@@ -143,7 +143,7 @@ fn modelled(
             WireEvent::Answered(Message::Reply { reply, .. }) => {
                 let (_, handshake) = link.or_default();
                 if handshake.replies.len() < handshake.requests.len() {
-                    let text = replies::modelled(&reply, &cx.plan.reader, &cx.plan.servers);
+                    let text = replies::format_model_reply(&reply, &cx.plan.reader, &cx.plan.servers);
                     handshake.replies.push(first_word(&text));
                 }
             }

@@ -24,10 +24,10 @@ use super::playback::{
 };
 use super::script::{ReplayScript, ScriptAction};
 use super::time_map::RecordedToModelTimeMap;
-use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, difference, observation};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, mismatch_at, compared_aspect};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::{RecordedEvent, RecordingFileLine, ms};
+use crate::recording::{RecordedEvent, RecordingFileLine, to_millis};
 
 /// Limit on the replays that calibrate the time map.
 const MAX_PASSES: usize = 3;
@@ -99,7 +99,7 @@ pub(crate) fn replay_and_compare(
     commands.remove_matches(&cx, &cx.run);
     probes.remove_matches(&cx, &cx.run);
     let mut servers = compare_servers(&cx, &cx.run);
-    for shift in shifts(cx.lag()) {
+    for shift in shifts_to_try(cx.lag()) {
         let open = servers.iter().any(ComparedAspect::differs);
         if commands.is_empty() && probes.is_empty() && !open {
             break;
@@ -118,8 +118,8 @@ pub(crate) fn replay_and_compare(
             }
         }
     }
-    servers.extend(commands.observations(&cx));
-    servers.extend(probes.observations(&cx));
+    servers.extend(commands.compared_aspects(&cx));
+    servers.extend(probes.compared_aspects(&cx));
     Ok(servers)
 }
 
@@ -163,7 +163,7 @@ fn read_plan(
     let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
     let clients = RecordedClientTraffic::of(recording, &servers, &mut reader)?;
     let role_change = first_role_change(recording, &script);
-    let calibration = RecordingCalibration::of(recording, &servers, role_change, &script.stops());
+    let calibration = RecordingCalibration::of(recording, &servers, role_change, &script.sigstop_intervals());
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
     script.ask_for_acknowledgements(&calibration.asked, &mut reader);
@@ -220,13 +220,13 @@ fn play_aligned(
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
     TimeAlignedReplay {
-        time_map: RecordedToModelTimeMap::through(knots),
+        time_map: RecordedToModelTimeMap::from_knots(knots),
         playback,
     }
 }
 
 /// Returns the client shifts to try after the baseline.
-fn shifts(lag: Duration) -> impl Iterator<Item = ReplayedClientTiming> {
+fn shifts_to_try(lag: Duration) -> impl Iterator<Item = ReplayedClientTiming> {
     let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(MIN_LAG.0) * 2;
     let moved = SHIFTS.into_iter().filter(fits).flat_map(|tenths| {
         [
@@ -251,7 +251,7 @@ impl CompareContext<'_> {
 
 /// An [`ComparedAspect`] under construction.
 struct ConformanceCheckBuilder {
-    what: String,
+    description: String,
     compared: u32,
     differences: Vec<ModelVsRecordingMismatch>,
 }
@@ -259,7 +259,7 @@ struct ConformanceCheckBuilder {
 impl ConformanceCheckBuilder {
     fn new(what: impl Into<String>) -> ConformanceCheckBuilder {
         ConformanceCheckBuilder {
-            what: what.into(),
+            description: what.into(),
             compared: 0,
             differences: Vec::new(),
         }
@@ -269,16 +269,16 @@ impl ConformanceCheckBuilder {
     fn compare_texts(&mut self, at: Time, about: &str, recorded: &str, model: &str) {
         self.compared += 1;
         if recorded != model {
-            self.differ(at, format!("{about}{recorded}"), format!("{about}{model}"));
+            self.add_mismatch(at, format!("{about}{recorded}"), format!("{about}{model}"));
         }
     }
 
-    fn differ(&mut self, at: Time, recorded: String, model: String) {
-        self.differences.push(difference(ms(at), recorded, model));
+    fn add_mismatch(&mut self, at: Time, recorded: String, model: String) {
+        self.differences.push(mismatch_at(to_millis(at), recorded, model));
     }
 
     fn finish(self) -> ComparedAspect {
-        observation(self.what, self.compared as usize, self.differences)
+        compared_aspect(self.description, self.compared as usize, self.differences)
     }
 }
 

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
-use crate::recording::{RecordedEvent, RecordingFileLine, instant};
+use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
 use crate::replay::replies;
 use crate::replay::script::{ScriptAction, ScriptStepKind};
 
@@ -22,7 +22,7 @@ pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Opti
     let RecordedEvent::Rx { reply, .. } = &next.event else {
         return None;
     };
-    Some((instant(next.t), reply))
+    Some((time_from_millis(next.t), reply))
 }
 
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
@@ -57,7 +57,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 waits.compared += 1;
                 if run.playback.timed_out.contains(&index) {
                     let recorded = format!("reached {wait:?}");
-                    waits.differ(step.at, recorded, "timed out waiting".to_owned());
+                    waits.add_mismatch(step.at, recorded, "timed out waiting".to_owned());
                 }
             }
             ScriptStepKind::Do(_) => {}

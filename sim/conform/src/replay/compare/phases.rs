@@ -134,7 +134,7 @@ fn compare_durations(
             if most > bound {
                 let text =
                     |length: Duration| format!("{}: {:.1} ms", one.name, length.0 as f64 / 1e6);
-                builder.differ(one.from, text(one.length), text(other.length));
+                builder.add_mismatch(one.from, text(one.length), text(other.length));
             }
         }
     }

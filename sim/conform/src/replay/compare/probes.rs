@@ -8,7 +8,7 @@ use rebound_engine::Time;
 use super::commands::reply_came_in_phase;
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::{ComparedAspect, not_compared};
-use crate::recording::ms;
+use crate::recording::to_millis;
 use crate::replay::clients::RecordedRawClient;
 use crate::replay::playback::RawClientReplies;
 
@@ -16,7 +16,7 @@ use crate::replay::playback::RawClientReplies;
 /// last reply stands for the way the connection ended.
 pub(super) struct UnmatchedRawReplies {
     open: Vec<(usize, usize)>,
-    first: BTreeMap<(usize, usize), String>,
+    first_results: BTreeMap<(usize, usize), String>,
 }
 
 impl UnmatchedRawReplies {
@@ -28,7 +28,7 @@ impl UnmatchedRawReplies {
         });
         UnmatchedRawReplies {
             open: facts.collect(),
-            first: BTreeMap::new(),
+            first_results: BTreeMap::new(),
         }
     }
 
@@ -40,17 +40,17 @@ impl UnmatchedRawReplies {
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         self.open.retain(|(index, fact)| {
             let probe = &cx.plan.clients.probes[*index];
-            !agrees(cx, run, probe, &run.playback.probes[*index], *fact)
+            !probe_item_agrees(cx, run, probe, &run.playback.probes[*index], *fact)
         });
         for (index, fact) in &self.open {
             let probe = &cx.plan.clients.probes[*index];
             let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
-            self.first.entry((*index, *fact)).or_insert_with(text);
+            self.first_results.entry((*index, *fact)).or_insert_with(text);
         }
     }
 
     /// Returns one observation for each probe, and one for each part of it that was skipped.
-    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
+    pub(super) fn compared_aspects(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
         let mut observations = Vec::new();
         for (index, probe) in cx.plan.clients.probes.iter().enumerate() {
             let name = cx.plan.servers.name(probe.node);
@@ -60,10 +60,10 @@ impl UnmatchedRawReplies {
             builder.compared = (probe.received.len() + ended) as u32;
             for (_, fact) in self.open.iter().filter(|(of, _)| *of == index) {
                 let at = probe.received.get(*fact).or(probe.received.last());
-                builder.differ(
+                builder.add_mismatch(
                     at.map_or(probe.opened_at, |received| received.at),
                     describe_recorded(probe, *fact),
-                    self.first[&(index, *fact)].clone(),
+                    self.first_results[&(index, *fact)].clone(),
                 );
             }
             observations.push(builder.finish());
@@ -79,7 +79,7 @@ impl UnmatchedRawReplies {
 
 /// Returns the model's item for the probe's item at index `fact`. Replies and Pub/Sub messages are
 /// counted separately, because their interleaving is arbitrary.
-fn counterpart<'t>(
+fn model_counterpart<'t>(
     probe: &RecordedRawClient,
     model: &'t RawClientReplies,
     fact: usize,
@@ -93,7 +93,7 @@ fn counterpart<'t>(
     same.nth(nth)
 }
 
-fn agrees(
+fn probe_item_agrees(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
     probe: &RecordedRawClient,
@@ -104,7 +104,7 @@ fn agrees(
         let whole = model.received.len() == probe.received.len();
         return whole && (probe.closed.is_none() || model.closed.is_some());
     };
-    let Some((at, text, _)) = counterpart(probe, model, fact) else {
+    let Some((at, text, _)) = model_counterpart(probe, model, fact) else {
         return false;
     };
     let same = *text == received.text || received.text == "anything";
@@ -133,8 +133,8 @@ fn describe_modelled(probe: &RecordedRawClient, model: &RawClientReplies, fact: 
         let end = model.closed.map_or("open", |_| "closed");
         return format!("{} in all, {end} at the end", model.received.len());
     }
-    match counterpart(probe, model, fact) {
-        Some((at, text, _)) => format!("{text} at {:.1} ms of model time", ms(*at)),
+    match model_counterpart(probe, model, fact) {
+        Some((at, text, _)) => format!("{text} at {:.1} ms of model time", to_millis(*at)),
         None => "nothing".to_owned(),
     }
 }

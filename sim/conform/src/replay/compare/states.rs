@@ -9,7 +9,7 @@ use rebound_sim::valkey::{FailoverState, Role};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::ComparedAspect;
-use crate::recording::{RecordedEvent, RecordingFileLine, instant};
+use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
 use crate::replay::replies::InfoReplicationState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
@@ -18,7 +18,7 @@ const VISIBLE_DURATION: Duration = Duration::millis(40);
 const OUT_OF_SEQUENCE: &str = "not at this point in the sequence";
 
 /// Returns the recorded states of a server, each with its start time.
-pub(super) fn recorded(
+pub(super) fn recorded_states(
     recording: &[RecordingFileLine],
     name: &str,
 ) -> Vec<(Time, InfoReplicationState)> {
@@ -48,7 +48,7 @@ pub(super) fn recorded(
             linked: linked && role == Role::Replica,
         };
         if states.last().is_none_or(|(_, last)| *last != state) {
-            states.push((instant(line.t), state));
+            states.push((time_from_millis(line.t), state));
         }
     }
     states
@@ -62,11 +62,11 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 "{}: role, failover state and link",
                 member.name
             ));
-            let recorded = recorded(cx.recording, &member.name);
+            let recorded = recorded_states(cx.recording, &member.name);
             let all = &run.playback.states[usize::from(node.0)];
             // The recorder starts polling only after the initial sync.
             let begin = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
-            let begin = run.time_map.modelled(begin);
+            let begin = run.time_map.to_model_time(begin);
             let from = all.iter().rposition(|(at, _)| *at <= begin).unwrap_or(0);
             let mut seen = all[from..].to_vec();
             if let Some((at, _)) = seen.first_mut() {
@@ -90,10 +90,10 @@ fn compare_states(
         let until = until.or(run.playback.steps.last().copied());
         until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + cx.lag()
     };
-    let matched = align(recorded, model, &lasting);
+    let matched = align_states(recorded, model, &lasting);
     for ((at, state), place) in recorded.iter().zip(&matched) {
         if place.is_none() {
-            builder.differ(*at, state.to_string(), OUT_OF_SEQUENCE.to_owned());
+            builder.add_mismatch(*at, state.to_string(), OUT_OF_SEQUENCE.to_owned());
         }
     }
     for (index, (at, state)) in model.iter().enumerate() {
@@ -106,7 +106,7 @@ fn compare_states(
             before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
         };
         if lasting(index) && !seen {
-            builder.differ(*at, OUT_OF_SEQUENCE.to_owned(), state.to_string());
+            builder.add_mismatch(*at, OUT_OF_SEQUENCE.to_owned(), state.to_string());
         }
     }
     builder.compared += recorded.len() as u32;
@@ -114,7 +114,7 @@ fn compare_states(
 
 /// Returns each recorded state's index in `model`, by a longest common subsequence in which the
 /// model's lasting states weigh double.
-fn align(
+fn align_states(
     recorded: &[(Time, InfoReplicationState)],
     model: &[(Time, InfoReplicationState)],
     lasting: &impl Fn(usize) -> bool,
@@ -165,7 +165,7 @@ mod tests {
             states.iter().map(|state| (Time::ZERO, *state)).collect()
         };
         let model = at(&[none, wait, progress, none]);
-        let places = |recorded: &[InfoReplicationState]| align(&at(recorded), &model, &|_| false);
+        let places = |recorded: &[InfoReplicationState]| align_states(&at(recorded), &model, &|_| false);
         assert_eq!(places(&[none, progress, none]), [Some(0), Some(2), Some(3)]);
         assert_eq!(places(&[none]).len(), 1);
         let wrong = places(&[progress, wait]);

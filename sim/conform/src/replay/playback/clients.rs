@@ -110,19 +110,19 @@ impl<'a> ClientReplayer<'a> {
                     RedirectResendTiming::AsRecorded | RedirectResendTiming::AtOnce => op.issued,
                     RedirectResendTiming::Late => op.issued_late(),
                 };
-                let at = clients.at(issued);
+                let at = clients.to_model_time(issued);
                 clients
                     .tasks
                     .insert((at, ScheduledClientAction::Issue(index, op.start.0)));
             }
         }
         for (index, probe) in plan.clients.probes.iter().enumerate() {
-            let at = clients.at(probe.opened_at);
+            let at = clients.to_model_time(probe.opened_at);
             clients
                 .tasks
                 .insert((at, ScheduledClientAction::Connect(index)));
             if let Some(left) = probe.left {
-                let at = clients.at(left).max(at);
+                let at = clients.to_model_time(left).max(at);
                 clients
                     .tasks
                     .insert((at, ScheduledClientAction::Leave(index)));
@@ -132,8 +132,8 @@ impl<'a> ClientReplayer<'a> {
     }
 
     /// Converts a recorded time to the model's, with the shift applied.
-    fn at(&self, recorded: Time) -> Time {
-        let at = self.time_map.modelled(recorded).0;
+    fn to_model_time(&self, recorded: Time) -> Time {
+        let at = self.time_map.to_model_time(recorded).0;
         Time(at.saturating_add_signed(self.shift.by))
     }
 
@@ -212,7 +212,7 @@ impl<'a> ClientReplayer<'a> {
             .requests
             .get(state.sent_count);
         if let Some(send) = next.filter(|send| send.after <= state.answers) {
-            let at = self.at(send.at).max(now);
+            let at = self.to_model_time(send.at).max(now);
             self.tasks
                 .insert((at, ScheduledClientAction::SendNext(index)));
         }
@@ -277,7 +277,7 @@ impl<'a> ClientReplayer<'a> {
                 self.lost.insert(who, node);
             }
             harness.hang_up(client);
-            let text = replies::modelled(reply, &self.plan.reader, &self.plan.servers);
+            let text = replies::format_model_reply(reply, &self.plan.reader, &self.plan.servers);
             let received = &mut self.ops[index];
             match replies::target(&text, &self.plan.servers) {
                 Some(to) => {

@@ -12,7 +12,7 @@ pub(super) struct ReplHandshakeTracker {
     /// The numbers of requests and replies, by (opener, accepter).
     latest: BTreeMap<(NodeId, NodeId), (usize, usize)>,
     /// The number of wire records processed so far.
-    processed: usize,
+    processed_records: usize,
     /// True once any server has sent `PSYNC … FAILOVER`.
     pub(super) asked_failover: bool,
 }
@@ -20,7 +20,7 @@ pub(super) struct ReplHandshakeTracker {
 impl ReplHandshakeTracker {
     /// Processes the wire records that were added since the last call.
     pub(super) fn receive(&mut self, wire: &[TimedServerLinkEvent]) {
-        for passed in &wire[self.processed..] {
+        for passed in &wire[self.processed_records..] {
             let ends = (passed.from, passed.to);
             match passed.what {
                 WireEvent::Made => {
@@ -42,17 +42,17 @@ impl ReplHandshakeTracker {
                 WireEvent::Refused | WireEvent::Sent(_) | WireEvent::Answered(_) => {}
             }
         }
-        self.processed = wire.len();
+        self.processed_records = wire.len();
     }
 
     /// Returns the numbers of requests and replies on the latest connection from `from` to `to`, or
     /// zeros if it was cut.
-    pub(super) fn of(&self, from: NodeId, to: NodeId) -> (usize, usize) {
+    pub(super) fn request_and_reply_counts(&self, from: NodeId, to: NodeId) -> (usize, usize) {
         self.latest.get(&(from, to)).copied().unwrap_or_default()
     }
 
     /// Forgets a connection that was cut.
-    pub(super) fn cut(&mut self, from: NodeId, to: NodeId) {
+    pub(super) fn forget_connection(&mut self, from: NodeId, to: NodeId) {
         self.latest.remove(&(from, to));
     }
 }

@@ -105,7 +105,7 @@ pub fn play(
     let mut harness = Harness::empty(plan.behaviour, config, plan.reader.addresses.clone());
     for (to, _) in plan.servers.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
-        let others = plan.servers.others(to);
+        let others = plan.servers.other_nodes(to);
         let load = others.map(|from| plan.calibration.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
             RdbDownloadMode::EventLoop => load.max().unwrap_or_default(),
@@ -119,7 +119,7 @@ pub fn play(
             config.persistence = persistence;
         });
         let path = &plan.calibration.paths[usize::from(to.0)];
-        for from in plan.servers.others(to) {
+        for from in plan.servers.other_nodes(to) {
             for forward in [true, false] {
                 harness.delay(from, to, forward, path.latency);
             }
@@ -131,7 +131,7 @@ pub fn play(
     let mut script = ScriptReplayer::new(plan);
     let mut clients = ClientReplayer::new(plan, time_map, shift);
     let mut tracker = ReplayServerStateTracker {
-        passing: FailoverMilestoneTracker::default(),
+        milestones: FailoverMilestoneTracker::default(),
         states: plan.servers.nodes().map(|_| Vec::new()).collect(),
     };
     let mut next_poll = Time::ZERO;
@@ -161,11 +161,11 @@ pub fn play(
     RecordingReplayResult {
         final_states: final_states.collect(),
         first_replid: script.first_replid,
-        steps: script.taken,
+        steps: script.step_times,
         timed_out: script.timed_out,
         operator: script.answers,
         offsets: script.offsets,
-        milestones: tracker.passing.passed,
+        milestones: tracker.milestones.passed_milestones,
         states: tracker.states,
         wire: std::mem::take(&mut harness.wire),
         ops: clients.ops,
@@ -185,14 +185,14 @@ fn state(harness: &Harness, node: NodeId) -> Option<InfoReplicationState> {
 
 /// Collects the servers' milestones and states during a playback.
 struct ReplayServerStateTracker {
-    passing: FailoverMilestoneTracker,
+    milestones: FailoverMilestoneTracker,
     states: Vec<Vec<(Time, InfoReplicationState)>>,
 }
 
 impl ReplayServerStateTracker {
     fn sample(&mut self, harness: &mut Harness) {
         for (node, event) in std::mem::take(&mut harness.events) {
-            self.passing.observe(harness.now, node, &event);
+            self.milestones.observe(harness.now, node, &event);
             // One event loop iteration may pass through a state, and a poll in it would show that.
             if let ServerEvent::Failover { state, .. } = event
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
@@ -212,7 +212,7 @@ impl ReplayServerStateTracker {
                     states.push((harness.now, state));
                 }
                 Some(_) => {}
-                None => self.passing.forget(node),
+                None => self.milestones.forget(node),
             }
         }
     }
@@ -250,7 +250,7 @@ fn is_met(wait: ScriptWaitCondition, harness: &Harness, handshakes: &ReplHandsha
             asked,
             answered,
         } => {
-            let (requests, replies) = handshakes.of(from, to);
+            let (requests, replies) = handshakes.request_and_reply_counts(from, to);
             requests >= asked && replies >= answered
         }
         ScriptWaitCondition::PsyncFailover => handshakes.asked_failover,

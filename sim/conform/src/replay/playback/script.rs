@@ -19,7 +19,7 @@ const POLL_DELAY: Duration = Duration::millis(8);
 pub(super) struct ScriptReplayer<'a> {
     plan: &'a ReplayPlan,
     /// The index of the next step.
-    next: usize,
+    next_step: usize,
     /// The end of the last wait, in the recording and in the model.
     since: (Time, Time),
     /// The time at which the script continues, once the awaited condition holds.
@@ -27,10 +27,10 @@ pub(super) struct ScriptReplayer<'a> {
     /// The operator's connection.
     operator: Option<ClientHandle>,
     /// The operator's unanswered commands, as (connection, step).
-    awaited: Vec<(ClientHandle, usize)>,
+    awaited_replies: Vec<(ClientHandle, usize)>,
     handshakes: ReplHandshakeTracker,
     is_finished: bool,
-    pub(super) taken: Vec<Time>,
+    pub(super) step_times: Vec<Time>,
     pub(super) timed_out: Vec<usize>,
     pub(super) answers: Vec<Option<(Time, String)>>,
     pub(super) offsets: Vec<Option<u64>>,
@@ -41,14 +41,14 @@ impl<'a> ScriptReplayer<'a> {
     pub(super) fn new(plan: &'a ReplayPlan) -> ScriptReplayer<'a> {
         ScriptReplayer {
             plan,
-            next: 0,
+            next_step: 0,
             since: (Time::ZERO, Time::ZERO),
             resumes_at: None,
             operator: None,
-            awaited: Vec::new(),
+            awaited_replies: Vec::new(),
             handshakes: ReplHandshakeTracker::default(),
             is_finished: false,
-            taken: Vec::new(),
+            step_times: Vec::new(),
             timed_out: Vec::new(),
             answers: vec![None; plan.script.steps.len()],
             offsets: vec![None; plan.script.steps.len()],
@@ -60,15 +60,15 @@ impl<'a> ScriptReplayer<'a> {
         self.is_finished
     }
 
-    fn step(&self) -> &'a ScriptStep {
+    fn current_step(&self) -> &'a ScriptStep {
         // The last step ends the playback, so `next` is in range until then.
-        &self.plan.script.steps[self.next]
+        &self.plan.script.steps[self.next_step]
     }
 
     /// Returns the time of the next step if the phases last as long as in the recording.
-    fn expected(&self) -> Time {
+    fn expected_step_time(&self) -> Time {
         let (recorded, modelled) = self.since;
-        modelled + self.step().at.since(recorded)
+        modelled + self.current_step().at.since(recorded)
     }
 
     /// Returns the time at which the script next acts without any input.
@@ -76,10 +76,10 @@ impl<'a> ScriptReplayer<'a> {
         if self.is_finished {
             return Time::NEVER;
         }
-        match (&self.step().what, self.resumes_at) {
-            (ScriptStepKind::Do(_), _) => self.expected(),
+        match (&self.current_step().what, self.resumes_at) {
+            (ScriptStepKind::Do(_), _) => self.expected_step_time(),
             (ScriptStepKind::Wait(_), Some(resumes_at)) => resumes_at,
-            (ScriptStepKind::Wait(_), None) => self.expected() + WAIT_TIMEOUT,
+            (ScriptStepKind::Wait(_), None) => self.expected_step_time() + WAIT_TIMEOUT,
         }
     }
 
@@ -89,11 +89,11 @@ impl<'a> ScriptReplayer<'a> {
             return false;
         }
         self.handshakes.receive(&harness.wire);
-        match &self.step().what {
+        match &self.current_step().what {
             ScriptStepKind::Wait(wait) => self.wait(*wait, harness),
-            ScriptStepKind::Do(_) if self.expected() > harness.now => false,
+            ScriptStepKind::Do(_) if self.expected_step_time() > harness.now => false,
             ScriptStepKind::Do(act) => {
-                self.act(act, harness);
+                self.perform(act, harness);
                 self.advance(harness.now);
                 true
             }
@@ -101,13 +101,13 @@ impl<'a> ScriptReplayer<'a> {
     }
 
     fn advance(&mut self, now: Time) {
-        self.taken.push(now);
-        self.next += 1;
+        self.step_times.push(now);
+        self.next_step += 1;
         self.resumes_at = None;
     }
 
     fn wait(&mut self, wait: ScriptWaitCondition, harness: &Harness) -> bool {
-        let expected = self.expected();
+        let expected = self.expected_step_time();
         if self.resumes_at.is_none() && is_met(wait, harness, &self.handshakes) {
             let late = expected.since(harness.now);
             let at_once = match wait {
@@ -129,7 +129,7 @@ impl<'a> ScriptReplayer<'a> {
         }
         let give_up = self.resumes_at.is_none() && harness.now >= expected + WAIT_TIMEOUT;
         if give_up {
-            self.timed_out.push(self.next);
+            self.timed_out.push(self.next_step);
         } else if self
             .resumes_at
             .is_none_or(|resumes_at| resumes_at > harness.now)
@@ -139,12 +139,12 @@ impl<'a> ScriptReplayer<'a> {
         if wait == ScriptWaitCondition::Paired {
             self.first_replid = harness.server(NodeId(0)).replids().0;
         }
-        self.since = (self.step().at, harness.now);
+        self.since = (self.current_step().at, harness.now);
         self.advance(harness.now);
         true
     }
 
-    fn act(&mut self, act: &ScriptAction, harness: &mut Harness) {
+    fn perform(&mut self, act: &ScriptAction, harness: &mut Harness) {
         match act {
             ScriptAction::Start {
                 node,
@@ -161,7 +161,7 @@ impl<'a> ScriptReplayer<'a> {
                         late,
                         ..HostClock::default()
                     };
-                    let phase = self.phase(*node, harness.now);
+                    let phase = self.cron_phase(*node, harness.now);
                     harness.launch(*node, phase, clock);
                     harness.settle();
                 }
@@ -182,12 +182,12 @@ impl<'a> ScriptReplayer<'a> {
             }
             ScriptAction::Cut { node, from } => {
                 let ProxyTiming { latency, .. } = self.plan.calibration.paths[usize::from(node.0)];
-                let others = self.plan.servers.others(*node);
+                let others = self.plan.servers.other_nodes(*node);
                 for from in others.filter(|other| from.is_none_or(|from| from == *other)) {
                     // Data that has already left the proxy is not lost by its cut.
                     harness.deliver_early(from, *node, harness.now + latency);
                     self.handshakes.receive(&harness.wire);
-                    self.handshakes.cut(from, *node);
+                    self.handshakes.forget_connection(from, *node);
                     harness.cut(from, *node);
                 }
             }
@@ -223,7 +223,7 @@ impl<'a> ScriptReplayer<'a> {
         ways: &[ProxyDirection],
         mut act: impl FnMut(NodeId, bool),
     ) {
-        for from in self.plan.servers.others(node) {
+        for from in self.plan.servers.other_nodes(node) {
             for way in ways {
                 act(from, *way == ProxyDirection::C2s);
             }
@@ -231,7 +231,7 @@ impl<'a> ScriptReplayer<'a> {
     }
 
     /// Returns the cron phase with which a server that starts `now` ticks at its recorded times.
-    fn phase(&self, node: NodeId, now: Time) -> Duration {
+    fn cron_phase(&self, node: NodeId, now: Time) -> Duration {
         let clock = &self.plan.calibration.clocks[usize::from(node.0)];
         let second = cron_second(clock.late).0;
         let tenth = Duration::millis(100).0;
@@ -250,10 +250,10 @@ impl<'a> ScriptReplayer<'a> {
         harness: &mut Harness,
     ) {
         let Some(command) = command else { return };
-        self.offsets[self.next] = Some(harness.server(node).offset());
+        self.offsets[self.next_step] = Some(harness.server(node).offset());
         if new_connection
             && let Some(client) = self.operator.take()
-            && !self.awaited.iter().any(|(other, _)| *other == client)
+            && !self.awaited_replies.iter().any(|(other, _)| *other == client)
         {
             harness.hang_up(client);
         }
@@ -263,24 +263,24 @@ impl<'a> ScriptReplayer<'a> {
         match self.operator {
             Some(client) => {
                 harness.submit(client, *command);
-                self.awaited.push((client, self.next));
+                self.awaited_replies.push((client, self.next_step));
                 harness.settle();
             }
-            None => self.answers[self.next] = Some((harness.now, "no connection".to_owned())),
+            None => self.answers[self.next_step] = Some((harness.now, "no connection".to_owned())),
         }
     }
 
     /// Handles the replies on the operator's connections.
     pub(super) fn receive(&mut self, harness: &mut Harness, readable: &[ClientHandle]) {
         for client in readable {
-            if !self.awaited.iter().any(|(other, _)| other == client) {
+            if !self.awaited_replies.iter().any(|(other, _)| other == client) {
                 continue;
             }
             for reply in harness.replies(*client) {
-                let index = self.awaited.iter().position(|(other, _)| other == client);
+                let index = self.awaited_replies.iter().position(|(other, _)| other == client);
                 let Some(index) = index else { break };
-                let (_, step) = self.awaited.remove(index);
-                let text = replies::modelled(&reply, &self.plan.reader, &self.plan.servers);
+                let (_, step) = self.awaited_replies.remove(index);
+                let text = replies::format_model_reply(&reply, &self.plan.reader, &self.plan.servers);
                 self.answers[step] = Some((harness.now, text));
             }
         }

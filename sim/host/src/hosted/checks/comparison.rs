@@ -44,7 +44,7 @@ struct SamplingState {
     /// The weight of that snapshot.
     last_weight: u64,
     /// The number of the last snapshot that it has reached or passed as a replica.
-    passed: u64,
+    passed_snapshot: u64,
 }
 
 /// The comparisons of one run.
@@ -55,11 +55,11 @@ pub(crate) struct ReplicaComparisons {
     /// True if data are read before the end of the run.
     is_periodic: bool,
     /// The first difference of each replica.
-    found: BTreeMap<NodeId, ReplicaDataDiff>,
+    first_differences: BTreeMap<NodeId, ReplicaDataDiff>,
     /// The last snapshots of each primary with their numbers, the oldest first.
     snapshots: BTreeMap<NodeId, VecDeque<(u64, KeyspaceSnapshot)>>,
     /// The number of the last snapshot.
-    taken: u64,
+    last_snapshot: u64,
     /// By the index of the server.
     processes: Vec<SamplingState>,
 }
@@ -110,7 +110,7 @@ impl ReplicaComparisons {
     }
 
     /// Brings the next snapshot of the node at `index` forward.
-    pub(super) fn logged(&mut self, index: usize) {
+    pub(super) fn on_log_line(&mut self, index: usize) {
         self.processes[index].has_logged = true;
     }
 
@@ -136,7 +136,7 @@ impl ReplicaComparisons {
 
     /// Gives each replica its first difference, which replaces any that it has at the end.
     pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
-        for (node, data) in std::mem::take(&mut self.found) {
+        for (node, data) in std::mem::take(&mut self.first_differences) {
             finals[usize::from(node.0)].inspection.data = Some(data);
         }
     }
@@ -151,13 +151,13 @@ impl ReplicaComparisons {
         if let Some((primary, differences)) = found.filter(|(_, all)| !all.is_empty()) {
             let mut data = ReplicaDataDiff::new(primary, replica.offset, differences);
             data.at = Some(now);
-            self.found.entry(node).or_insert(data);
+            self.first_differences.entry(node).or_insert(data);
         }
     }
 
     /// Asks a polling node for its offset or its data if a comparison needs them. Returns whether it
     /// has something to answer in another iteration.
-    pub(super) fn sample(
+    pub(super) fn request_sample(
         &mut self,
         node: NodeId,
         observer: &mut ProcessObserver,
@@ -187,7 +187,7 @@ impl ReplicaComparisons {
             }
             (sampling.last_time, sampling.has_logged) = (now, false);
         } else {
-            let passed = sampling.passed;
+            let passed = sampling.passed_snapshot;
             // The numbers and offsets of the snapshots in its history that it has not passed.
             let pending = || {
                 (self.snapshots.values().flatten())
@@ -197,7 +197,7 @@ impl ReplicaComparisons {
                     .map(|(number, snapshot)| (*number, snapshot.offset))
             };
             if status.replication.link != LinkState::Up
-                || self.found.contains_key(&node)
+                || self.first_differences.contains_key(&node)
                 || pending().next().is_none()
             {
                 return false;
@@ -210,7 +210,7 @@ impl ReplicaComparisons {
                 return false;
             };
             let reached = pending().filter(|(_, wanted)| *wanted <= offset).max();
-            sampling.passed = reached.map_or(passed, |(number, _)| number);
+            sampling.passed_snapshot = reached.map_or(passed, |(number, _)| number);
             if reached.is_none_or(|(_, wanted)| wanted != offset) {
                 return false;
             }
@@ -243,7 +243,7 @@ impl ReplicaComparisons {
         if !snapshot.is_primary {
             return self.compare(node, &snapshot, context.now);
         }
-        sampling.last_weight = snapshot.weight();
+        sampling.last_weight = snapshot.read_cost();
         for (index, server) in servers.iter().enumerate() {
             if let Some(status) = observers[index].status()
                 && status.replication.link == LinkState::Up
@@ -253,11 +253,11 @@ impl ReplicaComparisons {
                 context.effects.push(Effect::Wake(server.id()));
             }
         }
-        self.taken += 1;
+        self.last_snapshot += 1;
         let kept = self.snapshots.entry(node).or_default();
         if kept.len() == KEPT_SNAPSHOTS {
             kept.pop_front();
         }
-        kept.push_back((self.taken, snapshot));
+        kept.push_back((self.last_snapshot, snapshot));
     }
 }

@@ -12,7 +12,7 @@ use crate::reply::{Resp, field};
 /// A command as its words.
 pub(crate) type Query = Vec<String>;
 
-pub(crate) fn query(words: &[&str]) -> Query {
+pub(crate) fn to_query(words: &[&str]) -> Query {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
@@ -37,10 +37,10 @@ impl SnapshotOptions {
             ("EVAL", "PTTL")
         };
         let fields = if self.has_field_expiry { "fields" } else { "" };
-        let mut queries = Vec::from_iter(self.is_cluster.then(|| query(&["READONLY"])));
+        let mut queries = Vec::from_iter(self.is_cluster.then(|| to_query(&["READONLY"])));
         queries.extend([
-            query(&[eval, include_str!("keyspace.lua"), "0", expiry, fields]),
-            query(&[
+            to_query(&[eval, include_str!("keyspace.lua"), "0", expiry, fields]),
+            to_query(&[
                 "FUNCTION",
                 "LIST",
                 "WITHCODE",
@@ -164,7 +164,7 @@ impl KeyspaceSnapshot {
     }
 
     /// Returns a measure of the work of reading the data: about one for each small key.
-    pub(crate) fn weight(&self) -> u64 {
+    pub(crate) fn read_cost(&self) -> u64 {
         let values = self.keys.values().flatten();
         let elements: usize = values
             .map(|key| key.value.items().map_or(0, <[Resp]>::len))

@@ -99,7 +99,7 @@ impl Checks {
         observer: &ProcessObserver,
     ) {
         let Some(node) = server.node() else { return };
-        if observer.replication().link == LinkState::Up {
+        if observer.replication_status().link == LinkState::Up {
             self.replicated_writes
                 .add_streamed(node, observer.streamed());
         }
@@ -144,7 +144,7 @@ impl Checks {
     }
 
     /// Handles bytes that the network has put into a server's socket.
-    pub(super) fn delivered(
+    pub(super) fn on_delivered(
         &mut self,
         servers: &RealServers,
         relay: &Relay,
@@ -153,10 +153,10 @@ impl Checks {
         now: Time,
     ) {
         if let Some(op) = delivery.write {
-            self.set_commands.delivered(op);
+            self.set_commands.on_delivered(op);
         }
         self.safety
-            .arrived(servers, relay, socket, &delivery.bytes, now);
+            .on_bytes_arrived(servers, relay, socket, &delivery.bytes, now);
     }
 
     /// Prepares for the output of an iteration that the server at `index` has run at `now`.
@@ -165,7 +165,7 @@ impl Checks {
     }
 
     /// Judges the next output of the server at `index`.
-    pub(super) fn output(
+    pub(super) fn judge_output(
         &mut self,
         servers: &RealServers,
         relay: &Relay,
@@ -173,8 +173,8 @@ impl Checks {
         output: &KernelOutput,
         context: &mut Context<'_>,
     ) {
-        self.safety.output(servers, relay, index, output);
-        self.durability.output(servers, index, output, context);
+        self.safety.on_output(servers, relay, index, output);
+        self.durability.judge_output(servers, index, output, context);
     }
 
     /// Ends the output of the server at `index`, which may have stopped within the iteration.
@@ -199,8 +199,8 @@ impl Checks {
     }
 
     /// Handles a notice or a warning in the log of the server at `index` during the scenario.
-    pub(super) fn logged(&mut self, index: usize) {
-        self.comparisons.logged(index);
+    pub(super) fn on_log_line(&mut self, index: usize) {
+        self.comparisons.on_log_line(index);
     }
 
     /// Asks a node for its data if they are due to be compared. Returns whether it has something to
@@ -219,7 +219,7 @@ impl Checks {
                 && server.is_polling()
                 && self
                     .comparisons
-                    .sample(node, &mut observers[index], is_exercised, now)
+                    .request_sample(node, &mut observers[index], is_exercised, now)
         })
     }
 
@@ -235,7 +235,7 @@ impl Checks {
     ) {
         let index = usize::from(node.0);
         match query {
-            ObserverQuery::WaitProbe(probe) => self.waits.answer(probe, node, &reply),
+            ObserverQuery::WaitProbe(probe) => self.waits.on_probe_reply(probe, node, &reply),
             ObserverQuery::ReplicaOffset => self.comparisons.receive_offset(index, &reply),
             ObserverQuery::Snapshot { last } => {
                 self.comparisons
@@ -317,10 +317,10 @@ impl Checks {
     ) -> WriteDuplicateStatus {
         let index = usize::from(node.0);
         self.safety
-            .acknowledged(servers, node, replication, observers[index].is_current());
-        self.set_commands.executed(now, op);
+            .on_write_acknowledged(servers, node, replication, observers[index].is_current());
+        self.set_commands.on_executed(now, op);
         if observers[index].is_primary() {
-            self.durability.acknowledged(index, op);
+            self.durability.on_write_acknowledged(index, op);
         }
         self.replicated_writes.execute(node, op)
     }
@@ -376,7 +376,7 @@ impl Checks {
             let ReplOp::Set(key, write) = op else {
                 return true;
             };
-            let refutes = |value| self.set_commands.refutes(value, write);
+            let refutes = |value| self.set_commands.proves_write_lost(value, write);
             values
                 .get(&key)
                 .is_none_or(|found| !found.iter().all(refutes))

@@ -114,7 +114,7 @@ impl ReplicatedWriteTracker {
     /// Starts a new history from a node's position. Unless its offsets `continue` those of the old
     /// one, any replica of the new history has received all earlier writes in a snapshot. Every
     /// replica is presumed to have the node's local writes.
-    fn branch(&mut self, node: NodeId, continues: bool) {
+    fn start_history(&mut self, node: NodeId, continues: bool) {
         let (history, data) = (self.histories.len(), self.data_of(node, |_| true));
         let state = &mut self.nodes[usize::from(node.0)];
         let local = state.local_writes.drain(..);
@@ -329,7 +329,7 @@ impl ReplicatedWriteTracker {
             // The status may come after the first writes of the new history.
             let start = status.previous.as_ref().filter(|_| previous.is_some());
             self.node_mut(node).offset = start.map_or(0, |(_, offset)| *offset);
-            self.branch(node, previous.is_some());
+            self.start_history(node, previous.is_some());
             self.by_replid
                 .insert(status.replid.clone(), self.histories.len() - 1);
         }

@@ -17,7 +17,7 @@ struct SetCommandDeliveries {
     /// The number of times that the write has reached a server.
     deliveries: u32,
     /// The time of its first observed execution.
-    executed: Option<Time>,
+    executed_at: Option<Time>,
 }
 
 /// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
@@ -29,7 +29,7 @@ pub(super) struct ClientSetCommandTracker {
 }
 
 impl ClientSetCommandTracker {
-    pub(super) fn delivered(&mut self, op: ReplOp) {
+    pub(super) fn on_delivered(&mut self, op: ReplOp) {
         if let ReplOp::Set(key, write) = op {
             self.sets.entry(write).or_default().deliveries += 1;
             self.keys.entry(key).or_insert(true);
@@ -38,12 +38,12 @@ impl ClientSetCommandTracker {
         }
     }
 
-    pub(super) fn executed(&mut self, now: Time, op: ReplOp) {
+    pub(super) fn on_executed(&mut self, now: Time, op: ReplOp) {
         if let ReplOp::Set(_, write) = op {
             self.sets
                 .entry(write)
                 .or_default()
-                .executed
+                .executed_at
                 .get_or_insert(now);
         }
     }
@@ -55,12 +55,12 @@ impl ClientSetCommandTracker {
 
     /// Like [`refutes`](Self::refutes), for a key that the clients may also have deleted.
     pub(super) fn proves_loss(&self, key: u32, value: &Resp, write: WriteId) -> bool {
-        self.keys.get(&key) == Some(&true) && self.refutes(value, write)
+        self.keys.get(&key) == Some(&true) && self.proves_write_lost(value, write)
     }
 
     /// Returns whether a key's `value` proves that `write` to it is gone: the key is missing, or it
     /// has a value that the write would have replaced.
-    pub(super) fn refutes(&self, value: &Resp, write: WriteId) -> bool {
+    pub(super) fn proves_write_lost(&self, value: &Resp, write: WriteId) -> bool {
         let Resp::Bulk(bytes) = value else {
             return *value == Resp::Nil;
         };
@@ -71,7 +71,7 @@ impl ClientSetCommandTracker {
             .filter(|set| set.deliveries == 1);
         let times = found.zip(self.sets.get(&write));
         times.is_some_and(|(found, wanted)| {
-            found.executed.is_some() && found.executed < wanted.executed
+            found.executed_at.is_some() && found.executed_at < wanted.executed_at
         })
     }
 }
@@ -96,12 +96,12 @@ mod tests {
     fn an_older_value_proves_that_a_write_is_gone() {
         let mut writes = ClientSetCommandTracker::default();
         for (write, at) in [(1, 10), (2, 20), (3, 20)] {
-            writes.delivered(ReplOp::Set(7, WriteId(write)));
-            writes.executed(Time(at), ReplOp::Set(7, WriteId(write)));
+            writes.on_delivered(ReplOp::Set(7, WriteId(write)));
+            writes.on_executed(Time(at), ReplOp::Set(7, WriteId(write)));
         }
         let gone = |writes: &ClientSetCommandTracker, value: Resp| -> Vec<u32> {
             (1..=3)
-                .filter(|write| writes.refutes(&value, WriteId(*write)))
+                .filter(|write| writes.proves_write_lost(&value, WriteId(*write)))
                 .collect()
         };
         let text = |text: &str| Resp::Bulk(text.into());
@@ -109,7 +109,7 @@ mod tests {
         assert_eq!(gone(&writes, text("1")), [2, 3]);
         // The order within one turn is not known.
         assert!(gone(&writes, text("2")).is_empty());
-        writes.delivered(ReplOp::Set(7, WriteId(1)));
+        writes.on_delivered(ReplOp::Set(7, WriteId(1)));
         assert!(gone(&writes, text("1")).is_empty());
     }
 }

@@ -145,7 +145,7 @@ struct PendingWaitReplyCheck {
 
 impl PendingWaitReplyCheck {
     /// Handles a node's reply to `GET` or `INFO`. An error proves nothing about a replica.
-    fn answer(&mut self, node: NodeId, reply: &Resp) {
+    fn on_reply(&mut self, node: NodeId, reply: &Resp) {
         let has_value = if let Some((_, wanted)) = self.reply.by_offset {
             let text = reply.text().unwrap_or_default();
             let offset = info::fields(&text).remove("master_repl_offset");
@@ -273,8 +273,8 @@ impl WaitChecks {
     }
 
     /// Handles a node's reply to [`ObserverQuery::WaitProbe`].
-    pub(super) fn answer(&mut self, probe: usize, node: NodeId, reply: &Resp) {
-        self.pending[probe].answer(node, reply);
+    pub(super) fn on_probe_reply(&mut self, probe: usize, node: NodeId, reply: &Resp) {
+        self.pending[probe].on_reply(node, reply);
     }
 
     /// Gives each node the `WAIT` replies that it has sent.

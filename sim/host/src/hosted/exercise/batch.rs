@@ -17,26 +17,26 @@ pub(super) type CommandWords = Vec<Vec<u8>>;
 #[derive(Debug)]
 pub(super) struct SeededSequence {
     seed: u64,
-    drawn: u64,
+    draw_count: u64,
 }
 
 impl SeededSequence {
     pub(super) fn new(seed: u64) -> SeededSequence {
-        SeededSequence { seed, drawn: 0 }
+        SeededSequence { seed, draw_count: 0 }
     }
 
     /// Returns a number in `0..bound`, which must not be empty.
-    pub(super) fn below(&mut self, bound: u64) -> u64 {
-        self.drawn += 1;
-        xxh3_64_with_seed(&self.drawn.to_le_bytes(), self.seed) % bound
+    pub(super) fn next_below(&mut self, bound: u64) -> u64 {
+        self.draw_count += 1;
+        xxh3_64_with_seed(&self.draw_count.to_le_bytes(), self.seed) % bound
     }
 
     pub(super) fn once_in(&mut self, times: u64) -> bool {
-        self.below(times) == 0
+        self.next_below(times) == 0
     }
 
     pub(super) fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
-        items.get(self.below(items.len().max(1) as u64) as usize)
+        items.get(self.next_below(items.len().max(1) as u64) as usize)
     }
 }
 
@@ -76,12 +76,12 @@ impl BatchWriter<'_> {
                     match word.strip_prefix('$') {
                         None | Some("") => words.push(word.clone().into_bytes()),
                         Some("each") => repeats = true,
-                        Some("any") => words.push(self.key(any)),
+                        Some("any") => words.push(self.key_name(any)),
                         // More members than a listpack holds by default.
                         Some("many") => {
                             words.extend((0..140).map(|n| format!("m{n}").into_bytes()))
                         }
-                        Some(name) => match self.placeholder(name) {
+                        Some(name) => match self.expand_placeholder(name) {
                             Some(value) => words.push(value),
                             None => is_complete = false,
                         },
@@ -103,16 +103,16 @@ impl BatchWriter<'_> {
         commands
     }
 
-    pub(super) fn key(&self, name: &str) -> Vec<u8> {
+    pub(super) fn key_name(&self, name: &str) -> Vec<u8> {
         let suffix = if self.is_parked { ":parked" } else { "" };
         format!("{}{name}{suffix}", hash_tag(self.tag)).into_bytes()
     }
 
-    fn placeholder(&mut self, name: &str) -> Option<Vec<u8>> {
+    fn expand_placeholder(&mut self, name: &str) -> Option<Vec<u8>> {
         if name == "anchor" || KEYS.contains(&name) {
-            return Some(self.key(name));
+            return Some(self.key_name(name));
         }
-        let mut between = |low: u64, high: u64| low + self.random.below(high - low + 1);
+        let mut between = |low: u64, high: u64| low + self.random.next_below(high - low + 1);
         let text = match name {
             "dump" => return self.payloads.get("DUMP").cloned(),
             "functions" => return self.payloads.get("FUNCTION DUMP").cloned(),

@@ -68,9 +68,9 @@ pub(super) struct BatchProgress {
     /// The name of its last command.
     pub(super) last_command: String,
     /// The node's offset before the writes, if it was a primary.
-    pub(super) opening: Option<u64>,
+    pub(super) offset_before: Option<u64>,
     /// The node's offset after the writes and the time, if they have moved the offset.
-    pub(super) closing: Option<(u64, Time)>,
+    pub(super) offset_after: Option<(u64, Time)>,
     /// The names of the writes that have succeeded since `opening`.
     pub(super) writes: Vec<String>,
     /// True if the last write before `opening` has succeeded.
@@ -146,7 +146,7 @@ impl ExerciseClients {
     /// Returns the connections that are blocked on a key.
     pub(super) fn blocked_on_keys(&self) -> impl Iterator<Item = usize> {
         (0..CONNECTIONS).filter(|index| {
-            Self::kind(*index) == RowKind::Block && self.blocked_at(*index).is_some()
+            Self::row_kind_of(*index) == RowKind::Block && self.blocked_at(*index).is_some()
         })
     }
 
@@ -163,13 +163,13 @@ impl ExerciseClients {
         self.connections[connection].is_idle()
     }
 
-    pub(super) fn kind(connection: usize) -> RowKind {
+    pub(super) fn row_kind_of(connection: usize) -> RowKind {
         (connection.checked_sub(PARKED.end)).map_or(RowKind::Block, |index| ACTIVE[index])
     }
 
     /// Returns an idle connection for rows of this kind, other than a parked one.
-    pub(super) fn idle(&self, kind: RowKind) -> Option<usize> {
-        (PARKED.end..CONNECTIONS).find(|index| Self::kind(*index) == kind && self.is_idle(*index))
+    pub(super) fn idle_connection(&self, kind: RowKind) -> Option<usize> {
+        (PARKED.end..CONNECTIONS).find(|index| Self::row_kind_of(*index) == kind && self.is_idle(*index))
     }
 
     /// Queues a command that prepares a connection for its next batch.
@@ -186,7 +186,7 @@ impl ExerciseClients {
         table: &ServerCommandTable,
         files: &mut OpenFileTable,
     ) {
-        let (kind, link) = (Self::kind(connection), &mut self.connections[connection]);
+        let (kind, link) = (Self::row_kind_of(connection), &mut self.connections[connection]);
         for (index, words) in commands.iter().enumerate() {
             let is_last = index + 1 == commands.len();
             let Some((name, command)) = table.find(words) else {

@@ -42,7 +42,7 @@ pub(super) struct ExerciseState {
     /// The rows of each step that has ever started. They are kept from run to run.
     rows: BTreeMap<usize, Arc<ExerciseRows>>,
     /// The steps that are running, by node.
-    running: Vec<Vec<NodeExercise>>,
+    running_steps: Vec<Vec<NodeExercise>>,
     /// The connections to each server's current process.
     clients: Vec<ExerciseClients>,
     /// The hash tags in use, each with the initial primaries of the nodes that have owned its slot.
@@ -59,7 +59,7 @@ impl ExerciseState {
             plan: Arc::clone(plan),
             stream: chooser.stream("exercise"),
             rows: BTreeMap::new(),
-            running: Vec::new(),
+            running_steps: Vec::new(),
             clients: Vec::new(),
             tags: BTreeMap::new(),
             writes: Vec::new(),
@@ -73,7 +73,7 @@ impl ExerciseState {
             plan,
             stream: _,
             rows: _,
-            running,
+            running_steps: running,
             clients,
             tags,
             writes,
@@ -92,7 +92,7 @@ impl ExerciseState {
     }
 
     /// Returns the connections to the process at `index`.
-    pub(super) fn clients(&mut self, index: usize) -> &mut ExerciseClients {
+    pub(super) fn clients_mut(&mut self, index: usize) -> &mut ExerciseClients {
         &mut self.clients[index]
     }
 
@@ -103,7 +103,7 @@ impl ExerciseState {
 
     /// Ends all steps.
     pub(super) fn stop(&mut self) {
-        self.running.clear();
+        self.running_steps.clear();
     }
 
     pub(super) fn is_running(&self, index: usize) -> bool {
@@ -112,7 +112,7 @@ impl ExerciseState {
 
     /// Returns when the server at `index` gets its next batch.
     pub(super) fn next_batch(&self, index: usize) -> Time {
-        let steps = self.running.get(index).into_iter().flatten();
+        let steps = self.running_steps.get(index).into_iter().flatten();
         steps
             .map(NodeExercise::next_batch)
             .min()
@@ -169,7 +169,7 @@ impl ExerciseState {
         let seed = context.chooser.below(self.stream, "commands", 1 << 32);
         let seed = xxh3_64_with_seed(servers[index].name().as_bytes(), seed);
         let rows = Arc::clone(&self.rows[&step]);
-        self.running[index].push(NodeExercise::new(&self.plan, step, rows, seed, context.now));
+        self.running_steps[index].push(NodeExercise::new(&self.plan, step, rows, seed, context.now));
         Ok(())
     }
 
@@ -202,7 +202,7 @@ impl ExerciseState {
             observer: &mut observers[index],
             files: &mut kernel.files,
         };
-        let steps = &mut self.running[index];
+        let steps = &mut self.running_steps[index];
         steps.retain(|step| !step.is_over(now));
         for step in steps.iter_mut().filter(|step| step.next_batch() <= now) {
             step.send_period(&self.plan, &mut process, &tags, clock, now);
@@ -268,7 +268,7 @@ impl ExerciseState {
             return;
         }
         let (Some(steps), Some(kernel)) =
-            (self.running.get_mut(index), servers[index].kernel_mut())
+            (self.running_steps.get_mut(index), servers[index].kernel_mut())
         else {
             return;
         };

@@ -62,7 +62,7 @@ pub(super) fn interpret(
     } = reply;
     let (batch, kind) = (
         &mut clients.batches[connection],
-        ExerciseClients::kind(connection),
+        ExerciseClients::row_kind_of(connection),
     );
     let has_failed = matches!(reply, Resp::Error(_));
     batch.blocked_at = None;
@@ -70,7 +70,7 @@ pub(super) fn interpret(
         BatchPart::Ignored => {}
         BatchPart::DatabaseProbe => clients.has_databases = Some(!has_failed),
         BatchPart::Opening => {
-            batch.opening = primary_offset(&reply);
+            batch.offset_before = primary_offset(&reply);
             batch.writes.clear();
             // The write before it has passed, so no pause has postponed the next command.
             batch.blocked_at = (kind == RowKind::Block && batch.was_writable).then_some(now);
@@ -93,9 +93,9 @@ pub(super) fn interpret(
         }
         BatchPart::Closing => {
             batch.blocked_at = (kind == RowKind::Wait).then_some(now);
-            let (before, after) = batch.opening.zip(primary_offset(&reply))?;
+            let (before, after) = batch.offset_before.zip(primary_offset(&reply))?;
             if before < after && !batch.writes.is_empty() {
-                batch.closing = Some((after, now));
+                batch.offset_after = Some((after, now));
                 return Some(BatchResult::Replicated {
                     batch,
                     offsets: [before, after],
@@ -106,7 +106,7 @@ pub(super) fn interpret(
             // `WAITAOF` counts the node itself first, and then its replicas.
             let count = reply.items().map_or(Some(&reply), <[Resp]>::last);
             if let (Some(Resp::Int(count @ 1..)), Some((offset, written_at))) =
-                (count, batch.closing)
+                (count, batch.offset_after)
             {
                 let replicas = u32::try_from(*count).unwrap_or(u32::MAX);
                 return Some(BatchResult::Waited {

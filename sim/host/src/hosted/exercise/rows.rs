@@ -51,7 +51,7 @@ fn parse_command(text: &str) -> Vec<Alternatives> {
 }
 
 /// Returns the commands of `table` that a parsed command may call, or `None` for one that it lacks.
-fn callees<'a>(
+fn called_commands<'a>(
     command: &[Alternatives],
     table: &'a ServerCommandTable,
 ) -> Vec<Option<(&'a String, &'a ServerCommand)>> {
@@ -73,7 +73,7 @@ impl TemplateRow {
         let mut commands: Vec<_> = text.split(" ; ").map(parse_command).collect();
         let mut only_reads = true;
         for command in &mut commands {
-            let callees = tables.iter().flat_map(|table| callees(command, table));
+            let callees = tables.iter().flat_map(|table| called_commands(command, table));
             let callees: Vec<_> = callees.collect::<Option<_>>()?;
             only_reads &= callees
                 .iter()
@@ -202,7 +202,7 @@ pub(super) struct ExerciseRows {
     /// The commands of the default binary.
     pub(super) table: Arc<ServerCommandTable>,
     /// The rows of the step's families.
-    pub(super) all: Vec<TemplateRow>,
+    pub(super) rows: Vec<TemplateRow>,
     /// The rows that `$each` draws from.
     pub(super) plain: Vec<TemplateRow>,
     pub(super) serve_blocked: Option<TemplateRow>,
@@ -216,7 +216,7 @@ impl ExerciseRows {
         tables: &[Arc<ServerCommandTable>],
     ) -> ExerciseRows {
         let mut texts: Vec<(CommandFamily, &str)> = (CommandFamily::ALL.iter())
-            .flat_map(|family| templates::rows(*family).iter().map(|row| (*family, *row)))
+            .flat_map(|family| templates::family_rows(*family).iter().map(|row| (*family, *row)))
             .collect();
         let has_other_data = !plan.groups.is_empty()
             || plan.visit.is_some()
@@ -236,7 +236,7 @@ impl ExerciseRows {
         let table = Arc::clone(&tables[0]);
         let commands = all.iter().flat_map(|row| &row.commands);
         let called = commands
-            .flat_map(|command| callees(command, &table))
+            .flat_map(|command| called_commands(command, &table))
             .flatten();
         let called: BTreeSet<&String> = called.map(|(name, _)| name).collect();
         let others = table.0.iter().filter(|(name, command)| {
@@ -253,7 +253,7 @@ impl ExerciseRows {
         }
         all.retain(|row| families.contains(&row.family));
         ExerciseRows {
-            all,
+            rows: all,
             plain,
             serve_blocked: parse((CommandFamily::Blocking, SERVE_BLOCKED)),
             table,
@@ -261,7 +261,7 @@ impl ExerciseRows {
     }
 
     pub(super) fn of_kind(&self, kind: RowKind) -> impl Iterator<Item = &TemplateRow> {
-        self.all.iter().filter(move |row| row.kind == kind)
+        self.rows.iter().filter(move |row| row.kind == kind)
     }
 }
 

@@ -98,10 +98,10 @@ impl NodeExercise {
             .is_some_and(|status| !status.loading);
         let exercise = &plan.real.exercises[self.step];
         let period = exercise.every.as_nanos() * if is_primary { 1 } else { REPLICA_SLOWDOWN };
-        self.next_batch = now + Duration(period / 2 + self.random.below(period));
+        self.next_batch = now + Duration(period / 2 + self.random.next_below(period));
         // Consecutive writes to one database need no `SELECT` in the replication stream.
         if exercise.families.contains(&CommandFamily::Database) && self.random.once_in(8) {
-            self.database = self.random.below(4).saturating_sub(1);
+            self.database = self.random.next_below(4).saturating_sub(1);
         }
         let Some(&tag) = self.random.pick(tags).filter(|_| is_ready) else {
             return;
@@ -160,7 +160,7 @@ impl NodeExercise {
     fn send(&self, connection: usize, commands: &[CommandWords], target: &mut BatchTarget<'_, '_>) {
         let process = &mut *target.process;
         let clients = &mut *process.clients;
-        let kind = ExerciseClients::kind(connection);
+        let kind = ExerciseClients::row_kind_of(connection);
         if kind == RowKind::Read && target.is_cluster {
             clients.prepare(connection, &["READONLY"], BatchPart::Ignored);
         }
@@ -193,7 +193,7 @@ impl NodeExercise {
     fn send_to_replica(&mut self, target: &mut BatchTarget<'_, '_>) {
         let rows = Arc::clone(&self.rows);
         let reads: Vec<_> = rows.of_kind(RowKind::Read).collect();
-        if let Some(connection) = target.process.clients.idle(RowKind::Read)
+        if let Some(connection) = target.process.clients.idle_connection(RowKind::Read)
             && let Some(row) = self.random.pick(&reads)
         {
             let commands = self.expand(row, target, false);
@@ -230,7 +230,7 @@ impl NodeExercise {
             writes = self.expand(row, target, false);
         }
         for _ in 0..ROWS_PER_BATCH {
-            let Some(row) = self.random.pick(&rows.all) else {
+            let Some(row) = self.random.pick(&rows.rows) else {
                 break;
             };
             // After a failed `SELECT`, such a row would act on the clients' database.
@@ -246,7 +246,7 @@ impl NodeExercise {
             let commands = self.expand(row, target, false);
             if row.kind == RowKind::Write {
                 writes.extend(commands);
-            } else if let Some(connection) = target.process.clients.idle(row.kind) {
+            } else if let Some(connection) = target.process.clients.idle_connection(row.kind) {
                 self.send(connection, &commands, target);
             }
             // Other clients can run between the reads of a large row, and would split a later one.
@@ -255,7 +255,7 @@ impl NodeExercise {
             }
         }
         let clients = &target.process.clients;
-        if let Some(connection) = clients.idle(RowKind::Write)
+        if let Some(connection) = clients.idle_connection(RowKind::Write)
             && (!writes.is_empty() || clients.has_databases.is_none())
         {
             self.send(connection, &writes, target);
@@ -268,7 +268,7 @@ impl NodeExercise {
             .families
             .contains(&CommandFamily::Reconnect)
             && (self.next_reconnect..plan.limits.heal_at).contains(&now)
-            && process.observer.replication().link == LinkState::Up
+            && process.observer.replication_status().link == LinkState::Up
         {
             self.next_reconnect = now + RECONNECT_GAP;
             // The server reads the observer's connection before the rest of the stream.

@@ -270,7 +270,7 @@ const LARGE: &[&str] = &[
 ];
 
 /// Returns the rows of a family.
-pub(super) fn rows(family: CommandFamily) -> &'static [&'static str] {
+pub(super) fn family_rows(family: CommandFamily) -> &'static [&'static str] {
     const ROWS: [(CommandFamily, &[&str]); 14] = [
         (CommandFamily::String, STRING),
         (CommandFamily::Hash, HASH),

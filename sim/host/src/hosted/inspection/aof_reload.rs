@@ -8,7 +8,7 @@ use rebound_sim::results::Cause;
 use rebound_sim::valkey::NodeId;
 
 use super::node::{Answer, InspectedNode};
-use crate::hosted::checks::keyspace::{KeyspaceSnapshot, query};
+use crate::hosted::checks::keyspace::{KeyspaceSnapshot, to_query};
 use crate::hosted::deployment::RealServerDeployment;
 use crate::hosted::launch::config::reloads_aof;
 use crate::info;
@@ -34,7 +34,7 @@ pub(super) fn check(
     }
     for index in 0..deployment.plan().nodes.len() {
         // Redis 6.2 writes relative expiry times to the file.
-        if !deployment.checks().durability().has_judged_aof(index)
+        if !deployment.checks_mut().durability().has_judged_aof(index)
             || !deployment.servers()[index].binary().is_at_least(7, 0)
         {
             continue;
@@ -70,7 +70,7 @@ fn reload(node: &mut InspectedNode<'_, '_>) -> Answer<[KeyspaceSnapshot; 2]> {
     }
     // No key expires between commands that arrive together.
     let read = &node.data_queries();
-    let queries = [read, &[query(&["DEBUG", "LOADAOF"])][..], read].concat();
+    let queries = [read, &[to_query(&["DEBUG", "LOADAOF"])][..], read].concat();
     let count = read.len();
     let Some(mut before) = node.ask(&queries)? else {
         return Ok(None);

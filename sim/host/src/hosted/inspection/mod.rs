@@ -13,7 +13,7 @@ use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{LinkState, NodeId, Role};
 
 use self::node::InspectedNode;
-use super::checks::keyspace::{KeyspaceSnapshot, Query, query};
+use super::checks::keyspace::{KeyspaceSnapshot, Query, to_query};
 use super::deployment::RealServerDeployment;
 use super::observe::status::NodeStatus;
 use crate::reply::Resp;
@@ -60,7 +60,7 @@ fn read_writes(
 ) -> Result<Vec<FinalNodeState>, ServerError> {
     let (plan, keys) = (
         Arc::clone(deployment.plan()),
-        deployment.checks().keys_to_read(),
+        deployment.checks_mut().keys_to_read(),
     );
     // For each key, the answers of the primaries that serve it.
     let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
@@ -69,7 +69,7 @@ fn read_writes(
         let observer = deployment.observer(index);
         statuses.push(observer.status().map(|status| status.replication));
         let reads: Vec<Query> = (keys.iter().filter(|_| observer.is_primary()))
-            .map(|number| query(&["GET", &key(*number, plan.cluster.as_ref())]))
+            .map(|number| to_query(&["GET", &key(*number, plan.cluster.as_ref())]))
             .collect();
         // The status gives the node's final place in its replication history.
         deployment.request_status(index);
@@ -82,7 +82,7 @@ fn read_writes(
         }
     }
     let nodes = (0..).map(NodeId).zip(statuses);
-    let finals = nodes.map(|(node, status)| deployment.checks().final_state(node, status, &values));
+    let finals = nodes.map(|(node, status)| deployment.checks_mut().final_state(node, status, &values));
     Ok(finals.collect())
 }
 
@@ -103,7 +103,7 @@ fn compare_with_primary(
         return Ok(None);
     };
     let is_behind = primary.status.offset != status.offset;
-    let has_one_version = deployment.checks().comparisons().has_one_version();
+    let has_one_version = deployment.checks_mut().comparisons().has_one_version();
     let mut differences = primary.keys.differences(keys, has_one_version);
     differences.retain(|found| found.is_key || !is_behind);
     let mut data = ReplicaDataDiff::new(primary.node, status.offset, differences);

@@ -3,7 +3,7 @@
 use rebound_sim::real::{Context, ServerError};
 use rebound_sim::valkey::NodeId;
 
-use crate::hosted::checks::keyspace::{KeyspaceSnapshot, Query, query};
+use crate::hosted::checks::keyspace::{KeyspaceSnapshot, Query, to_query};
 use crate::hosted::deployment::RealServerDeployment;
 use crate::hosted::observe::status::{self, NodeStatus};
 use crate::reply::Resp;
@@ -37,19 +37,19 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
     }
 
     pub(super) fn ask_for_text(&mut self, words: &[&str]) -> Answer<String> {
-        let replies = self.ask(&[query(words)])?;
+        let replies = self.ask(&[to_query(words)])?;
         Ok(replies.and_then(|mut replies| replies.pop()?.text()))
     }
 
     /// Returns the commands that read its data.
     pub(super) fn data_queries(&mut self) -> Vec<Query> {
-        self.deployment.checks().comparisons().queries().to_vec()
+        self.deployment.checks_mut().comparisons().queries().to_vec()
     }
 
     /// Returns its status, unless it is loading.
     pub(super) fn read_status(&mut self) -> Answer<NodeStatus> {
-        let queries = status::queries(self.deployment.plan()).iter();
-        let Some(replies) = self.ask(&queries.map(|words| query(words)).collect::<Vec<_>>())?
+        let queries = status::status_queries(self.deployment.plan()).iter();
+        let Some(replies) = self.ask(&queries.map(|words| to_query(words)).collect::<Vec<_>>())?
         else {
             return Ok(None);
         };

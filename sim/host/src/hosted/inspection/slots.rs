@@ -6,7 +6,7 @@ use rebound_sim::valkey::{CommandKind, HashSlot, NodeId, SlotRange};
 
 use super::node::{Answer, InspectedNode};
 use crate::hosted::addresses::node_with_id;
-use crate::hosted::checks::keyspace::query;
+use crate::hosted::checks::keyspace::to_query;
 use crate::reply::{Resp, field, field_items};
 
 pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> {
@@ -22,7 +22,7 @@ pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<Node
                 (SlotRange { first, last }, node)
             }));
     }
-    let Some(replies) = node.ask(&[query(&["CLUSTER", "SLOTS"]), query(&["CLUSTER", "SHARDS"])])?
+    let Some(replies) = node.ask(&[to_query(&["CLUSTER", "SLOTS"]), to_query(&["CLUSTER", "SHARDS"])])?
     else {
         return Ok(None);
     };

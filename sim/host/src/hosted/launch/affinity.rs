@@ -13,7 +13,7 @@ use rustix::thread::{CpuSet, gettid, sched_getaffinity, sched_getcpu, sched_seta
 /// The number of this process's runs on each processor.
 static RUNS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
 
-fn runs() -> MutexGuard<'static, BTreeMap<usize, u32>> {
+fn lock_runs() -> MutexGuard<'static, BTreeMap<usize, u32>> {
     RUNS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -21,14 +21,14 @@ fn runs() -> MutexGuard<'static, BTreeMap<usize, u32>> {
 pub(super) struct CpuPin {
     thread: Pid,
     processor: usize,
-    before: CpuSet,
+    previous_affinity: CpuSet,
 }
 
 impl CpuPin {
     /// Pins the calling thread to the processor with the fewest runs, if the system allows it.
     pub(super) fn to_idlest_processor() -> Option<CpuPin> {
         let before = sched_getaffinity(None).ok()?;
-        let mut runs = runs();
+        let mut runs = lock_runs();
         // Among equals, the kernel's own choice accounts for other programs.
         let current = sched_getcpu();
         let processor = (0..CpuSet::MAX_CPU)
@@ -46,15 +46,15 @@ impl CpuPin {
         Some(CpuPin {
             thread: gettid(),
             processor,
-            before,
+            previous_affinity: before,
         })
     }
 }
 
 impl Drop for CpuPin {
     fn drop(&mut self) {
-        runs().entry(self.processor).and_modify(|count| *count -= 1);
+        lock_runs().entry(self.processor).and_modify(|count| *count -= 1);
         // A failure only costs speed.
-        let _ = sched_setaffinity(Some(self.thread), &self.before);
+        let _ = sched_setaffinity(Some(self.thread), &self.previous_affinity);
     }
 }

@@ -14,13 +14,13 @@ use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
 
 use super::command_table::ServerCommandTable;
-use super::directory::{RunTempDir, unwritable};
+use super::directory::{RunTempDir, write_error};
 use crate::coverage::WatchedLines;
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
     OpenFileTable, ProcessExit,
 };
-use crate::program::{find, hash};
+use crate::program::{find, binary_hash};
 use crate::{DebuggerAttachPoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
@@ -30,7 +30,7 @@ pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
 #[derive(Debug)]
 pub(crate) struct VerifiedServerBinary {
     /// The program as the user named it.
-    pub(crate) given: PathBuf,
+    pub(crate) given_path: PathBuf,
     /// The same as an absolute path.
     pub(crate) program: PathBuf,
     pub(crate) build: ServerBuild,
@@ -40,12 +40,12 @@ pub(crate) struct VerifiedServerBinary {
     pub(crate) sanitizer_runtime: Option<PathBuf>,
     /// The lines whose coverage its processes measure.
     pub(crate) watched_lines: Option<Arc<WatchedLines>>,
-    modified: Option<SystemTime>,
+    modified_at: Option<SystemTime>,
     fixed_addresses: bool,
     commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
+fn modification_time(path: &Path) -> Option<SystemTime> {
     fs::metadata(path).and_then(|file| file.modified()).ok()
 }
 
@@ -121,7 +121,7 @@ impl VerifiedServerBinary {
             if let EmulatedKernelError::Spawn(error) = &error
                 && error.kind() == io::ErrorKind::StorageFull
             {
-                return unwritable(error);
+                return write_error(error);
             }
             problem(error.to_string())
         };
@@ -161,17 +161,17 @@ impl VerifiedServerBinary {
         let mut build = ServerBuild::default();
         (build.product, build.version) = (product.to_owned(), version.to_owned());
         build.hash = fs::File::open(&executable)
-            .and_then(hash)
+            .and_then(binary_hash)
             .map_err(|error| problem(format!("cannot be read: {error}")))?;
         let binary = VerifiedServerBinary {
-            given: given.to_owned(),
+            given_path: given.to_owned(),
             program,
             sanitizer_runtime,
             watched_lines: watched_lines
                 .filter(|lines| lines.hash == build.hash)
                 .cloned(),
             build,
-            modified: modified(&executable),
+            modified_at: modification_time(&executable),
             executable,
             fixed_addresses,
             commands: OnceLock::new(),
@@ -197,20 +197,20 @@ impl VerifiedServerBinary {
     /// the first run does not differ from later ones.
     pub(crate) fn commands(&self) -> Result<Arc<ServerCommandTable>, ServerError> {
         let table = (self.commands).get_or_init(|| {
-            ServerCommandTable::query(&self.program, self.sanitizer_runtime.as_deref(), EPOCH)
+            ServerCommandTable::query_server(&self.program, self.sanitizer_runtime.as_deref(), EPOCH)
                 .map(Arc::new)
         });
         table.clone().map_err(|why| {
             ServerError::new(format!(
                 "--server {}: the program did not list its commands: {why}",
-                self.given.display()
+                self.given_path.display()
             ))
         })
     }
 
     /// Returns whether the executable is still the one that was hashed.
     pub(crate) fn is_unchanged(&self) -> bool {
-        modified(&self.executable) == self.modified
+        modification_time(&self.executable) == self.modified_at
     }
 }
 
@@ -290,7 +290,7 @@ impl VerifiedBinarySet {
     }
 
     /// Returns the binary that is nearest to a version, or `None` if there is no choice.
-    pub(crate) fn nearest(&self, version: &str) -> Option<&Arc<VerifiedServerBinary>> {
+    pub(crate) fn nearest_to_version(&self, version: &str) -> Option<&Arc<VerifiedServerBinary>> {
         let all = [&self.default].into_iter().chain(&self.alternatives);
         let nearest = all.min_by_key(|binary| version_distance(version, &binary.build));
         nearest.filter(|_| !self.alternatives.is_empty())
@@ -309,7 +309,7 @@ impl VerifiedBinarySet {
         };
         let version = own.as_str().or(plan.written["behaviour"].as_str());
         let default = self
-            .nearest(version.unwrap_or(plan.behaviour.name))
+            .nearest_to_version(version.unwrap_or(plan.behaviour.name))
             .unwrap_or(&self.default);
         let named = |name: &str| self.overrides.iter().rev().find(|(other, _)| other == name);
         let found = named(name).or_else(|| named(name.split_once('/')?.0));
@@ -341,7 +341,7 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
 
     fn options(&self) -> String {
         let option = |prefix: &str, binary: &VerifiedServerBinary| {
-            let path = binary.given.display().to_string();
+            let path = binary.given_path.display().to_string();
             // Without a directory in front, such a path would be read as an option or as NODE=PATH.
             let ambiguous = path.starts_with('-')
                 || path

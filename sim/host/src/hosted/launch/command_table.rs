@@ -56,17 +56,17 @@ fn name_of(name: &Resp) -> Option<String> {
     Some(name.text()?.to_ascii_uppercase().replace('|', " "))
 }
 
-fn texts(list: Option<&[Resp]>) -> impl Iterator<Item = String> {
+fn to_strings(list: Option<&[Resp]>) -> impl Iterator<Item = String> {
     list.into_iter().flatten().filter_map(Resp::text)
 }
 
-fn arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
+fn parse_arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
     let listed = field_items(docs, "arguments").unwrap_or_default();
     let parse = |fields: &[Resp]| DocumentedArgument {
         name: field(fields, "name").unwrap_or_default(),
         kind: field(fields, "type").unwrap_or_default(),
         token: field(fields, "token"),
-        is_optional: texts(field_items(fields, "flags")).any(|flag| flag == "optional"),
+        is_optional: to_strings(field_items(fields, "flags")).any(|flag| flag == "optional"),
         children: arguments(fields),
     };
     listed.iter().filter_map(Resp::items).map(parse).collect()
@@ -74,7 +74,7 @@ fn arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
 
 impl ServerCommandTable {
     /// Starts `program` under the simulated kernel, with its clock at `epoch`, and asks it.
-    pub(crate) fn query(
+    pub(crate) fn query_server(
         program: &Path,
         sanitizer_runtime: Option<&Path>,
         epoch: Duration,
@@ -125,7 +125,7 @@ impl ServerCommandTable {
             let list = |index: usize| entry.get(index).and_then(Resp::items);
             let subcommands = list(9).unwrap_or_default();
             let command = ServerCommand {
-                flags: texts(list(2)).chain(texts(list(6))).collect(),
+                flags: to_strings(list(2)).chain(to_strings(list(6))).collect(),
                 has_subcommands: !subcommands.is_empty(),
                 ..ServerCommand::default()
             };
@@ -138,7 +138,7 @@ impl ServerCommandTable {
         for pair in pairs.chunks_exact(2) {
             let docs = pair[1].items().unwrap_or_default();
             if let Some(command) = name_of(&pair[0]).and_then(|name| self.0.get_mut(&name)) {
-                (command.group, command.arguments) = (field(docs, "group"), arguments(docs));
+                (command.group, command.arguments) = (field(docs, "group"), parse_arguments(docs));
             }
             self.add_docs(field_items(docs, "subcommands").unwrap_or_default());
         }

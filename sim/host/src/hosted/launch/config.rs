@@ -33,7 +33,7 @@ pub(crate) fn reloads_aof(plan: &Plan) -> bool {
 }
 
 /// Quotes text for a configuration file.
-fn quoted(text: &str) -> String {
+fn quote(text: &str) -> String {
     let escape = |byte: u8| {
         if byte.is_ascii_alphanumeric() {
             char::from(byte).to_string()
@@ -45,7 +45,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns the name and the contents of each file with which a process first starts.
-pub(crate) fn files(
+pub(crate) fn initial_files(
     plan: &Plan,
     process: InstanceId,
     binary: &VerifiedServerBinary,
@@ -128,7 +128,7 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         ("requirepass", config.requirepass),
         ("masterauth", config.primaryauth),
     ] {
-        lines.extend(on.then(|| format!("{name} {}", quoted(password(plan)))));
+        lines.extend(on.then(|| format!("{name} {}", quote(password(plan)))));
     }
     if config.dual_channel_replication_enabled {
         lines.push("dual-channel-replication-enabled yes".to_owned());
@@ -156,7 +156,7 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
             lines.push("cluster-preferred-endpoint-type hostname".to_owned());
         }
     } else if let Some(primary) = own.replica_of {
-        let (host, port) = addresses::endpoint(plan, AddressBook::of(primary));
+        let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
         lines.push(format!("replicaof {host} {port}"));
     }
     lines
@@ -171,7 +171,7 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
     let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
-    let password = has_password.then(|| quoted(password(plan)));
+    let password = has_password.then(|| quote(password(plan)));
     let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
     lines.extend(monitor_settings(
         (sentinels, plan.sentinel_service()),
@@ -184,7 +184,7 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
 }
 
 /// Returns why a scenario cannot run on real servers, if it cannot.
-pub(crate) fn obstacle(plan: &Plan) -> Option<String> {
+pub(crate) fn why_unsupported(plan: &Plan) -> Option<String> {
     /// Each node is a process, and in a cluster it has two connections with every other.
     const MAX_NODES: usize = 100;
     if plan.nodes.len() > MAX_NODES {
@@ -212,7 +212,7 @@ pub(crate) fn obstacle(plan: &Plan) -> Option<String> {
     }
     plan.operators_commands().find_map(|command| {
         let words = request(*command, plan.cluster.as_ref(), |addr| {
-            addresses::endpoint(plan, addr)
+            addresses::host_and_port(plan, addr)
         });
         words.err().map(|why| {
             format!(

@@ -38,7 +38,7 @@ impl RunTempDir {
     pub(crate) fn create() -> Result<RunTempDir, ServerError> {
         static SWEEP: Once = Once::new();
         SWEEP.call_once(|| remove_abandoned(&PARENT));
-        RunTempDir::create_in(&PARENT).map_err(|error| unwritable(&error))
+        RunTempDir::create_in(&PARENT).map_err(|error| write_error(&error))
     }
 
     fn create_in(parent: &Path) -> io::Result<RunTempDir> {
@@ -60,7 +60,7 @@ impl RunTempDir {
 }
 
 /// Describes a failure to write below the temporary directory.
-pub(crate) fn unwritable(error: &io::Error) -> ServerError {
+pub(crate) fn write_error(error: &io::Error) -> ServerError {
     ServerError::new(format!(
         "cannot write the servers' files in {}: {error}; free some space, or set TMPDIR to another directory",
         PARENT.display()

@@ -4,7 +4,7 @@ use rebound_engine::{StreamId, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::DiskFault;
 
-use super::directory::unwritable;
+use super::directory::write_error;
 use crate::kernel::{DiskChangeId, EmulatedDisk, ProcessExit};
 
 /// A disk that fills up has less room than this, so that a write can end anywhere in a command.
@@ -41,10 +41,10 @@ impl DiskFaultState {
         let draw = context.chooser.below(stream, "power-loss", 1 << 32);
         let damage = disk
             .lose_power(at, draw as u32)
-            .map_err(|error| unwritable(&error))?;
+            .map_err(|error| write_error(&error))?;
         self.has_torn_write |= damage.torn.is_some();
-        if damage.unsynced > 0 {
-            let (lost, unsynced) = (damage.lost.len(), damage.unsynced);
+        if damage.unsynced_changes > 0 {
+            let (lost, unsynced) = (damage.lost_changes.len(), damage.unsynced_changes);
             let torn = damage
                 .torn
                 .map(|path| format!(", and tears a write to {path}"));
@@ -53,11 +53,11 @@ impl DiskFaultState {
                 torn.unwrap_or_default()
             )));
         }
-        Ok(damage.lost)
+        Ok(damage.lost_changes)
     }
 
     /// Begins or ends a fault. Of overlapping faults, the worst applies.
-    pub(super) fn change(
+    pub(super) fn begin_or_end(
         &mut self,
         disk: &mut EmulatedDisk,
         stream: StreamId,

@@ -28,7 +28,7 @@ use self::binary::EPOCH;
 pub(crate) use self::binary::VerifiedBinarySet;
 pub(super) use self::clock::RunClock;
 use self::directory::RunTempDir;
-pub(super) use self::server::{RealServerInstance, StartedProcess, owner};
+pub(super) use self::server::{RealServerInstance, StartedProcess, owning_server};
 use super::addresses;
 use crate::DebuggerAttachPoint;
 use crate::kernel::{FileId, OpenFileTable};
@@ -131,7 +131,7 @@ impl RealServers {
         file: FileId,
         change: impl FnOnce(&mut OpenFileTable) -> T,
     ) -> T {
-        let kernel = self[owner(file)].kernel_mut();
+        let kernel = self[owning_server(file)].kernel_mut();
         kernel
             .map(|kernel| change(&mut kernel.files))
             .unwrap_or_default()
@@ -176,7 +176,7 @@ impl RealServers {
                 self.plan.path
             )));
         }
-        config::obstacle(&self.plan).map_or(Ok(()), |why| {
+        config::why_unsupported(&self.plan).map_or(Ok(()), |why| {
             Err(ServerError::new(format!(
                 "{} cannot run on real servers: {why}",
                 self.plan.path
@@ -217,7 +217,7 @@ impl RealServers {
     ) {
         let changes = self.plan.restart_changes().nth(restart);
         let version = changes.and_then(|(_, changes)| changes.version.as_ref());
-        if let Some(binary) = version.and_then(|version| self.binaries.nearest(&version.name)) {
+        if let Some(binary) = version.and_then(|version| self.binaries.nearest_to_version(&version.name)) {
             let text = format!("(the next process runs {})", binary.build.label());
             context.effects.push(Effect::Log { text, hashed: true });
             self.servers[index].set_binary(Arc::clone(binary));

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::binary::VerifiedServerBinary;
 use super::clock::RunClock;
 use super::config::{self, CONFIG_FILE};
-use super::directory::unwritable;
+use super::directory::write_error;
 use super::disk_faults::DiskFaultState;
 use super::padding::{
     LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
@@ -36,7 +36,7 @@ use crate::server_log::LogLine;
 const FILE_BITS: u32 = 24;
 
 /// Returns the index of the server that a file belongs to.
-pub(crate) fn owner(file: FileId) -> usize {
+pub(crate) fn owning_server(file: FileId) -> usize {
     (file.0 >> FILE_BITS) as usize
 }
 
@@ -244,7 +244,7 @@ impl RealServerInstance {
     fn prepare_directory(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
         if self.starts == 0 {
             fs::create_dir(directory)?;
-            for (name, text) in config::files(plan, self.id, &self.binary) {
+            for (name, text) in config::initial_files(plan, self.id, &self.binary) {
                 fs::write(directory.join(name), text)?;
             }
         } else if self.config.persistence == Persistence::None {
@@ -281,11 +281,11 @@ impl RealServerInstance {
     ) -> Result<StartedProcess, ServerError> {
         if !self.binary.is_unchanged() {
             return Err(self
-                .failure("has changed on disk since this command started; run the command again"));
+                .server_error("has changed on disk since this command started; run the command again"));
         }
         let directory = run_directory.join(self.file_name());
         self.prepare_directory(plan, &directory)
-            .map_err(|error| unwritable(&error))?;
+            .map_err(|error| write_error(&error))?;
         self.starts += 1;
         // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
         let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
@@ -324,7 +324,7 @@ impl RealServerInstance {
             kernel.set_breakpoints(&lines.offsets);
         }
         let config_text =
-            fs::read(directory.join(CONFIG_FILE)).map_err(|error| unwritable(&error))?;
+            fs::read(directory.join(CONFIG_FILE)).map_err(|error| write_error(&error))?;
         self.disk_faults.forget_restart();
         self.idle_disk.mount(&directory);
         kernel.disk = std::mem::take(&mut self.idle_disk);
@@ -414,7 +414,7 @@ impl RealServerInstance {
     ) {
         let stream = self.streams.disk;
         let (disk, faults) = self.disk_and_faults();
-        faults.change(disk, stream, fault, begins, context);
+        faults.begin_or_end(disk, stream, fault, begins, context);
     }
 
     /// See [`DiskFaultState::excuse_exit`].
@@ -496,19 +496,19 @@ impl RealServerInstance {
     }
 
     /// Returns an error that names the server and its binary.
-    pub(crate) fn failure(&self, what: &str) -> ServerError {
+    pub(crate) fn server_error(&self, what: &str) -> ServerError {
         ServerError::new(format!(
             "the server {} ({}) {what}",
             self.name,
-            self.binary.given.display()
+            self.binary.given_path.display()
         ))
     }
 
     /// Like [`failure`](Self::failure), with the end of the log.
     pub(crate) fn failure_with_log(&self, what: &str) -> ServerError {
         match self.log_tail() {
-            tail if tail.is_empty() => self.failure(what),
-            tail => self.failure(&format!("{what}. Its log ends: {tail}")),
+            tail if tail.is_empty() => self.server_error(what),
+            tail => self.server_error(&format!("{what}. Its log ends: {tail}")),
         }
     }
 
@@ -517,14 +517,14 @@ impl RealServerInstance {
         if let EmulatedKernelError::Exhausted(cause) | EmulatedKernelError::Spawn(cause) = error
             && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
         {
-            unwritable(cause)
+            write_error(cause)
         } else if let EmulatedKernelError::Spawn(cause) | EmulatedKernelError::Inspection(cause) =
             error
             && Errno::from_io_error(cause) == Some(Errno::MFILE)
         {
-            self.failure(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
+            self.server_error(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
         } else if let EmulatedKernelError::NotHosted { output, .. } = error {
-            self.failure(&format!("{error}; it printed {:?}", truncate(output, 400)))
+            self.server_error(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {
             self.failure_with_log(&error.to_string())
         }

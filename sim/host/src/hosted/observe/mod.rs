@@ -36,14 +36,14 @@ impl Observers {
     }
 
     /// Returns the trace's numbers for replication IDs.
-    pub(super) fn ids(&mut self) -> &mut ReplIdAndShardMap {
+    pub(super) fn repl_ids_mut(&mut self) -> &mut ReplIdAndShardMap {
         &mut self.ids
     }
 
     /// Returns whether any node runs `FAILOVER`.
     pub(super) fn is_any_failing_over(&self) -> bool {
         (self.processes.iter())
-            .any(|process| process.replication().failover != FailoverState::NoFailover)
+            .any(|process| process.replication_status().failover != FailoverState::NoFailover)
     }
 
     pub(super) fn process_started(
@@ -68,7 +68,7 @@ impl Observers {
         self.ids = ReplIdAndShardMap::new(&self.plan);
         for ((node, _), process) in self.plan.addresses.nodes().zip(&self.processes) {
             if let Some(status) = process.status() {
-                self.ids.replid(&status.replid, self.plan.root_of(node));
+                self.ids.intern_replid(&status.replid, self.plan.root_of(node));
             }
         }
     }

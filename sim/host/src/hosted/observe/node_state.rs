@@ -33,7 +33,7 @@ impl ReplIdAndShardMap {
     }
 
     /// Returns the number of a replication ID. A new one counts as made by `node`.
-    pub(crate) fn replid(&mut self, text: &str, node: NodeId) -> ReplId {
+    pub(crate) fn intern_replid(&mut self, text: &str, node: NodeId) -> ReplId {
         if let Some(known) = self.replids.get(text) {
             return *known;
         }
@@ -73,7 +73,7 @@ impl NodeStateTracker {
         self.lagging_replicas
     }
 
-    pub(super) fn replication(&self) -> ReplicationStatus {
+    pub(super) fn replication_status(&self) -> ReplicationStatus {
         self.status
             .as_ref()
             .map(|status| status.replication)
@@ -81,7 +81,7 @@ impl NodeStateTracker {
     }
 
     pub(super) fn is_primary(&self) -> bool {
-        self.status.is_some() && self.replication().role == Role::Primary
+        self.status.is_some() && self.replication_status().role == Role::Primary
     }
 
     /// Handles an event from the log, and returns its trace event if it has one by itself.
@@ -195,9 +195,9 @@ impl NodeStateTracker {
                 role: now.replication.role,
                 primary: now.primary,
                 link: now.replication.link,
-                replid: ids.replid(&now.replid, me),
+                replid: ids.intern_replid(&now.replid, me),
                 offset: now.offset,
-                claim: now.claim(me),
+                claim: now.claimed_slots(me),
             };
             events.insert(role_position, role);
         }
@@ -298,7 +298,7 @@ fn member_events(
                 to: peer,
                 epoch: member.epoch,
                 count,
-                claim: status.claim(me),
+                claim: status.claimed_slots(me),
             });
         }
     }

@@ -73,8 +73,8 @@ impl ProcessObserver {
     }
 
     /// Returns the role, link and failover state in that status, or the default without one.
-    pub(crate) fn replication(&self) -> ReplicationStatus {
-        self.state.replication()
+    pub(crate) fn replication_status(&self) -> ReplicationStatus {
+        self.state.replication_status()
     }
 
     pub(crate) fn is_primary(&self) -> bool {
@@ -167,7 +167,7 @@ impl ProcessObserver {
     pub(crate) fn request_status(&mut self, plan: &Plan, kernel: &mut EmulatedKernel) -> bool {
         if self.status_is_stale && self.is_idle() && kernel.is_polling() {
             (self.status_is_stale, self.streamed) = (false, 0);
-            let queries = status::queries(plan);
+            let queries = status::status_queries(plan);
             for (number, query) in (1..).zip(queries) {
                 let last = number == queries.len();
                 self.send(query, ObserverQuery::Status { last });

@@ -13,7 +13,7 @@ use crate::info;
 use crate::reply::Resp;
 
 /// Returns the commands whose replies make up a [`NodeStatus`]. Redis 6.2 takes one section at a time.
-pub(crate) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
+pub(crate) fn status_queries(plan: &Plan) -> &'static [[&'static str; 2]] {
     const ALL: [[&str; 2]; 5] = [
         ["INFO", "replication"],
         ["INFO", "persistence"],
@@ -156,7 +156,7 @@ impl NodeStatus {
     }
 
     /// Returns the slots and the epoch that node `me` claims, if it is in a cluster.
-    pub(crate) fn claim(&self, me: NodeId) -> Option<AdvertisedSlotsAndEpoch> {
+    pub(crate) fn claimed_slots(&self, me: NodeId) -> Option<AdvertisedSlotsAndEpoch> {
         let myself = self.member(me)?;
         Some(AdvertisedSlotsAndEpoch {
             slots: myself.slot_count() as u16,

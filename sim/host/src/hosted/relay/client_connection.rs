@@ -14,7 +14,7 @@ use rebound_sim::valkey::{
 };
 
 use super::replies::{DecodedReplyBatch, ReplyOutcome};
-use super::translation::{can_write, is_refusal, operation, pushed, translate, verdict};
+use super::translation::{can_write, is_refusal, to_repl_op, parse_push, translate, verdict};
 use crate::hosted::addresses;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -41,7 +41,7 @@ pub(super) struct ServerSideClientConnection {
     /// `None` stands for the `AUTH` that Rebound sends for the client.
     pending: VecDeque<Option<PendingRequest>>,
     /// The writes of the open transaction.
-    queued: Vec<ReplOp>,
+    queued_writes: Vec<ReplOp>,
     /// Delivered bytes that the server has not read.
     unread: usize,
     /// True if the server has read the first pending request and is holding it.
@@ -64,7 +64,7 @@ impl ServerSideClientConnection {
             slot,
             decoder: RespDecoder::default(),
             pending: VecDeque::new(),
-            queued: Vec::new(),
+            queued_writes: Vec::new(),
             unread: 0,
             postponed: false,
             blocked: false,
@@ -128,7 +128,7 @@ impl ServerSideClientConnection {
     }
 
     /// Records that the first pending request blocks, if it is a `BLPOP`, and returns its event.
-    pub(super) fn block(&mut self, replication: ReplicationStatus) -> Option<ServerEvent> {
+    pub(super) fn record_blocked(&mut self, replication: ReplicationStatus) -> Option<ServerEvent> {
         // `waiting_pop` counts a blocked request as read, whatever has arrived behind it.
         self.blocked = true;
         let request = self.waiting_pop();
@@ -170,7 +170,7 @@ impl ServerSideClientConnection {
         self.decoder.push(bytes);
         let mut answered_writes = 0;
         while let Some(frame) = self.decoder.next_frame()? {
-            let (tag, reply) = match pushed(plan, &frame, context) {
+            let (tag, reply) = match parse_push(plan, &frame, context) {
                 Some(Some(message)) => (RequestTag::PUSHED, message),
                 Some(None) => continue,
                 None if is_refusal(&frame) => {
@@ -268,10 +268,10 @@ impl ServerSideClientConnection {
         let peer = self.client;
         let succeeded = !matches!(reply, Reply::Error(_) | Reply::Redirect(_) | Reply::Nil);
         if reply == Reply::Queued {
-            self.queued.extend(operation(command));
+            self.queued_writes.extend(to_repl_op(command));
         } else if let Command::Exec | Command::Discard = command {
             for op in self
-                .queued
+                .queued_writes
                 .drain(..)
                 .filter(|_| succeeded && command == Command::Exec)
             {
@@ -284,7 +284,7 @@ impl ServerSideClientConnection {
                 channel,
                 message,
             }));
-        } else if let Some(op) = operation(command)
+        } else if let Some(op) = to_repl_op(command)
             && succeeded
             // A `DEL` that finds no key changes nothing, and is not replicated.
             && (reply != Reply::Int(0) || !matches!(op, ReplOp::Del(..)))

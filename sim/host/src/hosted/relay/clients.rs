@@ -12,8 +12,8 @@ use rebound_sim::valkey::{Command, MessageId, ReplicationStatus, Request, Server
 use super::blocked_pops::{OtherBlockedClients, count_blocked_pops};
 use super::client_connection::ServerSideClientConnection;
 use super::replies::DecodedReplyBatch;
-use super::translation::{can_write, words};
-use crate::hosted::launch::{RealServers, config, owner};
+use super::translation::{can_write, command_words};
+use crate::hosted::launch::{RealServers, config, owning_server};
 use crate::kernel::FileId;
 use crate::resp::encode;
 
@@ -62,7 +62,7 @@ impl ClientConnections {
         client: HostId,
         slot: ConnSlot,
     ) {
-        let server = &servers[owner(socket)];
+        let server = &servers[owning_server(socket)];
         let mut connection = ServerSideClientConnection::new(socket, server.node(), client, slot);
         // Real clients authenticate themselves.
         if server.config().requirepass && self.plan.visit.is_none() {
@@ -76,13 +76,13 @@ impl ClientConnections {
     /// Forgets a connection that its server has closed.
     pub(super) fn remove(&mut self, socket: FileId) {
         if let Some(connection) = self.connections.remove(&socket) {
-            self.open_requests[owner(socket)].writes -= connection.open_writes();
+            self.open_requests[owning_server(socket)].writes -= connection.open_writes();
         }
     }
 
     /// Forgets the connections of the server at `index`.
     pub(super) fn remove_all(&mut self, index: usize) {
-        self.connections.retain(|socket, _| owner(*socket) != index);
+        self.connections.retain(|socket, _| owning_server(*socket) != index);
         self.open_requests[index] = OpenRequests::default();
     }
 
@@ -94,11 +94,11 @@ impl ClientConnections {
         request: Request,
         context: &Context<'_>,
     ) -> Option<Vec<u8>> {
-        let server = Some(&servers[owner(socket)]).filter(|server| server.is_running())?;
+        let server = Some(&servers[owning_server(socket)]).filter(|server| server.is_running())?;
         let connection = self.connections.get_mut(&socket)?;
         let (command, value_size) = (request.command, server.config().value_size as usize);
         self.last_message.0 += u32::from(matches!(command, Command::Publish(_)));
-        let bytes = encode(&words(
+        let bytes = encode(&command_words(
             &self.plan,
             value_size,
             context.now,
@@ -106,7 +106,7 @@ impl ClientConnections {
             self.last_message,
         )?);
         connection.add_request(request, self.last_message, bytes.len());
-        self.open_requests[owner(socket)].writes += usize::from(can_write(command));
+        self.open_requests[owning_server(socket)].writes += usize::from(can_write(command));
         Some(bytes)
     }
 
@@ -128,7 +128,7 @@ impl ClientConnections {
     ) -> Result<(), String> {
         if let Some(connection) = self.connections.get_mut(&socket) {
             let answered_writes = connection.send_output(&self.plan, bytes, replies, context)?;
-            self.open_requests[owner(socket)].writes -= answered_writes;
+            self.open_requests[owning_server(socket)].writes -= answered_writes;
         }
         self.track_pop(socket);
         Ok(())
@@ -148,7 +148,7 @@ impl ClientConnections {
         let Some(connection) = self.connections.get(&socket) else {
             return;
         };
-        let waiting_pops = &mut self.open_requests[owner(socket)].waiting_pops;
+        let waiting_pops = &mut self.open_requests[owning_server(socket)].waiting_pops;
         if connection.waiting_pop().is_some() && !connection.is_blocked() {
             waiting_pops.insert(socket);
         } else {
@@ -174,7 +174,7 @@ impl ClientConnections {
     ) -> Vec<ServerEvent> {
         let waiting_pops = &mut self.open_requests[index].waiting_pops;
         let connections = (self.connections.iter())
-            .filter(|(socket, _)| owner(**socket) == index)
+            .filter(|(socket, _)| owning_server(**socket) == index)
             .map(|(_, connection)| &**connection);
         let known = connections
             .clone()
@@ -183,7 +183,7 @@ impl ClientConnections {
             return Vec::new();
         }
         (std::mem::take(waiting_pops).into_iter())
-            .filter_map(|socket| self.connections.get_mut(&socket)?.block(replication))
+            .filter_map(|socket| self.connections.get_mut(&socket)?.record_blocked(replication))
             .collect()
     }
 }

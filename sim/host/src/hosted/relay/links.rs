@@ -22,7 +22,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::atomicity::TransactionFraming;
 use super::stream_arrivals::StreamArrivals;
 use crate::hosted::addresses;
-use crate::hosted::launch::{RealServers, owner};
+use crate::hosted::launch::{RealServers, owning_server};
 use crate::hosted::observe::{Observers, ReplIdAndShardMap};
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -40,9 +40,9 @@ struct PeerConnectionEnd {
     /// On the initiator's end: the host that has accepted.
     target: Option<HostId>,
     /// The payloads of the messages on their way to this end.
-    arriving: VecDeque<Vec<u8>>,
+    arriving_payloads: VecDeque<Vec<u8>>,
     /// While the world has no connection for this end: the effects that wait for it.
-    held: Option<Vec<Effect>>,
+    held_effects: Option<Vec<Effect>>,
     /// True if the world has been told that this end lacks `TCP_NODELAY`.
     nagle: bool,
     /// True if both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
@@ -72,7 +72,7 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
             ["REPLCONF", "listening-port", _] => Command::ReplConfAddress(AddressBook::of(sender)),
             ["REPLCONF", option, ..] if option != "ACK" => Command::ReplConfCapa,
             ["PSYNC", replid, offset, ref rest @ ..] => Command::Psync {
-                replid: (replid != "?").then(|| ids.replid(replid, sender)),
+                replid: (replid != "?").then(|| ids.intern_replid(replid, sender)),
                 offset: offset.parse::<u64>().unwrap_or(0).into(),
                 failover: rest == ["FAILOVER"],
                 epoch: None,
@@ -86,11 +86,11 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
         ["+OK"] => Reply::Ok,
         ["+DUALCHANNELSYNC"] => Reply::DualChannelSync,
         ["+CONTINUE", replid] => Reply::Continue {
-            replid: ids.replid(replid, sender),
+            replid: ids.intern_replid(replid, sender),
             epoch: None,
         },
         ["+FULLRESYNC", replid, offset] => Reply::FullResync {
-            replid: ids.replid(replid, sender),
+            replid: ids.intern_replid(replid, sender),
             offset: offset.parse::<u64>().ok()?.into(),
             epoch: None,
         },
@@ -158,9 +158,9 @@ impl PeerLinks {
         to: SocketAddrV4,
         effects: &mut Vec<Effect>,
     ) {
-        let id = servers[owner(socket)].id();
+        let id = servers[owning_server(socket)].id();
         let ip = *to.ip();
-        let Some((mut to, on_bus)) = addresses::destination(&self.plan, to) else {
+        let Some((mut to, on_bus)) = addresses::resolve_destination(&self.plan, to) else {
             return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
         // A node that has moved no longer answers at its old address.
@@ -217,7 +217,7 @@ impl PeerLinks {
     /// Holds back the output of all connections until the world has made them again.
     pub(super) fn detach_all(&mut self) {
         for link in self.ends.values_mut() {
-            (link.held, link.nagle) = (Some(Vec::new()), false);
+            (link.held_effects, link.nagle) = (Some(Vec::new()), false);
         }
     }
 
@@ -226,7 +226,7 @@ impl PeerLinks {
         for (socket, link) in self
             .ends
             .iter()
-            .filter(|(socket, _)| owner(**socket) == server)
+            .filter(|(socket, _)| owning_server(**socket) == server)
         {
             if let (Some(from), Some(target)) = (link.origin, link.target) {
                 let (socket, to) = (socket.0.into(), ConnectDestination::Host(target));
@@ -237,7 +237,7 @@ impl PeerLinks {
 
     /// Releases what an end has held back, now that the world has its connection.
     pub(super) fn attach(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
-        let held = self.ends.get_mut(&socket).and_then(|link| link.held.take());
+        let held = self.ends.get_mut(&socket).and_then(|link| link.held_effects.take());
         effects.extend(held.into_iter().flatten());
     }
 
@@ -251,9 +251,9 @@ impl PeerLinks {
         nodelay: bool,
         effects: &mut Vec<Effect>,
     ) {
-        let server = &servers[owner(socket)];
+        let server = &servers[owning_server(socket)];
         let failing_over =
-            observers[owner(socket)].replication().failover != FailoverState::NoFailover;
+            observers[owning_server(socket)].replication_status().failover != FailoverState::NoFailover;
         for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
             let Some(link) = self.ends.get_mut(&socket) else {
                 return;
@@ -264,7 +264,7 @@ impl PeerLinks {
             };
             if let Some(node) = server.node()
                 && link.in_handshake
-                && let Some(described) = handshake_message(segment, node, observers.ids())
+                && let Some(described) = handshake_message(segment, node, observers.repl_ids_mut())
             {
                 message = described;
                 let ping = matches!(
@@ -292,7 +292,7 @@ impl PeerLinks {
                 effects.push(Effect::Violation(Cause::SplitTransaction, why));
             }
             let after = Duration((index * SEGMENT_BYTES) as u64);
-            let outbox = link.held.as_mut().unwrap_or(effects);
+            let outbox = link.held_effects.as_mut().unwrap_or(effects);
             // `nagle` is the opposite of the option, so equality means that the option has changed.
             if link.nagle == nodelay {
                 link.nagle = !nodelay;
@@ -300,7 +300,7 @@ impl PeerLinks {
             }
             outbox.push(Effect::Send(socket.0.into(), message, after));
             if let Some(peer) = link.peer.and_then(|peer| self.ends.get_mut(&peer)) {
-                peer.arriving.push_back(segment.to_vec());
+                peer.arriving_payloads.push_back(segment.to_vec());
             }
         }
     }
@@ -312,15 +312,15 @@ impl PeerLinks {
             return;
         };
         let fin = Message::Bytes { len: 0, sum: 0 };
-        let outbox = link.held.as_mut().unwrap_or(effects);
+        let outbox = link.held_effects.as_mut().unwrap_or(effects);
         outbox.push(Effect::Send(socket.0.into(), fin, Duration::ZERO));
         if let Some(peer) = link.peer.and_then(|peer| self.ends.get_mut(&peer)) {
-            peer.arriving.push_back(Vec::new());
+            peer.arriving_payloads.push_back(Vec::new());
         }
     }
 
     /// Returns the bytes of a message that has arrived at an end.
-    pub(super) fn arrive(
+    pub(super) fn on_message_arrived(
         &mut self,
         servers: &mut RealServers,
         observers: &Observers,
@@ -331,12 +331,12 @@ impl PeerLinks {
     ) -> Option<Vec<u8>> {
         let link = self.ends.get_mut(&socket)?;
         if let (Some(node), Some(name)) = (
-            servers[owner(socket)].node(),
+            servers[owning_server(socket)].node(),
             link.advance_handshake(message),
         ) {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));
         }
-        let bytes = link.arriving.pop_front()?;
+        let bytes = link.arriving_payloads.pop_front()?;
         // An empty segment stands for the FIN of a half-close.
         if bytes.is_empty() {
             servers.with_files(socket, |files| files.end_input(socket));
@@ -345,10 +345,10 @@ impl PeerLinks {
         if servers.clock().in_scenario()
             && link.replicates
             && link.origin.is_some()
-            && let Some(status) = observers[owner(socket)].status()
+            && let Some(status) = observers[owning_server(socket)].status()
             && status.replication.link == LinkState::Up
         {
-            let next = link.arriving.front();
+            let next = link.arriving_payloads.front();
             let ends_command = next.is_none_or(|next| next.starts_with(b"*"));
             link.stream
                 .add(now, status.offset, bytes.len(), ends_command);
@@ -358,7 +358,7 @@ impl PeerLinks {
 
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
     pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
-        let mut own = (self.ends.iter()).filter(|(socket, _)| owner(**socket) == index);
+        let mut own = (self.ends.iter()).filter(|(socket, _)| owning_server(**socket) == index);
         own.find_map(|(_, link)| link.stream.first_beyond(offset))
     }
 
@@ -375,12 +375,12 @@ impl PeerLinks {
             return;
         };
         if link.replicates && link.origin.is_some() {
-            observers[owner(socket)].add_streamed(count as u64);
+            observers[owning_server(socket)].add_streamed(count as u64);
         }
         if let Some(peer) = link.peer
             && servers.with_files(peer, |files| files.acknowledge(peer, count))
         {
-            effects.push(Effect::Wake(servers[owner(peer)].id()));
+            effects.push(Effect::Wake(servers[owning_server(peer)].id()));
         }
     }
 
@@ -389,7 +389,7 @@ impl PeerLinks {
         let peer = self.ends.remove(&socket).and_then(|link| link.peer);
         // The network cannot tell a peer that it has no connection for.
         if let Some(peer) =
-            peer.filter(|peer| self.ends.get(peer).is_some_and(|link| link.held.is_some()))
+            peer.filter(|peer| self.ends.get(peer).is_some_and(|link| link.held_effects.is_some()))
         {
             servers.with_files(peer, |files| files.fail(peer, Errno::CONNRESET));
         }
@@ -397,7 +397,7 @@ impl PeerLinks {
 
     /// Forgets all ends of the server at `index`.
     pub(super) fn remove_all(&mut self, servers: &mut RealServers, index: usize) {
-        let own = self.ends.keys().filter(|socket| owner(**socket) == index);
+        let own = self.ends.keys().filter(|socket| owning_server(**socket) == index);
         for socket in own.copied().collect::<Vec<_>>() {
             self.remove(servers, socket);
         }

@@ -30,7 +30,7 @@ use self::links::PeerLinks;
 pub(super) use self::operator::{OperatorCommand, OperatorCommandSource, OperatorConnection};
 pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::addresses;
-use super::launch::{RealServers, owner};
+use super::launch::{RealServers, owning_server};
 use super::observe::Observers;
 use crate::kernel::{FileId, KernelOutput};
 
@@ -62,7 +62,7 @@ impl Relay {
 
     /// Returns the index of the server at the other end of a connection, if a server is there.
     pub(super) fn peer_of(&self, socket: FileId) -> Option<usize> {
-        self.links.peer_of(socket).map(owner)
+        self.links.peer_of(socket).map(owning_server)
     }
 
     /// Returns whether the server at `index` has yet to answer a client's write.
@@ -105,7 +105,7 @@ impl Relay {
             Some(id) => *servers[servers.index_of(id)].address().ip(),
             None => addresses::of_host(&self.plan, peer),
         };
-        let mut open = || servers[index].kernel_mut()?.files.incoming(port, from);
+        let mut open = || servers[index].kernel_mut()?.files.queue_incoming(port, from);
         if self.plan.client_at(peer).is_none() {
             return self.links.accept(FileId(cookie), host, open);
         }
@@ -115,13 +115,13 @@ impl Relay {
     }
 
     /// Completes a server's `connect`.
-    pub(super) fn connected(
+    pub(super) fn on_connected(
         &mut self,
         servers: &mut RealServers,
         socket: FileId,
         effects: &mut Vec<Effect>,
     ) {
-        servers.with_files(socket, |files| files.connected(socket));
+        servers.with_files(socket, |files| files.complete_connect(socket));
         // A socket of the warm-up got its options before the world had its connection.
         if let Some(options) = servers.with_files(socket, |files| files.keepalive(socket)) {
             effects.push(Effect::Keepalive(socket.0.into(), Some(options)));
@@ -147,7 +147,7 @@ impl Relay {
 
     /// Tells a socket that its connection has ended. The relay keeps the connection until the server
     /// closes the socket, because the server may first read what has arrived.
-    pub(super) fn closed(servers: &mut RealServers, socket: FileId, how: CloseReason) {
+    pub(super) fn notify_closed(servers: &mut RealServers, socket: FileId, how: CloseReason) {
         servers.with_files(socket, |files| match how {
             CloseReason::Fin => files.finish(socket),
             CloseReason::Reset => files.fail(socket, Errno::CONNRESET),
@@ -172,18 +172,18 @@ impl Relay {
                 None => (
                     self.clients
                         .encode_request(servers, socket, request, context)?,
-                    translation::operation(request.command),
+                    translation::to_repl_op(request.command),
                 ),
             }
         } else {
             let (now, effects) = (context.now, &mut *context.effects);
             (
                 self.links
-                    .arrive(servers, observers, socket, message, now, effects)?,
+                    .on_message_arrived(servers, observers, socket, message, now, effects)?,
                 None,
             )
         };
-        let stream = servers[owner(socket)].streams().reads;
+        let stream = servers[owning_server(socket)].streams().reads;
         let splits =
             servers.clock().in_scenario() && context.chooser.happens(stream, "split", SPLIT_READ);
         // A second draw would shift the stream, so the bytes choose the place.

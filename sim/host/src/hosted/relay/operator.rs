@@ -44,7 +44,7 @@ impl OperatorCommand {
         command: SentinelCommand,
     ) -> impl Iterator<Item = OperatorCommand> + use<> {
         let service = plan.sentinel_service();
-        let mut commands = vec![command.words(service, |addr| addresses::endpoint(plan, addr))];
+        let mut commands = vec![command.words(service, |addr| addresses::host_and_port(plan, addr))];
         // The new entry lacks the password that Rebound had configured for the old one.
         if matches!(command, SentinelCommand::Monitor(..))
             && plan.nodes.iter().any(|node| node.config.requirepass)
@@ -158,7 +158,7 @@ fn record_node_reply(
     context: &mut Context<'_>,
 ) {
     let reply =
-        translate(plan, command, frame, observer.replication(), context).unwrap_or(Reply::Ok);
+        translate(plan, command, frame, observer.replication_status(), context).unwrap_or(Reply::Ok);
     if let (Reply::Error(ErrorKind::Other), Resp::Error(error)) = (reply, frame) {
         let text = format!(
             "(the reply to the operator's {} is -{error})",
@@ -169,7 +169,7 @@ fn record_node_reply(
     let event = ServerEvent::Operator {
         command,
         reply,
-        claim: observer.status().and_then(|status| status.claim(node)),
+        claim: observer.status().and_then(|status| status.claimed_slots(node)),
     };
     context
         .effects
@@ -198,12 +198,12 @@ fn record_sentinel_reply(
             about: InstanceId::Sentinel(by),
             epoch: observer.sentinel_epoch(),
         }),
-        None => Effect::SentinelError(command, printable(plan, error)),
+        None => Effect::SentinelError(command, to_printable_line(plan, error)),
     });
 }
 
 /// Turns a server's text into one short line, with node names in place of addresses.
-fn printable(plan: &Plan, text: &str) -> String {
+fn to_printable_line(plan: &Plan, text: &str) -> String {
     let line = addresses::with_names(plan, text).replace(is_unprintable, " ");
     truncate(&line, 400)
 }
@@ -212,7 +212,7 @@ fn record_raw_reply(plan: &Plan, number: u32, reply: &Resp, context: &mut Contex
     let command = &plan.real.commands[number as usize];
     let text = format!(
         "(the reply to the operator's {command} is {})",
-        printable(plan, &reply.json().to_string())
+        to_printable_line(plan, &reply.json().to_string())
     );
     // Some replies, such as that of `INFO`, have figures of the real machine.
     context.effects.push(Effect::Log {
@@ -220,7 +220,7 @@ fn record_raw_reply(plan: &Plan, number: u32, reply: &Resp, context: &mut Contex
         hashed: false,
     });
     let error = if let Resp::Error(error) = reply {
-        Some(printable(plan, error))
+        Some(to_printable_line(plan, error))
     } else {
         None
     };

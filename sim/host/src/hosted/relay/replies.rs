@@ -17,7 +17,7 @@ pub(crate) struct DecodedReplyBatch {
     outcomes: Vec<ReplyOutcome>,
     count: u64,
     /// The number of postponed commands that have run.
-    released: u32,
+    released_commands: u32,
 }
 
 impl DecodedReplyBatch {
@@ -26,7 +26,7 @@ impl DecodedReplyBatch {
             replication: [before, after],
             outcomes: Vec::new(),
             count: 0,
-            released: 0,
+            released_commands: 0,
         }
     }
 
@@ -51,7 +51,7 @@ impl DecodedReplyBatch {
     /// Counts a reply, which may be to a command that a pause had postponed.
     pub(super) fn count_reply(&mut self, was_postponed: bool) {
         self.count += 1;
-        self.released += u32::from(was_postponed);
+        self.released_commands += u32::from(was_postponed);
     }
 
     pub(super) fn push(&mut self, outcome: ReplyOutcome) {
@@ -64,7 +64,7 @@ impl DecodedReplyBatch {
 
     /// Returns the event for the postponed commands that have run since the last call.
     pub(crate) fn take_released(&mut self) -> Option<ServerEvent> {
-        let commands = std::mem::take(&mut self.released);
+        let commands = std::mem::take(&mut self.released_commands);
         (commands > 0).then_some(ServerEvent::Released { commands })
     }
 }

@@ -12,7 +12,7 @@ const RESOLUTION: Duration = Duration::millis(100);
 #[derive(Debug, Default)]
 pub(super) struct StreamArrivals {
     /// A lower bound of the replication offset that has been delivered.
-    delivered: u64,
+    delivered_offset: u64,
     /// The values of `delivered` at the ends of commands, with their times, in ascending order.
     checkpoints: Vec<(Time, u64)>,
 }
@@ -20,15 +20,15 @@ pub(super) struct StreamArrivals {
 impl StreamArrivals {
     /// Adds a segment. `applied` is any offset that the replica has reported on this link before.
     pub(super) fn add(&mut self, now: Time, applied: u64, bytes: usize, ends_command: bool) {
-        self.delivered = self.delivered.max(applied) + bytes as u64;
+        self.delivered_offset = self.delivered_offset.max(applied) + bytes as u64;
         // A replica cannot apply a command whose rest is still on its way.
         if !ends_command {
             return;
         }
         let interval = |at: Time| at.nanos() / RESOLUTION.as_nanos();
         match self.checkpoints.last_mut() {
-            Some(last) if interval(last.0) == interval(now) => *last = (now, self.delivered),
-            Some(_) | None => self.checkpoints.push((now, self.delivered)),
+            Some(last) if interval(last.0) == interval(now) => *last = (now, self.delivered_offset),
+            Some(_) | None => self.checkpoints.push((now, self.delivered_offset)),
         }
     }
 

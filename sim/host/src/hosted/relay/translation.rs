@@ -13,7 +13,7 @@ use crate::hosted::addresses;
 use crate::reply::{Resp, answer, topology, write_of};
 
 pub(super) fn can_write(command: Command) -> bool {
-    command == Command::Exec || operation(command).is_some()
+    command == Command::Exec || to_repl_op(command).is_some()
 }
 
 /// Returns the change that a client's command makes if it succeeds.
@@ -21,7 +21,7 @@ pub(super) fn can_write(command: Command) -> bool {
     clippy::wildcard_enum_match_arm,
     reason = "the clients send no other write"
 )]
-pub(super) fn operation(command: Command) -> Option<ReplOp> {
+pub(super) fn to_repl_op(command: Command) -> Option<ReplOp> {
     match command {
         Command::Set(key, write) | Command::Script(Script::Set(write), key) => {
             Some(ReplOp::Set(key, write))
@@ -35,7 +35,7 @@ pub(super) fn operation(command: Command) -> Option<ReplOp> {
 }
 
 /// Returns the words of a client's command at time `now`. A `PUBLISH` carries `message`.
-pub(super) fn words(
+pub(super) fn command_words(
     plan: &Plan,
     value_size: usize,
     now: Time,
@@ -52,7 +52,7 @@ pub(super) fn words(
         *timeout = (left / 1_000_000 + 1) as u32;
     }
     let mut words = request(command, plan.cluster.as_ref(), |addr| {
-        addresses::endpoint(plan, addr)
+        addresses::host_and_port(plan, addr)
     })
     .ok()?;
     // The checks recognize a value or a message by its contents.
@@ -121,7 +121,7 @@ pub(super) fn is_refusal(frame: &Resp) -> bool {
 }
 
 /// Returns the push that a subscriber has been sent, if the frame is one.
-pub(super) fn pushed(
+pub(super) fn parse_push(
     plan: &Plan,
     frame: &Resp,
     context: &mut Context<'_>,

@@ -17,7 +17,7 @@ use crate::hosted::observe::ProcessObserver;
 use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use crate::server_log::LogLine;
 
-fn meets(plan: &Plan, condition: &RealServerTrigger, event: ServerDiskOrLogEvent<'_>) -> bool {
+fn meets_condition(plan: &Plan, condition: &RealServerTrigger, event: ServerDiskOrLogEvent<'_>) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]
@@ -44,7 +44,7 @@ fn load_time(config: &Config, observer: &ProcessObserver) -> Duration {
         None => startup_load(config),
         // These nodes read a snapshot only to send it.
         Some(_) if observer.is_primary() => Duration::ZERO,
-        Some(_) if observer.replication().link == LinkState::Up => Duration::ZERO,
+        Some(_) if observer.replication_status().link == LinkState::Up => Duration::ZERO,
         Some(_) => config.snapshot_load,
     }
 }
@@ -76,7 +76,7 @@ pub(super) fn run_kernel(
         }
         let mut delay = Duration::ZERO;
         for (number, (watched, condition)) in (0..).zip(&plan.real.conditions) {
-            if *watched == id && meets(plan, condition, event) {
+            if *watched == id && meets_condition(plan, condition, event) {
                 met.push(number);
                 // Any delay suspends the thread, so that the step runs before its next call.
                 delay = Duration(1);

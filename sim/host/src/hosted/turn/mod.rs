@@ -91,7 +91,7 @@ impl Turn<'_> {
     }
 
     fn protocol_failure(&self, why: &str) -> ServerError {
-        self.servers[self.index].failure(&format!("broke the protocol: {why}"))
+        self.servers[self.index].server_error(&format!("broke the protocol: {why}"))
     }
 
     /// Runs the turn and returns its virtual duration.
@@ -102,7 +102,7 @@ impl Turn<'_> {
         let index = self.index;
         self.exercise
             .begin_turn(self.servers, self.observers, index, context.now);
-        let (before, was_primary) = (self.observer().replication(), self.observer().is_primary());
+        let (before, was_primary) = (self.observer().replication_status(), self.observer().is_primary());
         let start = self
             .servers
             .clock()
@@ -114,16 +114,16 @@ impl Turn<'_> {
             self.observer().send(&["ROLE"], ObserverQuery::Offset);
         }
         let mut deferred = DeferredServerOutput::default();
-        self.iterate(asks_offset, &mut deferred, context)?;
+        self.run_iteration(asks_offset, &mut deferred, context)?;
         self.observe(&mut deferred, context)?;
 
-        let mut replies = DecodedReplyBatch::new(before, self.observer().replication());
+        let mut replies = DecodedReplyBatch::new(before, self.observer().replication_status());
         self.flush(was_primary, &mut deferred, &mut replies, context)?;
         // Only now has the relay seen which pops the server has read without answering them.
         if !deferred.has_stopped() && self.relay.has_waiting_pops(index) && self.can_be_asked() {
             self.observer()
                 .send(&["INFO", "clients"], ObserverQuery::BlockedClients);
-            self.iterate(false, &mut deferred, context)?;
+            self.run_iteration(false, &mut deferred, context)?;
             self.flush(was_primary, &mut deferred, &mut replies, context)?;
         }
         self.checks.end_turn(self.servers, index, context.effects);
@@ -173,13 +173,13 @@ impl Turn<'_> {
             if !has_query {
                 break;
             }
-            self.iterate(false, deferred, context)?;
+            self.run_iteration(false, deferred, context)?;
         }
         Ok(())
     }
 
     /// Runs one iteration of the event loop. Handles the log and the observer's replies at once.
-    fn iterate(
+    fn run_iteration(
         &mut self,
         asked_offset: bool,
         deferred: &mut DeferredServerOutput,
@@ -206,7 +206,7 @@ impl Turn<'_> {
         for output in outputs.drain(..) {
             let output = self.relay.close_if_client_sees_end(self.servers, output);
             self.checks
-                .output(self.servers, self.relay, index, &output, context);
+                .judge_output(self.servers, self.relay, index, &output, context);
             self.route_output(output, asked_offset, deferred, context)
                 .map_err(|why| self.protocol_failure(&why))?;
         }
@@ -240,7 +240,7 @@ impl Turn<'_> {
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let (observer, operator) = (self.observer().socket(), self.operator.socket());
-        let exercise = self.exercise.clients(self.index);
+        let exercise = self.exercise.clients_mut(self.index);
         match output {
             KernelOutput::Log(line) => self.handle_log_line(&line, context),
             // A cluster node can change its view without logging, but then it saves `nodes.conf`.
@@ -327,7 +327,7 @@ impl Turn<'_> {
         let observer = &mut self.observers[self.index];
         if self.servers.clock().in_scenario() {
             observer.mark_stale();
-            self.checks.logged(self.index);
+            self.checks.on_log_line(self.index);
         }
         let event = observer.read_log_line(self.plan, line.text);
         context.effects.extend(event.map(Effect::Record));
@@ -369,9 +369,9 @@ impl Turn<'_> {
             ObserverQuery::BlockedClients => {
                 let (info, replication) = (
                     reply.text().unwrap_or_default(),
-                    self.observer().replication(),
+                    self.observer().replication_status(),
                 );
-                let others = self.exercise.clients(self.index).count_blocked();
+                let others = self.exercise.clients_mut(self.index).count_blocked();
                 for event in self
                     .relay
                     .confirm_pops(self.index, &info, others, replication)
@@ -533,7 +533,7 @@ impl Turn<'_> {
         if !in_scenario || !server.has_listened() {
             let summary = report.map(|report| server.crash_summary(&report));
             return Err(match summary {
-                Some(summary) => server.failure(&format!("crashed at start-up: {summary}")),
+                Some(summary) => server.server_error(&format!("crashed at start-up: {summary}")),
                 None => server.failure_with_log(&format!("{exit} at start-up")),
             });
         }

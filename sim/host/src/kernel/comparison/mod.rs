@@ -18,14 +18,14 @@ struct LoopbackNetwork {
 }
 
 impl LoopbackNetwork {
-    fn carry(&mut self, files: &mut OpenFileTable, output: KernelOutput) {
+    fn carry_output(&mut self, files: &mut OpenFileTable, output: KernelOutput) {
         match output {
             KernelOutput::Log(line) => self.log.extend([&line, "\n"]),
             KernelOutput::Connect { to, .. } if files.is_backlog_full(to.port()) => {}
-            KernelOutput::Connect { socket, to } => match files.incoming(to.port(), *to.ip()) {
+            KernelOutput::Connect { socket, to } => match files.queue_incoming(to.port(), *to.ip()) {
                 Some(accepted) => {
                     self.peers.extend([(socket, accepted), (accepted, socket)]);
-                    files.connected(socket);
+                    files.complete_connect(socket);
                 }
                 None => files.fail(socket, Errno::CONNREFUSED),
             },
@@ -71,7 +71,7 @@ fn output_on_simulated_kernel(program: &Path, directory: &Path, watch_files: boo
     while now != Time::NEVER {
         kernel.run(now, &mut |_| Duration::ZERO).unwrap();
         for output in std::mem::take(&mut kernel.files.output) {
-            network.carry(&mut kernel.files, output);
+            network.carry_output(&mut kernel.files, output);
         }
         now = kernel.next_turn();
     }

@@ -72,9 +72,9 @@ pub(crate) struct EmulatedDisk {
     /// The files that have been changed, by path.
     inodes: BTreeMap<Arc<str>, InodeNumber>,
     next_inode: u64,
-    open: BTreeMap<ProcessDescriptor, WritableFile>,
+    open_files: BTreeMap<ProcessDescriptor, WritableFile>,
     /// The contents of the file that the running call is about to truncate, replace or remove.
-    discarded: Option<Vec<u8>>,
+    discarded_contents: Option<Vec<u8>>,
     /// The bytes that can still be appended, while the disk is full.
     pub(crate) free_bytes: Option<u64>,
     /// The duration of an `fsync`, while the disk is slow.
@@ -89,7 +89,7 @@ impl EmulatedDisk {
     /// Prepares for a new process, whose files are in `directory`.
     pub(crate) fn mount(&mut self, directory: &Path) {
         directory.clone_into(&mut self.directory);
-        self.open.clear();
+        self.open_files.clear();
         self.has_refused_write = false;
     }
 
@@ -153,17 +153,17 @@ impl EmulatedDisk {
 
     /// Saves the contents of a file that the next call destroys.
     fn before_discarding(&mut self, path: &str) {
-        self.discarded = self.contents(path);
+        self.discarded_contents = self.contents(path);
     }
 
     /// Registers a descriptor that has been opened for writing with these `flags`.
-    fn opened(&mut self, now: Time, descriptor: ProcessDescriptor, path: Arc<str>, flags: u64) {
+    fn on_opened(&mut self, now: Time, descriptor: ProcessDescriptor, path: Arc<str>, flags: u64) {
         const O_TRUNC: u64 = 0o1000;
         const O_APPEND: u64 = 0o2000;
         let length = self.length(&path);
         let in_place = length > 0 && flags & O_APPEND == 0;
         let old_contents = if flags & O_TRUNC != 0 {
-            self.discarded.take()
+            self.discarded_contents.take()
         } else {
             in_place.then(|| self.contents(&path)).flatten()
         };
@@ -174,12 +174,12 @@ impl EmulatedDisk {
             self.cache.record(now, inode, Arc::clone(&path), kind);
         }
         let end = (!in_place).then_some(length);
-        (self.open).insert(descriptor, WritableFile { inode, path, end });
+        (self.open_files).insert(descriptor, WritableFile { inode, path, end });
     }
 
     /// Returns how many of `count` bytes a write may store. `None` means that the disk is full.
-    fn admit(&mut self, descriptor: ProcessDescriptor, count: u64) -> Option<u64> {
-        let appends = (self.open.get(&descriptor)).is_some_and(|file| file.end.is_some());
+    fn writable_bytes(&mut self, descriptor: ProcessDescriptor, count: u64) -> Option<u64> {
+        let appends = (self.open_files.get(&descriptor)).is_some_and(|file| file.end.is_some());
         let Some(free) = self.free_bytes.as_mut().filter(|_| appends && count > 0) else {
             return Some(count);
         };
@@ -189,13 +189,13 @@ impl EmulatedDisk {
         (admitted > 0).then_some(admitted)
     }
 
-    fn wrote(
+    fn on_written(
         &mut self,
         now: Time,
         descriptor: ProcessDescriptor,
         length: u64,
     ) -> Option<DiskEvent> {
-        let file = self.open.get_mut(&descriptor).filter(|_| length > 0)?;
+        let file = self.open_files.get_mut(&descriptor).filter(|_| length > 0)?;
         let offset = file.end?;
         file.end = Some(offset + length);
         let (inode, path) = (file.inode, Arc::clone(&file.path));
@@ -208,40 +208,40 @@ impl EmulatedDisk {
         })
     }
 
-    fn truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
-        if let Some(file) = self.open.get_mut(&descriptor) {
+    fn on_truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
+        if let Some(file) = self.open_files.get_mut(&descriptor) {
             file.end = file.end.map(|_| length);
         }
     }
 
     /// Completes an `fsync` of a file that began before the change `end`.
-    fn synced(&mut self, inode: InodeNumber, end: DiskChangeId) -> DiskEvent {
+    fn on_synced(&mut self, inode: InodeNumber, end: DiskChangeId) -> DiskEvent {
         self.cache.sync(Some(inode), end);
         DiskEvent::Synced { inode, end }
     }
 
     /// Forgets the file that has lost the name `path`, if there was one.
     fn remove(&mut self, path: &Arc<str>) -> Option<RemovedFile> {
-        let contents = self.discarded.take()?;
+        let contents = self.discarded_contents.take()?;
         let inode = self.inode(path);
         self.inodes.remove(path);
-        self.open.retain(|_, file| file.inode != inode);
+        self.open_files.retain(|_, file| file.inode != inode);
         Some(RemovedFile { inode, contents })
     }
 
-    fn unlinked(&mut self, now: Time, path: Arc<str>) -> Option<DiskEvent> {
+    fn on_unlinked(&mut self, now: Time, path: Arc<str>) -> Option<DiskEvent> {
         let file = self.remove(&path)?;
         let inode = file.inode;
         (self.cache).record(now, inode, path, DiskChangeKind::Unlink(file));
         Some(DiskEvent::Closed(inode))
     }
 
-    fn renamed(&mut self, now: Time, from: Arc<str>, to: Arc<str>) -> Vec<DiskEvent> {
+    fn on_renamed(&mut self, now: Time, from: Arc<str>, to: Arc<str>) -> Vec<DiskEvent> {
         let replaced = self.remove(&to);
         let inode = self.inode(&from);
         self.inodes.remove(&from);
         self.inodes.insert(Arc::clone(&to), inode);
-        for file in self.open.values_mut().filter(|file| file.inode == inode) {
+        for file in self.open_files.values_mut().filter(|file| file.inode == inode) {
             file.path = Arc::clone(&to);
         }
         let old = (replaced.as_ref()).filter(|file| file.contents.len() as u64 <= SMALL_FILE);

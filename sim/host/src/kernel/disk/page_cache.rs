@@ -95,11 +95,11 @@ fn shorten(path: &Path, length: u64) -> io::Result<()> {
 #[derive(Debug, Default)]
 pub(crate) struct PowerLossDamage {
     /// The changes that are gone entirely, oldest first.
-    pub(crate) lost: Vec<DiskChangeId>,
+    pub(crate) lost_changes: Vec<DiskChangeId>,
     /// The file of which a write has survived in part.
     pub(crate) torn: Option<Arc<str>>,
     /// The number of changes that were not durable.
-    pub(crate) unsynced: usize,
+    pub(crate) unsynced_changes: usize,
 }
 
 /// The changes of one disk that are not durable yet.
@@ -107,7 +107,7 @@ pub(crate) struct PowerLossDamage {
 pub(super) struct PageCache {
     /// Oldest first.
     unsynced: VecDeque<UnsyncedChange>,
-    next: DiskChangeId,
+    next_change: DiskChangeId,
     newest_durable: Option<DiskChangeId>,
     /// The time of the newest write that is durable.
     pub(super) newest_durable_write: Option<Time>,
@@ -116,7 +116,7 @@ pub(super) struct PageCache {
 impl PageCache {
     /// Returns the ID that the next change will get.
     pub(super) fn next_id(&self) -> DiskChangeId {
-        self.next
+        self.next_change
     }
 
     pub(super) fn record(
@@ -127,8 +127,8 @@ impl PageCache {
         kind: DiskChangeKind,
     ) -> DiskChangeId {
         self.expire(at);
-        let id = self.next;
-        self.next.0 += 1;
+        let id = self.next_change;
+        self.next_change.0 += 1;
         self.unsynced.push_back(UnsyncedChange {
             id,
             at,
@@ -213,12 +213,12 @@ impl PageCache {
         // Bit 0 of `choices` lets some changes survive, and bit 1 tears a write.
         let [choices, tear, high, low] = draw.to_le_bytes();
         let mut damage = PowerLossDamage {
-            unsynced: self.unsynced.len(),
+            unsynced_changes: self.unsynced.len(),
             ..PowerLossDamage::default()
         };
         // The worst case finds the most, so it gets half of the draws.
         let survivors = usize::from(choices & 1) * usize::from(u16::from_be_bytes([high, low]));
-        let lost = self.unsynced.split_off(survivors % (damage.unsynced + 1));
+        let lost = self.unsynced.split_off(survivors % (damage.unsynced_changes + 1));
         for (index, change) in lost.iter().enumerate().rev() {
             // Only the last write to reach the disk can have been interrupted.
             let tears = index == 0 && choices & 2 != 0 && self.newest_durable < Some(change.id);
@@ -232,7 +232,7 @@ impl PageCache {
                 let part = 1 + (length - 1) * u64::from(tear) / 256;
                 shorten(&directory.join(&*change.path), offset + part)
             } else {
-                damage.lost.push(change.id);
+                damage.lost_changes.push(change.id);
                 change.undo(directory)
             };
             // Rebound deletes the data of a node without persistence at each start.
@@ -241,7 +241,7 @@ impl PageCache {
                 Ok(()) | Err(_) => {}
             }
         }
-        damage.lost.reverse();
+        damage.lost_changes.reverse();
         self.write_back();
         Ok(damage)
     }

@@ -13,7 +13,7 @@ use crate::kernel::scheduler::errno_result;
 use crate::kernel::{Delays, EmulatedKernel, KernelOutput, ServerDiskOrLogEvent};
 
 /// Returns a server's path relative to its private directory, unless it lies outside.
-fn relative(path: &str) -> Option<Arc<str>> {
+fn relative_path(path: &str) -> Option<Arc<str>> {
     let rest = match path.strip_prefix(DATA_DIRECTORY) {
         Some(rest) if rest.starts_with('/') => rest,
         Some(_) | None if path.starts_with('/') => return None,
@@ -41,23 +41,23 @@ impl EmulatedKernel {
             request::FILE_SYNCED => self.end_sync(pid, first, DiskChangeId(second)),
             request::FILE_OPENED => {
                 if let Some(path) = self.private_path(pid, second) {
-                    self.disk.opened(now, descriptor, path, third);
+                    self.disk.on_opened(now, descriptor, path, third);
                     self.permit_journaling(descriptor, true);
                 }
             }
             request::FILE_CLOSED => {
                 self.permit_journaling(descriptor, false);
-                let closed = self.disk.open.remove(&descriptor);
+                let closed = self.disk.open_files.remove(&descriptor);
                 self.report(closed.map(|file| DiskEvent::Closed(file.inode)));
             }
-            request::FILE_TRUNCATED => self.disk.truncated(descriptor, second),
+            request::FILE_TRUNCATED => self.disk.on_truncated(descriptor, second),
             request::FILE_DISCARDING => match self.private_path(pid, first) {
                 Some(path) => self.disk.before_discarding(&path),
-                None => self.disk.discarded = None,
+                None => self.disk.discarded_contents = None,
             },
             request::FILE_UNLINKED => {
                 let path = self.private_path(pid, first);
-                let event = path.and_then(|path| self.disk.unlinked(now, path));
+                let event = path.and_then(|path| self.disk.on_unlinked(now, path));
                 self.report(event);
             }
             _ => return None,
@@ -70,7 +70,7 @@ impl EmulatedKernel {
         if count == 0 {
             self.end_sync(pid, fd.into(), self.disk.cache.next_id());
         } else {
-            let event = self.disk.wrote(self.now(), (pid, fd), count);
+            let event = self.disk.on_written(self.now(), (pid, fd), count);
             self.report(event);
         }
     }
@@ -93,20 +93,20 @@ impl EmulatedKernel {
     }
 
     fn private_path(&mut self, pid: u32, address: u64) -> Option<Arc<str>> {
-        relative(&self.process(pid).read_path(address).ok()?)
+        relative_path(&self.process(pid).read_path(address).ok()?)
     }
 
     fn write_file(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
         let [fd, is_done, count, ..] = call.arguments;
         let descriptor = (pid, fd as u32);
-        let path = (self.disk.open.get(&descriptor)).map(|file| Arc::clone(&file.path));
+        let path = (self.disk.open_files.get(&descriptor)).map(|file| Arc::clone(&file.path));
         let name = path.as_deref().map_or("", file_name);
         if is_done == 0 {
-            let admitted = self.disk.admit(descriptor, count);
+            let admitted = self.disk.writable_bytes(descriptor, count);
             let result = admitted.map_or(errno_result(Errno::NOSPC), |count| count as i64);
             return Ok(self.return_after(delays(ServerDiskOrLogEvent::Writing(name)), result));
         }
-        let event = self.disk.wrote(self.now(), descriptor, count);
+        let event = self.disk.on_written(self.now(), descriptor, count);
         self.report(event.filter(|_| pid == self.server_pid));
         Ok(self.return_after(delays(ServerDiskOrLogEvent::Wrote(name)), 0))
     }
@@ -118,10 +118,10 @@ impl EmulatedKernel {
             ServerDiskOrLogEvent::Writing
         } else {
             self.files.output.push(KernelOutput::Renamed);
-            if let Some((from, to)) = self.private_path(pid, from).zip(relative(&path))
+            if let Some((from, to)) = self.private_path(pid, from).zip(relative_path(&path))
                 && from != to
             {
-                let events = self.disk.renamed(self.now(), from, to);
+                let events = self.disk.on_renamed(self.now(), from, to);
                 self.report(events);
             }
             ServerDiskOrLogEvent::Wrote
@@ -145,7 +145,7 @@ impl EmulatedKernel {
     }
 
     fn end_sync(&mut self, pid: u32, fd: u64, end: DiskChangeId) {
-        let mut inode = (self.disk.open.get(&(pid, fd as u32))).map(|file| file.inode);
+        let mut inode = (self.disk.open_files.get(&(pid, fd as u32))).map(|file| file.inode);
         // A directory or a file can also be synced through a descriptor that is open for reading.
         if inode.is_none()
             && let Some(path) = self.process(pid).path_of(fd)
@@ -157,7 +157,7 @@ impl EmulatedKernel {
             let own = path.strip_prefix(root).ok().and_then(|own| own.to_str());
             inode = own.and_then(|own| self.disk.inodes.get(own)).copied();
         }
-        let event = inode.map(|inode| self.disk.synced(inode, end));
+        let event = inode.map(|inode| self.disk.on_synced(inode, end));
         self.report(event);
     }
 }

@@ -24,9 +24,9 @@ impl DiskWithFiles {
         let mut options = fs::File::options();
         let real = self.directory.path().join(path);
         let mut file = options.append(true).create(true).open(real).unwrap();
-        self.disk.opened(Time::ZERO, (1, 3), path.into(), O_APPEND);
+        self.disk.on_opened(Time::ZERO, (1, 3), path.into(), O_APPEND);
         file.write_all(text.as_bytes()).unwrap();
-        self.disk.wrote(Time::ZERO, (1, 3), text.len() as u64);
+        self.disk.on_written(Time::ZERO, (1, 3), text.len() as u64);
     }
 
     /// Syncs a file, or with `None` the directory.
@@ -39,7 +39,7 @@ impl DiskWithFiles {
         self.disk.before_discarding(to);
         let real = |path| self.directory.path().join(path);
         fs::rename(real(from), real(to)).unwrap();
-        self.disk.renamed(Time::ZERO, from.into(), to.into());
+        self.disk.on_renamed(Time::ZERO, from.into(), to.into());
     }
 }
 
@@ -116,7 +116,7 @@ fn a_removed_file_comes_back_with_its_synced_data() {
         files.append("log", "b");
         files.disk.before_discarding("log");
         fs::remove_file(files.directory.path().join("log")).unwrap();
-        files.disk.unlinked(Time::ZERO, "log".into());
+        files.disk.on_unlinked(Time::ZERO, "log".into());
     };
     assert_eq!(outcomes("log", Time::ZERO, history), ["a", "ab", "missing"]);
 }
@@ -126,6 +126,6 @@ fn a_full_disk_cuts_one_write_short_and_refuses_the_next() {
     let mut files = DiskWithFiles::new();
     files.append("log", "a");
     files.disk.free_bytes = Some(5);
-    let admitted = [3, 3, 3].map(|count| files.disk.admit((1, 3), count));
+    let admitted = [3, 3, 3].map(|count| files.disk.writable_bytes((1, 3), count));
     assert_eq!(admitted, [Some(3), Some(2), None]);
 }

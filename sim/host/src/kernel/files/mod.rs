@@ -85,7 +85,7 @@ pub(super) struct EmulatedStreamEnd {
     /// The length at which the next read stops, to split a message over two reads.
     split: Option<usize>,
     /// Bytes that this end has written and the other end has not read.
-    unacknowledged: usize,
+    unread_bytes: usize,
     /// The other end has closed.
     peer_closed: bool,
     /// No more bytes will arrive.
@@ -101,9 +101,9 @@ pub(super) struct EmulatedStreamEnd {
 }
 
 impl EmulatedStreamEnd {
-    fn room(&self) -> usize {
+    fn free_capacity(&self) -> usize {
         let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
-        window.saturating_sub(self.unacknowledged)
+        window.saturating_sub(self.unread_bytes)
     }
 
     fn is_over(&self) -> bool {
@@ -118,7 +118,7 @@ impl EmulatedStreamEnd {
     }
 
     /// Returns how many bytes a read can return now.
-    pub(super) fn available(&self) -> usize {
+    pub(super) fn readable_bytes(&self) -> usize {
         self.split.unwrap_or(self.inbox.len())
     }
 
@@ -133,7 +133,7 @@ impl EmulatedStreamEnd {
     fn readiness(&self) -> u32 {
         let when = |condition: bool, events: u32| if condition { events } else { 0 };
         let has_data = when(!self.inbox.is_empty(), READABLE);
-        let has_room = when(!self.connecting && self.room() > 0, WRITABLE);
+        let has_room = when(!self.connecting && self.free_capacity() > 0, WRITABLE);
         match self.pipe {
             Some(_) if self.is_read_end_of_pipe => has_data | when(self.peer_closed, HANG_UP),
             Some(_) => has_room | when(self.peer_closed, ERROR),
@@ -207,7 +207,7 @@ pub(crate) struct OpenFileTable {
     listeners: BTreeMap<u16, FileId>,
     first_id: FileId,
     /// Files whose cached state in the channel may be out of date.
-    pub(super) changed: Vec<FileId>,
+    pub(super) changed_files: Vec<FileId>,
     /// The socket that epoll reports before all others.
     pub(crate) priority_socket: Option<FileId>,
     /// The port whose connections, except `priority_socket`, yield [`KernelOutput::Received`].
@@ -223,7 +223,7 @@ impl OpenFileTable {
             files: Vec::new(),
             listeners: BTreeMap::new(),
             first_id,
-            changed: Vec::new(),
+            changed_files: Vec::new(),
             priority_socket: None,
             input_report_port: None,
             output: Vec::new(),
@@ -274,7 +274,7 @@ impl OpenFileTable {
 
     /// Returns the keepalive of a socket, if it is open and has any.
     pub(crate) fn keepalive(&self, id: FileId) -> Option<TcpKeepalive> {
-        self.open(id)?.keepalive.effective()
+        self.open(id)?.keepalive.timers_if_enabled()
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&EmulatedStreamEnd> {
@@ -313,8 +313,8 @@ impl OpenFileTable {
     }
 
     pub(super) fn notify(&mut self, id: FileId) {
-        if self.changed.last() != Some(&id) {
-            self.changed.push(id);
+        if self.changed_files.last() != Some(&id) {
+            self.changed_files.push(id);
         }
         for index in 0..self.get(id).watchers.len() {
             let (epoll, fd) = self.get(id).watchers[index];
@@ -349,7 +349,7 @@ impl OpenFileTable {
         let fd = self.open(id)?.server_fd?;
         let permitted = self.stream(id).is_some_and(|stream| {
             // The permit must hold for whatever the guest journals before its next forwarded call.
-            !stream.connecting && !stream.is_over() && stream.room() >= JOURNAL_BYTES
+            !stream.connecting && !stream.is_over() && stream.free_capacity() >= JOURNAL_BYTES
         });
         Some((fd, permitted))
     }
@@ -441,7 +441,7 @@ impl OpenFileTable {
     }
 
     /// Creates a pipe and returns its two ends.
-    pub(super) fn pipe(&mut self) -> [FileId; 2] {
+    pub(super) fn create_pipe(&mut self) -> [FileId; 2] {
         let ends =
             [(); 2].map(|()| self.create(EmulatedFileKind::Stream(EmulatedStreamEnd::default())));
         self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
@@ -478,7 +478,7 @@ impl OpenFileTable {
     /// Removes `count` bytes that the server has read from a stream.
     pub(super) fn consume(&mut self, id: FileId, count: usize) {
         let pipe = self.update(id, |stream| {
-            let count = count.min(stream.available());
+            let count = count.min(stream.readable_bytes());
             stream.inbox.drain(..count);
             stream.split = stream.split.map(|at| at - count).filter(|at| *at > 0);
             stream.pipe
@@ -492,8 +492,8 @@ impl OpenFileTable {
     /// Returns what [`read`](Self::read) would, and leaves the bytes in the stream.
     pub(super) fn peek(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
-        if stream.available() > 0 {
-            return Ok(stream.peek(capacity.min(stream.available())).concat());
+        if stream.readable_bytes() > 0 {
+            return Ok(stream.peek(capacity.min(stream.readable_bytes())).concat());
         }
         // A FIN hides a later error from the reader.
         let (peer_closed, ended) = (stream.peer_closed, stream.input_ended);
@@ -527,14 +527,14 @@ impl OpenFileTable {
         if stream.shut_down || (stream.output_ended && !failed) || (over && pipe.is_some()) {
             return Err(Errno::PIPE);
         }
-        if !over && (stream.connecting || stream.room() == 0) {
+        if !over && (stream.connecting || stream.free_capacity() == 0) {
             return Err(Errno::AGAIN);
         }
-        let room = if over { bytes.len() } else { stream.room() };
+        let room = if over { bytes.len() } else { stream.free_capacity() };
         let bytes = &bytes[..bytes.len().min(room)];
         let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
         self.update(id, |stream| {
-            stream.unacknowledged += bytes.len();
+            stream.unread_bytes += bytes.len();
             if over {
                 // The closed peer answers the first write with a reset, which fails the next.
                 stream.fail(Errno::PIPE);
@@ -627,7 +627,7 @@ impl OpenFileTable {
     }
 
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
-    pub(crate) fn incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
+    pub(crate) fn queue_incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let listener = *self.listeners.get(&port)?;
         let id = self.create(EmulatedFileKind::Stream(EmulatedStreamEnd {
             peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
@@ -647,7 +647,7 @@ impl OpenFileTable {
 
     /// Returns whether a socket has bytes that the server has not read.
     pub(crate) fn has_input(&self, id: FileId) -> bool {
-        self.stream(id).is_some_and(|stream| stream.available() > 0)
+        self.stream(id).is_some_and(|stream| stream.readable_bytes() > 0)
     }
 
     /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input, or
@@ -661,7 +661,7 @@ impl OpenFileTable {
     }
 
     /// Completes a connection attempt.
-    pub(crate) fn connected(&mut self, id: FileId) {
+    pub(crate) fn complete_connect(&mut self, id: FileId) {
         self.update(id, |stream| stream.connecting = false);
     }
 
@@ -684,8 +684,8 @@ impl OpenFileTable {
     /// Records that the peer has read `count` bytes. Returns whether the window was full.
     pub(crate) fn acknowledge(&mut self, id: FileId, count: usize) -> bool {
         let was_full = self.update(id, |stream| {
-            let was_full = stream.room() == 0;
-            stream.unacknowledged = stream.unacknowledged.saturating_sub(count);
+            let was_full = stream.free_capacity() == 0;
+            stream.unread_bytes = stream.unread_bytes.saturating_sub(count);
             was_full
         });
         was_full == Some(true)

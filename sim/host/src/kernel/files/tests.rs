@@ -7,7 +7,7 @@ fn connection() -> (OpenFileTable, FileId) {
     let listener = files.create(EmulatedFileKind::Socket);
     files.get(listener).local.set_port(6379);
     files.listen(listener, 511).unwrap();
-    let socket = files.incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
+    let socket = files.queue_incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
     files.output.clear();
     (files, socket)
 }
@@ -74,7 +74,7 @@ fn only_the_first_write_to_a_closed_peer_succeeds() {
 #[test]
 fn a_pipe_ends_when_its_last_writer_closes() {
     let (mut files, _) = connection();
-    let [reader, writer] = files.pipe();
+    let [reader, writer] = files.create_pipe();
     files.get(writer).references += 1;
     assert_eq!(
         files.write(writer, &vec![1; PIPE_WINDOW * 2]),
@@ -91,7 +91,7 @@ fn a_pipe_ends_when_its_last_writer_closes() {
 #[test]
 fn epoll_is_level_triggered_and_keeps_the_order_of_arrival() {
     let (mut files, one) = connection();
-    let two = files.incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
+    let two = files.queue_incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
     let epoll = files.create(EmulatedFileKind::Epoll(EmulatedEpoll::default()));
     files.watch(epoll, 40, one, Some((READABLE, 0)));
     files.watch(epoll, 41, two, Some((READABLE, 0)));

@@ -23,7 +23,7 @@ fn returned_count(operation: &Operation) -> Option<(u32, bool)> {
 
 /// Finds a contradiction that involves `history[last]`. Returns `None` if the key is no pure
 /// counter.
-pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<IncrHistoryViolation> {
+pub(super) fn find_contradiction(history: &[Operation], last: usize) -> Option<IncrHistoryViolation> {
     let counts = |operation: &Operation| {
         matches!(operation.action, Action::Increment(None)) || returned_count(operation).is_some()
     };
@@ -78,10 +78,10 @@ mod tests {
     fn two_increments_cannot_return_the_same_value() {
         let history = [incr(1, 0, 9), incr(2, 1, 5), incr(2, 2, 6)];
         assert_eq!(
-            contradiction(&history, 2),
+            find_contradiction(&history, 2),
             Some(IncrHistoryViolation::Between(1, 2))
         );
-        assert_eq!(contradiction(&history, 0), None);
+        assert_eq!(find_contradiction(&history, 0), None);
     }
 
     #[test]
@@ -89,18 +89,18 @@ mod tests {
         let read = one(Action::Read(Value::Number(1)), 20, 21);
         let history = [incr(1, 0, 1), incr(2, 5, 6), read];
         assert_eq!(
-            contradiction(&history, 2),
+            find_contradiction(&history, 2),
             Some(IncrHistoryViolation::Between(1, 2))
         );
         let same = one(Action::Read(Value::Number(2)), 20, 21);
-        assert_eq!(contradiction(&[history[0], history[1], same], 2), None);
+        assert_eq!(find_contradiction(&[history[0], history[1], same], 2), None);
     }
 
     #[test]
     fn an_increment_that_is_carried_out_twice_is_noticed() {
         let history = [incr(1, 0, 1), incr(3, 5, 6), incr(4, 8, 9)];
         assert_eq!(
-            contradiction(&history, 1),
+            find_contradiction(&history, 1),
             Some(IncrHistoryViolation::TooMany(1, 2))
         );
     }
@@ -108,6 +108,6 @@ mod tests {
     #[test]
     fn other_writes_are_not_counted_with() {
         let history = [one(Action::Remove, 0, 1), incr(7, 5, 6)];
-        assert_eq!(contradiction(&history, 1), None);
+        assert_eq!(find_contradiction(&history, 1), None);
     }
 }

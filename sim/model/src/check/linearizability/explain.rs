@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::counters::{IncrHistoryViolation, contradiction};
+use super::counters::{IncrHistoryViolation, find_contradiction};
 use super::operation::{ClientOperation, OperationEffect};
 use super::operations::{OperationCommandAndNode, answered_by};
 use rebound_history::single::{self, is_linearizable};
@@ -25,11 +25,11 @@ pub(super) fn describe<'a>(
         .map(ClientOperation::to_history)
         .collect();
     let last = single::first_violation(&plain);
-    let state = single::prefix_until(&plain, all[last].returned);
+    let state = single::prefix_until(&plain, all[last].returned_at);
     let before = state.len() - 1;
     let (indices, history): (Vec<usize>, Vec<single::Operation>) = state.into_iter().unzip();
     let position = indices.iter().position(|index| *index == last);
-    let counted = position.and_then(|position| contradiction(&history, position));
+    let counted = position.and_then(|position| find_contradiction(&history, position));
     let (few, remark) = match counted {
         Some(IncrHistoryViolation::Between(one, other)) => (vec![one, other], String::new()),
         Some(IncrHistoryViolation::TooMany(one, issued)) => {
@@ -39,7 +39,7 @@ pub(super) fn describe<'a>(
         None => (minimize(&history), String::new()),
     };
     let mut few: Vec<usize> = few.into_iter().map(|index| indices[index]).collect();
-    few.sort_by_key(|index| (all[*index].invoked, *index));
+    few.sort_by_key(|index| (all[*index].invoked_at, *index));
     // The offending operation must survive the truncation of the list.
     if let Some(position) = few.iter().position(|index| *index == last) {
         few.remove(position);
@@ -64,9 +64,9 @@ pub(super) fn describe<'a>(
         .map(|index| {
             let operation = &history[*index];
             let by = origin(*index).from.map(|from| answered_by(plan, from));
-            let from = operation.invoked;
+            let from = operation.invoked_at;
             let when = match &by {
-                Some(node) => format!("{from} to {}, at {node}", operation.returned),
+                Some(node) => format!("{from} to {}, at {node}", operation.returned_at),
                 None => format!("from {from}, never acknowledged"),
             };
             let what = match operation.action {
@@ -116,7 +116,7 @@ fn minimize(history: &[single::Operation]) -> Vec<usize> {
         is_linearizable(&some) == Ok(false)
     };
     type OperationGrouping = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
-    let groups: [OperationGrouping; 3] = [values, group_each_read, removals];
+    let groups: [OperationGrouping; 3] = [group_by_value, group_each_read, overwritten_deletions];
     for group in groups {
         let mut units = group(history, &kept);
         let mut size = units.len();
@@ -145,7 +145,7 @@ fn minimize(history: &[single::Operation]) -> Vec<usize> {
 }
 
 /// Groups each value's write with its reads.
-fn values(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
+fn group_by_value(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let mut units: BTreeMap<Option<u32>, Vec<usize>> = BTreeMap::new();
     for index in indices {
         let value = match history[*index].action {
@@ -173,7 +173,7 @@ fn group_each_read(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<
 }
 
 /// Makes a group of each deletion that was certainly overwritten before any read of no value began.
-fn removals(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
+fn overwritten_deletions(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let kept = || indices.iter().map(|index| &history[*index]);
     let unseen = |removal: &single::Operation| {
         let mut reads =

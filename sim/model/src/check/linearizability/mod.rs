@@ -54,8 +54,8 @@ impl Check for LinearizabilityCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
-        let key = |position: &u32| self.operations.all[*position as usize].key;
-        let mut positions: Vec<u32> = (0..self.operations.all.len() as u32).collect();
+        let key = |position: &u32| self.operations.operations[*position as usize].key;
+        let mut positions: Vec<u32> = (0..self.operations.operations.len() as u32).collect();
         positions.sort_by_key(key);
         for positions in positions.chunk_by(|one, other| key(one) == key(other)) {
             self.judge_key(positions, ending.at, findings);
@@ -67,7 +67,7 @@ impl LinearizabilityCheck {
     fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
         let all: Vec<ClientOperation> = positions
             .iter()
-            .map(|position| self.operations.all[*position as usize])
+            .map(|position| self.operations.operations[*position as usize])
             .collect();
         let plain: Vec<_> = all
             .iter()
@@ -82,7 +82,7 @@ impl LinearizabilityCheck {
                 let origin =
                     |position: usize| &self.operations.origin[positions[position] as usize];
                 let (last, why) = explain::describe(&self.plan, &all, origin);
-                let (at, command) = (all[last].returned, origin(last).command);
+                let (at, command) = (all[last].returned_at, origin(last).command);
                 RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
             Err(SearchLimitReached::TooManyOpen(open)) => {

@@ -33,10 +33,10 @@ impl OperationEffect {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct ClientOperation {
     pub(super) key: u32,
-    pub(super) invoked: Time,
+    pub(super) invoked_at: Time,
     /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked`, or
     /// not at all.
-    pub(super) returned: Time,
+    pub(super) returned_at: Time,
     pub(super) action: OperationEffect,
 }
 
@@ -61,8 +61,8 @@ impl ClientOperation {
             OperationEffect::Increment(count) => single::Action::Increment(count),
         };
         single::Operation {
-            invoked: self.invoked,
-            returned: self.returned,
+            invoked: self.invoked_at,
+            returned: self.returned_at,
             action,
         }
     }

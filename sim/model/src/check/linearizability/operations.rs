@@ -22,7 +22,7 @@ pub(super) struct OperationCommandAndNode {
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct CheckedOperations {
     scope: HistoryCheckScope,
-    pub(super) all: Vec<ClientOperation>,
+    pub(super) operations: Vec<ClientOperation>,
     /// Parallel to `all`.
     pub(super) origin: Vec<OperationCommandAndNode>,
     /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
@@ -33,20 +33,20 @@ impl CheckedOperations {
     pub(super) fn new(plan: &Plan) -> CheckedOperations {
         CheckedOperations {
             scope: HistoryCheckScope::new(plan, plan.checks.linearizability.readonly_clients),
-            all: Vec::new(),
+            operations: Vec::new(),
             origin: Vec::new(),
             writes: Vec::new(),
         }
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<ClientOperation>(self.all.len())
+        memory::of_list::<ClientOperation>(self.operations.len())
             + memory::of_list::<OperationCommandAndNode>(self.origin.len())
             + memory::of_list::<Option<u32>>(self.writes.len())
     }
 
     pub(super) fn reset(&mut self) {
-        self.all.clear();
+        self.operations.clear();
         self.origin.clear();
         self.writes.clear();
     }
@@ -72,13 +72,13 @@ impl CheckedOperations {
             let write = WriteId(writes.first.0 + u32::from(position));
             let key = keys.key(position);
             let action =
-                OperationEffect::of_write(command.2, write).filter(|_| self.scope.key(key));
-            self.writes.push(action.map(|_| self.all.len() as u32));
+                OperationEffect::of_write(command.2, write).filter(|_| self.scope.covers_key(key));
+            self.writes.push(action.map(|_| self.operations.len() as u32));
             if let Some(action) = action {
-                self.all.push(ClientOperation {
+                self.operations.push(ClientOperation {
                     key,
-                    invoked: now,
-                    returned: Time::NEVER,
+                    invoked_at: now,
+                    returned_at: Time::NEVER,
                     action,
                 });
                 self.origin.push(OperationCommandAndNode {
@@ -95,8 +95,8 @@ impl CheckedOperations {
                 continue;
             };
             let position = *position as usize;
-            let operation = &mut self.all[position];
-            operation.returned = now;
+            let operation = &mut self.operations[position];
+            operation.returned_at = now;
             if let (
                 OperationEffect::Increment(count),
                 ReadResult::Value(StoredValue::Number(number)),
@@ -109,13 +109,13 @@ impl CheckedOperations {
     }
 
     fn read(&mut self, returned: Time, read: CompletedRead) {
-        if !self.scope.covers(&read) {
+        if !self.scope.covers_read(&read) {
             return;
         }
-        self.all.push(ClientOperation {
+        self.operations.push(ClientOperation {
             key: read.key,
-            invoked: read.issued,
-            returned,
+            invoked_at: read.issued_at,
+            returned_at: returned,
             action: OperationEffect::Read(read.value),
         });
         self.origin.push(OperationCommandAndNode {
@@ -152,7 +152,7 @@ impl OperationHistorySink {
 
     /// Formats the history as EDN, for `check-history` and third-party checkers.
     pub fn edn(&self) -> String {
-        let all = self.operations.all.iter().zip(&self.operations.origin);
+        let all = self.operations.operations.iter().zip(&self.operations.origin);
         let recorded = all.map(|(operation, origin)| {
             let (client, number, kind) = origin.command;
             LabelledRegisterOperation {

@@ -18,8 +18,8 @@ fn at(millis: u64) -> Time {
 fn operation(from: u64, until: u64, action: OperationEffect) -> ClientOperation {
     ClientOperation {
         key: 5,
-        invoked: at(from),
-        returned: at(until),
+        invoked_at: at(from),
+        returned_at: at(until),
         action,
     }
 }

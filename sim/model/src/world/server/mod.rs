@@ -25,7 +25,7 @@ pub(super) struct ModelledServer {
     /// The end of the current turn.
     pub(super) busy_until: Time,
     /// The earliest scheduled wake-up.
-    pub(super) armed: Time,
+    pub(super) wake_at: Time,
     /// `true` if a signal has interrupted the event loop's sleep since the last turn.
     pub(super) interrupted: bool,
     /// The accepted connections, indexed by [`ConnSlot`].
@@ -70,7 +70,7 @@ impl ModelledServer {
             },
             behaviour,
             busy_until: Time::ZERO,
-            armed: Time::NEVER,
+            wake_at: Time::NEVER,
             interrupted: false,
             slots: Vec::new(),
             excess: Vec::new(),
@@ -93,7 +93,7 @@ impl ModelledServer {
             server,
             behaviour,
             busy_until,
-            armed,
+            wake_at: armed,
             interrupted,
             slots: _,
             excess: _,
@@ -145,7 +145,7 @@ impl Process for ServerHandle {
             .replica_of
             .map(AddressBook::of);
         let (now, host) = (sched.now(), plan.node_host(id));
-        let listens = run.node(id).refusing == 0;
+        let listens = run.node_mut(id).refuse_faults == 0;
         run.state.net.listen(host, listens);
         run.listen_on_bus(id, true);
         let limit = run.state.effects_within_budget();
@@ -188,7 +188,7 @@ impl Process for ServerHandle {
     }
 
     fn pause(&self, run: &mut ActiveRun<'_>, now: Time) {
-        let alive = run.node(self.0).alive;
+        let alive = run.node_mut(self.0).alive;
         let model = run.modelled_server(self.0);
         model.interrupted |= alive && model.busy_until <= now;
     }
@@ -233,7 +233,7 @@ impl ActiveRun<'_> {
     /// measured to take 1.004 to 1.006 s.
     fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> ServerStartMode {
         let ModelledServer { phase, clock, .. } = *self.modelled_server(id);
-        let ping_period = u64::from(self.node(id).config.repl_ping_replica_period);
+        let ping_period = u64::from(self.node_mut(id).config.repl_ping_replica_period);
         let cron = (sched.chooser).between(
             phase,
             "cron",

@@ -42,13 +42,13 @@ impl ActiveRun<'_> {
         let before = self.state.node_effects.len();
         self.with_turn(id, sched, |server, turn| server.boot(primary, start, turn));
         self.apply_effects(id, before, sched.now(), sched);
-        self.arm(id, sched);
+        self.arm_timer(id, sched);
     }
 
     /// Runs a turn for newly queued input, or schedules one if the server is busy or loading.
     #[inline(always)]
     pub(in crate::world) fn node_ready(&mut self, id: NodeId, sched: &mut Scheduler) {
-        if !self.node(id).is_running() {
+        if !self.node_mut(id).is_running() {
             return;
         }
         let now = sched.now();
@@ -63,13 +63,13 @@ impl ActiveRun<'_> {
 
     /// Handles a scheduled wake-up.
     pub(in crate::world) fn node_wake(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let (now, is_running) = (sched.now(), self.node(id).is_running());
+        let (now, is_running) = (sched.now(), self.node_mut(id).is_running());
         let model = self.modelled_server(id);
         // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
-        if now < model.armed {
+        if now < model.wake_at {
             return;
         }
-        model.armed = Time::NEVER;
+        model.wake_at = Time::NEVER;
         if !is_running {
             return;
         }
@@ -79,12 +79,12 @@ impl ActiveRun<'_> {
         } else if model.server.has_input() || model.server.next_wake() <= now {
             self.run_turn(id, sched);
         } else {
-            self.arm(id, sched);
+            self.arm_timer(id, sched);
         }
     }
 
     #[inline(always)]
-    fn arm(&mut self, id: NodeId, sched: &mut Scheduler) {
+    fn arm_timer(&mut self, id: NodeId, sched: &mut Scheduler) {
         let model = self.modelled_server(id);
         let at = model.server.next_wake().max(model.busy_until);
         self.arm_at(id, at, sched);
@@ -93,8 +93,8 @@ impl ActiveRun<'_> {
     #[inline]
     fn arm_at(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
         let model = self.modelled_server(id);
-        if at < model.armed {
-            model.armed = at;
+        if at < model.wake_at {
+            model.wake_at = at;
             sched.schedule(at, ScheduledEvent::NodeWake(id).into());
         }
     }
@@ -123,7 +123,7 @@ impl ActiveRun<'_> {
         turn.module = self
             .external
             .as_mut()
-            .map(ExternalClientConnections::module);
+            .map(ExternalClientConnections::command_handler);
         act(&mut model.server, &mut turn)
     }
 
@@ -131,7 +131,7 @@ impl ActiveRun<'_> {
     /// `beforeSleep`.
     #[inline(never)]
     fn run_turn(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let (now, is_running) = (sched.now(), self.node(id).is_running());
+        let (now, is_running) = (sched.now(), self.node_mut(id).is_running());
         let model = self.modelled_server(id);
         assert!(
             is_running && model.busy_until <= now,
@@ -156,7 +156,7 @@ impl ActiveRun<'_> {
                 server.turn(turn)
             }
         });
-        let end = now + self.node(id).slow_down(now, takes);
+        let end = now + self.node_mut(id).slow_down(now, takes);
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         self.modelled_server(id).busy_until = end;
@@ -168,7 +168,7 @@ impl ActiveRun<'_> {
         if interrupted {
             self.arm_at(id, end, sched);
         }
-        self.arm(id, sched);
+        self.arm_timer(id, sched);
     }
 
     /// Applies the effects from index `before` on, and pops them. Messages leave at `at`.
@@ -264,10 +264,10 @@ impl ActiveRun<'_> {
                 self.bus_sends(id, (peer, way), message, at, sched);
             }
             Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, sched),
-            Effect::Panic => self.panicked(id, sched),
+            Effect::Panic => self.on_server_panicked(id, sched),
             Effect::Exit => {
                 self.close_connections(id, at, sched);
-                self.exits(id, sched);
+                self.on_server_exited(id, sched);
             }
             Effect::Note(event) => self.emit_and_trigger(&TraceEvent::Node(id, event), sched),
         }
@@ -285,7 +285,7 @@ impl ActiveRun<'_> {
         let model = self.modelled_server(id);
         if model.handover == Some(slot) {
             model.handover = None;
-            self.trigger(
+            self.fire_trigger(
                 Trigger::Sends(id, TriggerMessage::PsyncFailoverReply),
                 sched,
             );
@@ -299,7 +299,7 @@ impl ActiveRun<'_> {
 
     /// Fires the triggers that wait for a message of the hand-over to be sent.
     fn hand_over_sends(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
-        if self.state.waiting.is_empty() {
+        if self.state.pending_steps.is_empty() {
             return;
         }
         let Message::Request(Request { command, .. }) = message else {
@@ -312,9 +312,9 @@ impl ActiveRun<'_> {
             FailoverState::WaitForSync | FailoverState::InProgress => true,
         };
         if let Command::Psync { failover: true, .. } = command {
-            self.trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), sched);
+            self.fire_trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), sched);
         } else if command == Command::Ping && handing_over {
-            self.trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), sched);
+            self.fire_trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), sched);
         }
     }
 

@@ -100,7 +100,7 @@ impl TimelineStepTracker {
         let steps = plan.timeline.iter();
         TimelineStepTracker {
             plan: Arc::clone(plan),
-            actions: steps.map(|step| text::step(plan, step).into()).collect(),
+            actions: steps.map(|step| text::describe_step(plan, step).into()).collect(),
             statuses: vec![NOT_REACHED; plan.timeline.len()],
             requests: Vec::new(),
             operations: Vec::new(),
@@ -213,7 +213,7 @@ impl TimelineStepTracker {
         }
     }
 
-    fn disturb(&mut self) {
+    fn mark_disturbed(&mut self) {
         for operation in &mut self.operations {
             operation.disturbed = true;
         }
@@ -224,7 +224,7 @@ impl TimelineStepTracker {
             Event::Node(node, ref note) => self.observe_node(node, note),
             Event::Sentinel { by, what, .. } => self.observe_sentinel(by, what),
             Event::Fault { kind, from, .. } => {
-                self.disturb();
+                self.mark_disturbed();
                 if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
                     self.node_died(NodeId(from.0 as u16));
                 }
@@ -236,18 +236,18 @@ impl TimelineStepTracker {
     fn observe_node(&mut self, node: NodeId, note: &ServerEvent) {
         let process = InstanceId::Node(node);
         match *note {
-            ServerEvent::Operator { command, reply, .. } => self.replied(node, command, reply),
+            ServerEvent::Operator { command, reply, .. } => self.on_reply(node, command, reply),
             ServerEvent::Role { role, .. } => {
                 let before = self.roles[usize::from(node.0)].replace(role);
                 if (before, role) == (Some(Role::Replica), Role::Primary) {
                     self.operations
                         .retain(|it| !it.completes_with_promotion(node));
-                    self.disturb();
+                    self.mark_disturbed();
                 }
             }
             ServerEvent::Failover { how, .. } => match how {
                 FailoverEnd::Aborted => {
-                    self.disturb();
+                    self.mark_disturbed();
                     self.abandon(process, TimelineStepProblem::FailoverEnded(how));
                 }
                 FailoverEnd::TimedOut | FailoverEnd::Rejected => {
@@ -275,7 +275,7 @@ impl TimelineStepTracker {
                     });
                 } else if let MigrationStep::Fails(why) = step {
                     if why == MigrationFailure::Cancelled {
-                        self.disturb();
+                        self.mark_disturbed();
                     }
                     self.abandon(process, TimelineStepProblem::MigrationFailed(why));
                 }
@@ -290,10 +290,10 @@ impl TimelineStepTracker {
         }
     }
 
-    fn replied(&mut self, node: NodeId, kind: CommandKind, reply: Reply) {
+    fn on_reply(&mut self, node: NodeId, kind: CommandKind, reply: Reply) {
         let is_error = matches!(reply, Reply::Error(_) | Reply::Redirect(_));
         if !is_error && matches!(kind, CommandKind::ClientPause | CommandKind::ClientKill) {
-            self.disturb();
+            self.mark_disturbed();
         }
         let answers = |it: &OperatorRequest| it.node == node && it.command.kind() == kind;
         // A command from `faults` belongs to no step.
@@ -312,7 +312,7 @@ impl TimelineStepTracker {
     pub(super) fn raw_reply(&mut self, reply: &RawCommandReply) {
         let Some(error) = &reply.error else {
             // Rebound does not know what the command does.
-            return self.disturb();
+            return self.mark_disturbed();
         };
         let plan = Arc::clone(&self.plan);
         for (step, item) in plan.timeline.iter().enumerate() {
@@ -358,7 +358,7 @@ impl TimelineStepTracker {
         let process = InstanceId::Sentinel(sentinel);
         if note.is_process_event() || matches!(note, SentinelEvent::Reset | SentinelEvent::Removed)
         {
-            self.disturb();
+            self.mark_disturbed();
         }
         if matches!(
             note,
@@ -440,7 +440,7 @@ impl TimelineStepTracker {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
             report.may_fail = self.plan.timeline[index].may_fail;
             report.reason = problem
-                .map(|problem| text::problem(&self.plan, index, problem, &self.error_replies));
+                .map(|problem| text::describe_problem(&self.plan, index, problem, &self.error_replies));
             report
         };
         self.statuses.iter().enumerate().map(report).collect()

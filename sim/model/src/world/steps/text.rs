@@ -8,10 +8,10 @@ use rebound_scenario::scenario::{
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes a step by its action, or by its wait if it has no action.
-pub(super) fn step(plan: &Plan, step: &TimelineStep) -> String {
+pub(super) fn describe_step(plan: &Plan, step: &TimelineStep) -> String {
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
-            let (subject, state) = awaited(plan, wait);
+            let (subject, state) = describe_wait(plan, wait);
             format!("wait until {subject} is {state}")
         }
         (_, action) => action.text(plan),
@@ -19,7 +19,7 @@ pub(super) fn step(plan: &Plan, step: &TimelineStep) -> String {
 }
 
 /// Returns the subject and the state of a wait, such as `old` and `in-sync`.
-fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
+fn describe_wait(plan: &Plan, wait: StepWait) -> (String, &'static str) {
     match wait.process {
         Some(process) => (plan.names().party(process), wait.state.name()),
         None if wait.state == AwaitedState::Accepted => {
@@ -32,7 +32,7 @@ fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
 ///
 /// `error_replies` holds the texts that [`TimelineStepProblem::ErrorReply`] refers to.
-pub(super) fn problem(
+pub(super) fn describe_problem(
     plan: &Plan,
     index: usize,
     problem: TimelineStepProblem,
@@ -55,7 +55,7 @@ pub(super) fn problem(
             let StepTiming::Then(Some(wait)) = plan.timeline[index].occasion else {
                 unreachable!("only a step with `wait_for` waits for a state");
             };
-            let (subject, state) = awaited(plan, wait);
+            let (subject, state) = describe_wait(plan, wait);
             let end = if wait.within.is_some_and(|within| since + within <= until) {
                 "when \"within\" expired"
             } else {
@@ -82,7 +82,7 @@ pub(super) fn problem(
         }
         TimelineStepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
         TimelineStepProblem::UnknownPrimary(address) => unknown_address(plan, address),
-        TimelineStepProblem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
+        TimelineStepProblem::Rejected(node, command, reply) => describe_rejection(plan, node, command, reply),
         TimelineStepProblem::Refused(sentinel, note) => {
             let error = note.name().trim_start_matches('-');
             format!("{} answered \"{error}\".", names.sentinel(sentinel))
@@ -160,7 +160,7 @@ fn never_triggered(plan: &Plan, occasion: StepTiming) -> String {
     format!("Its \"when\" condition never triggered: {condition}{after}.")
 }
 
-fn rejected(plan: &Plan, node: NodeId, command: Command, reply: Reply) -> String {
+fn describe_rejection(plan: &Plan, node: NodeId, command: Command, reply: Reply) -> String {
     let node = plan.node_name(node);
     let Reply::Error(error) = reply else {
         return format!("{node} answered {} with a redirect.", command.kind().name());

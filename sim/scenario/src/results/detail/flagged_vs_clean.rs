@@ -59,7 +59,7 @@ impl MetricHistogramsByVerdict {
             Verdict::Inconclusive => None,
         });
         if let Some(RunCountsByValue(counts)) = values {
-            *counts.entry(rounded(value)).or_default() += 1;
+            *counts.entry(keep_top_bits(value)).or_default() += 1;
         }
     }
 
@@ -124,7 +124,7 @@ impl RunCountsByValue {
 }
 
 /// Keeps the top [`DIGITS`] bits, which bounds the number of distinct values.
-fn rounded(value: u64) -> u64 {
+fn keep_top_bits(value: u64) -> u64 {
     let drop = (u64::BITS - value.leading_zeros()).saturating_sub(DIGITS);
     value >> drop << drop
 }
@@ -160,7 +160,7 @@ mod tests {
         sum.merge(apart(&[7, 1], &[3]));
         assert_eq!(sum, apart(&[1, 5, 7], &[3, 1 << 40]));
         for value in [0, 1, 127, 128, 1_000_003, u64::MAX] {
-            assert!(value - rounded(value) <= value / 100, "{value}");
+            assert!(value - keep_top_bits(value) <= value / 100, "{value}");
         }
     }
 }

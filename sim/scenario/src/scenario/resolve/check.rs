@@ -23,7 +23,7 @@ pub(crate) fn scenario_name(name: &str) -> Result<()> {
 }
 
 /// Requires a host name or an address, which is one word in commands and names of random choices.
-pub(crate) fn identifier(path: &str, name: &str) -> Result<()> {
+pub(crate) fn require_identifier(path: &str, name: &str) -> Result<()> {
     let fits = |c: char| c.is_alphanumeric() || "-_.:[]".contains(c);
     let starts = name.starts_with(|c: char| !"-_.]".contains(c));
     // A host name has up to 253 bytes (RFC 1035), and a port follows.
@@ -53,7 +53,7 @@ pub fn between(
 }
 
 /// Requires a duration above zero and up to [`LONGEST_RUN`].
-pub(crate) fn positive(path: impl Into<String>, span: Duration) -> Result<()> {
+pub(crate) fn require_positive(path: impl Into<String>, span: Duration) -> Result<()> {
     if span == Duration::ZERO {
         bail!(path, "0 is too short: expected a longer duration");
     }

@@ -202,7 +202,7 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
             check::not_longer_than_a_run(at("pace.closed.think"), think)?;
         }
         WorkloadPace::Open { every, max_open } => {
-            check::positive(at("pace.open.every"), every)?;
+            check::require_positive(at("pace.open.every"), every)?;
             check::between(at("pace.open.max_open"), max_open, 1, u16::MAX.into())?;
         }
     }

@@ -116,7 +116,7 @@ pub(super) fn check_no_failover(
 }
 
 /// Records the hostnames that nodes announce to clients.
-pub(crate) fn hostnames(
+pub(crate) fn record_hostnames(
     scenario: &ScenarioFile,
     names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
@@ -217,7 +217,7 @@ fn resolve_explicit_slots(
         let mut ranges = Vec::new();
         for (nth, text) in node.slots.iter().flatten().enumerate() {
             let path = format!("{path}[{nth}]");
-            let (first, last) = range(&path, text)?;
+            let (first, last) = parse_slot_range(&path, text)?;
             for slot in first.0..=last.0 {
                 if let Some(other) = owners[usize::from(slot)] {
                     bail!(
@@ -236,7 +236,7 @@ fn resolve_explicit_slots(
 }
 
 /// Parses `7000` or `0-5460`.
-fn range(path: &str, text: &str) -> Result<SlotBounds> {
+fn parse_slot_range(path: &str, text: &str) -> Result<SlotBounds> {
     let slot = |word: &str| {
         let number = word.parse::<u16>().ok()?;
         (number < HASH_SLOTS && number.to_string() == word).then_some(HashSlot(number))

@@ -8,7 +8,7 @@ use crate::scenario::quoted;
 use crate::scenario::server_expectation::{ReleaseRange, ServerExpectation};
 use rebound_server::valkey::Behaviour;
 
-pub(crate) fn expectations(
+pub(crate) fn resolve_expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
     checks: &AllChecksConfig,
@@ -16,7 +16,7 @@ pub(crate) fn expectations(
     let mut expectations: Vec<Expectation> = Vec::new();
     for (index, expected) in written.iter().enumerate() {
         let path = format!("expect[{index}]");
-        let behaviours = behaviours(&path, expected, default, &expectations)?;
+        let behaviours = resolve_behaviours(&path, expected, default, &expectations)?;
         check_findings(&path, expected, checks)?;
         if let (Some(max), Some(least)) = (expected.max_chain, expected.min_max_chain)
             && least > max
@@ -118,7 +118,7 @@ fn verdict(path: &str, expected: &ExpectationSpec) -> Result<ExpectedVerdict> {
     }
 }
 
-fn behaviours(
+fn resolve_behaviours(
     path: &str,
     expected: &ExpectationSpec,
     default: &'static Behaviour,

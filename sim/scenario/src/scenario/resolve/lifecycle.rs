@@ -33,8 +33,8 @@ pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
 }
 
 /// Resolves the name of a node or of one particular Sentinel.
-fn instance(path: String, name: &str, names: &ScenarioNameTable<'_>) -> Result<InstanceId> {
-    match FaultTargetProcess::named(path.clone(), name, names)? {
+fn resolve_instance(path: String, name: &str, names: &ScenarioNameTable<'_>) -> Result<InstanceId> {
+    match FaultTargetProcess::from_name(path.clone(), name, names)? {
         FaultTargetProcess::Node(node) => Ok(InstanceId::Node(node)),
         FaultTargetProcess::Sentinel(SentinelTarget::This(sentinel)) => {
             Ok(InstanceId::Sentinel(sentinel))
@@ -86,7 +86,7 @@ fn reserve(
     names: &ScenarioNameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<Addr> {
-    check::identifier(path, text)?;
+    check::require_identifier(path, text)?;
     let (found, port) = (quoted(text), addresses.entry(AddressBook::of(node)).port);
     let host = split_host_and_port(text).filter(|(_, own)| own.is_none_or(|own| own == port));
     let Some((host, _)) = host else {
@@ -120,7 +120,7 @@ pub(super) fn restart_with(
     addresses: &mut AddressBook,
 ) -> Result<TimelineAction> {
     let at = |field: &str| format!("{path}.{field}");
-    let process = instance(at("node"), name, names)?;
+    let process = resolve_instance(at("node"), name, names)?;
     let version = behaviour.map(|name| -> Result<RestartVersion> {
         let behaviour = match process {
             InstanceId::Node(_) => nodes::node_behaviour(at("behaviour"), name)?,
@@ -158,7 +158,7 @@ pub(super) fn terminate(
     grace: Option<Duration>,
     names: &ScenarioNameTable<'_>,
 ) -> Result<TimelineAction> {
-    let process = instance(format!("{path}.node"), name, names)?;
+    let process = resolve_instance(format!("{path}.node"), name, names)?;
     let grace = grace.unwrap_or(DEFAULT_GRACE);
     check::not_longer_than_a_run(format!("{path}.grace"), grace)?;
     Ok(TimelineAction::Terminate(process, grace))
@@ -190,7 +190,7 @@ pub(super) fn wait(
             "missing field \"node\": expected the node that must be {}",
             state.name()
         ),
-        (Some(name), false) => Some(instance(at("node"), name, names)?),
+        (Some(name), false) => Some(resolve_instance(at("node"), name, names)?),
     };
     let suits_sentinel = matches!(state, AwaitedState::Ready | AwaitedState::Stopped);
     if matches!(process, Some(InstanceId::Sentinel(_))) && !suits_sentinel {

@@ -25,7 +25,7 @@ mod sentinel;
 mod timeline;
 mod zones;
 
-pub(super) use self::check::identifier as check_identifier;
+pub(super) use self::check::require_identifier as check_identifier;
 pub(super) use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
@@ -58,7 +58,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     check::scenario_name(&scenario.name)?;
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
-    let limits = limits(&lifecycle::phases(scenario))?;
+    let limits = resolve_limits(&lifecycle::phases(scenario))?;
     let names = ScenarioNameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
@@ -70,7 +70,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
     cluster::check_no_failover(scenario, &nodes, behaviour)?;
-    cluster::hostnames(scenario, &names, &mut addresses)?;
+    cluster::record_hostnames(scenario, &names, &mut addresses)?;
     let network = network::network(&scenario.network, &names)?;
     let groups = clients::groups(&scenario.clients, &nodes, &names, &limits, cluster.as_ref())?;
     if cluster.is_some() {
@@ -92,16 +92,16 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         addresses: &mut addresses,
         sentinel: sentinel.as_ref(),
         limits: &limits,
-        service: sentinel::service(scenario)?,
+        service: sentinel::service_name(scenario)?,
     };
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;
-    check::positive(
+    check::require_positive(
         "checks.thundering-herd.within",
         scenario.checks.thundering_herd.within,
     )?;
     let server_expectations = expect::server_expectations(&scenario.expect)?;
-    let expect = expect::expectations(&scenario.expect, behaviour, &scenario.checks)?;
+    let expect = expect::resolve_expectations(&scenario.expect, behaviour, &scenario.checks)?;
     let mut plan = Plan {
         name: scenario.name.clone(),
         path: path.to_owned(),
@@ -189,7 +189,7 @@ fn check_memory(plan: &Plan) -> Result<()> {
 }
 
 /// Returns the phases, with budgets that [`apply_budget`] replaces.
-fn limits(phases: &RunPhasesSection) -> Result<RunLimits> {
+fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
     let faults_until = phases.faults_until.unwrap_or_else(|| {
         let default = Duration::secs(5);
         phases.load_until.map_or(default, |load| default.min(load))
@@ -198,8 +198,8 @@ fn limits(phases: &RunPhasesSection) -> Result<RunLimits> {
         .load_until
         .unwrap_or(faults_until + Duration::secs(3));
     let settle_within = phases.settle_within.unwrap_or(Duration::secs(30));
-    check::positive("phases.load_until", load_until)?;
-    check::positive("phases.settle_within", settle_within)?;
+    check::require_positive("phases.load_until", load_until)?;
+    check::require_positive("phases.settle_within", settle_within)?;
     if load_until < faults_until {
         bail!(
             "phases.load_until",

@@ -40,7 +40,7 @@ impl<'s> ScenarioNameTable<'s> {
     pub fn new(scenario: &'s ScenarioFile) -> Result<ScenarioNameTable<'s>> {
         check_numbers(scenario)?;
         let (nodes, groups) = (&scenario.nodes, &scenario.clients);
-        let sentinels = sentinels(scenario);
+        let sentinels = sentinel_names(scenario);
         let mut seen: BTreeMap<String, String> = BTreeMap::new();
         let indices = (nodes.iter().enumerate())
             .map(|(i, node)| (format!("nodes[{i}].name"), node.name.as_str()))
@@ -53,7 +53,7 @@ impl<'s> ScenarioNameTable<'s> {
                     .map(|(i, named)| (format!("names[{i}].name"), named.name.as_str())),
             );
         for (path, name) in indices {
-            check::identifier(&path, name)?;
+            check::require_identifier(&path, name)?;
             if SETS.iter().any(|set| set.eq_ignore_ascii_case(name)) {
                 bail!(
                     path,
@@ -83,7 +83,7 @@ impl<'s> ScenarioNameTable<'s> {
                 .collect(),
             sentinels,
             cluster: scenario.cluster.is_some(),
-            zones: zones::layout(scenario)?,
+            zones: zones::collect_layout(scenario)?,
         })
     }
 
@@ -188,7 +188,7 @@ impl<'s> ScenarioNameTable<'s> {
     }
 
     /// Resolves the name of a host or of a set of hosts.
-    fn hosts(&self, path: impl Into<String>, name: &str) -> Result<HostSelector> {
+    fn resolve_hosts(&self, path: impl Into<String>, name: &str) -> Result<HostSelector> {
         match name {
             "all" => return Ok(HostSelector::All),
             "nodes" => return Ok(HostSelector::Nodes),
@@ -198,10 +198,10 @@ impl<'s> ScenarioNameTable<'s> {
         }
         let path = path.into();
         if let Some(zone) = name.strip_prefix(INSIDE) {
-            return zones::named(&self.zones, &path, zone).map(HostSelector::Zone);
+            return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::Zone);
         }
         if let Some(zone) = name.strip_prefix(OUTSIDE) {
-            return zones::named(&self.zones, &path, zone).map(HostSelector::OutsideZone);
+            return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::OutsideZone);
         }
         let (host, on_the_bus) = match name.strip_suffix(BUS) {
             Some(host) => (host, true),
@@ -281,7 +281,7 @@ impl<'s> ScenarioNameTable<'s> {
                 path,
                 "an empty list: expected at least one name",
             )),
-            [one] => Ok(vec![self.hosts(path, one)?]),
+            [one] => Ok(vec![self.resolve_hosts(path, one)?]),
             node_list => {
                 let mut seen = BTreeSet::new();
                 let mut hosts = Vec::new();
@@ -291,7 +291,7 @@ impl<'s> ScenarioNameTable<'s> {
                         let found = quoted(name);
                         bail!(path, "{found} is in the list already: expected it once");
                     }
-                    hosts.push(self.hosts(path, name)?);
+                    hosts.push(self.resolve_hosts(path, name)?);
                 }
                 Ok(hosts)
             }
@@ -411,7 +411,7 @@ fn kind_of(hosts: HostSelector) -> HostKind {
 }
 
 /// Returns the name of the set of Sentinels and then the name of each, if there are any.
-fn sentinels(scenario: &ScenarioFile) -> Vec<String> {
+fn sentinel_names(scenario: &ScenarioFile) -> Vec<String> {
     let Some(written) = &scenario.sentinel else {
         return Vec::new();
     };

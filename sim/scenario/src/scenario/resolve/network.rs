@@ -17,14 +17,14 @@ const DEFAULT_LATENCY: DelayDistributionShape = DelayDistributionShape::LogNorma
 };
 
 pub(in crate::scenario) fn is_default_latency(latency: &Distribution) -> bool {
-    shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
+    resolve_shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
 }
 
 pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Result<NetworkPlan> {
     let default = LatencyLossProfile {
         latency: match &written.latency {
-            Some(latency) => distribution("network.latency", latency)?,
-            None => shape("network.latency", &DEFAULT_LATENCY)?,
+            Some(latency) => resolve_distribution("network.latency", latency)?,
+            None => resolve_shape("network.latency", &DEFAULT_LATENCY)?,
         },
         loss: resolve_probability("network.loss_ppm", written.loss_ppm)?,
     };
@@ -38,9 +38,9 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
     for (index, path) in written.paths.iter().enumerate() {
         let at = format!("network.paths[{index}]");
         let ends = names.ends(&at, &path.from, &path.to, false)?;
-        let forward = profile(&mut profiles, 0, &at, path.latency.as_ref(), path.loss_ppm)?;
+        let forward = intern_profile(&mut profiles, 0, &at, path.latency.as_ref(), path.loss_ppm)?;
         let backward = match &path.backward {
-            Some(back) => profile(
+            Some(back) => intern_profile(
                 &mut profiles,
                 forward,
                 &format!("{at}.backward"),
@@ -63,14 +63,14 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
         }
     }
     Ok(NetworkPlan {
-        tcp: tcp(&written.tcp)?,
+        tcp: resolve_tcp_timers(&written.tcp)?,
         profiles,
         paths,
     })
 }
 
 /// Returns the index of the profile at `base` with these overrides, adding it if it is new.
-fn profile(
+fn intern_profile(
     profiles: &mut Vec<LatencyLossProfile>,
     base: usize,
     path: &str,
@@ -79,7 +79,7 @@ fn profile(
 ) -> Result<usize> {
     let mut profile = profiles[base].clone();
     if let Some(latency) = latency {
-        profile.latency = distribution(&format!("{path}.latency"), latency)?;
+        profile.latency = resolve_distribution(&format!("{path}.latency"), latency)?;
     }
     if let Some(ppm) = loss_ppm {
         profile.loss = resolve_probability(&format!("{path}.loss_ppm"), ppm)?;
@@ -96,17 +96,17 @@ fn resolve_probability(path: &str, ppm: u32) -> Result<Probability> {
     Ok(Probability::per_million(ppm))
 }
 
-pub(super) fn distribution(path: &str, latency: &LatencySpec) -> Result<Distribution> {
+pub(super) fn resolve_distribution(path: &str, latency: &LatencySpec) -> Result<Distribution> {
     match latency {
         LatencySpec::Constant(span) => {
             check::not_longer_than_a_run(path, *span)?;
             Ok(Distribution::Constant(*span))
         }
-        LatencySpec::Shape(written) => shape(path, written),
+        LatencySpec::Shape(written) => resolve_shape(path, written),
     }
 }
 
-fn shape(path: &str, shape: &DelayDistributionShape) -> Result<Distribution> {
+fn resolve_shape(path: &str, shape: &DelayDistributionShape) -> Result<Distribution> {
     let problem = |message| FieldError::new(path, message);
     let distribution = match shape {
         DelayDistributionShape::Uniform { low, high } => {
@@ -134,7 +134,7 @@ const BUS_PACKET: u32 = 2_256;
 /// The size in bytes of the IP and TCP headers, with timestamps.
 const HEADERS: u32 = 52;
 
-fn tcp(written: &TcpTimersSection) -> Result<TcpTimers> {
+fn resolve_tcp_timers(written: &TcpTimersSection) -> Result<TcpTimers> {
     let default = TcpTimers::default();
     let tcp = TcpTimers {
         rto_min: written.rto_min.unwrap_or(default.rto_min),
@@ -150,9 +150,9 @@ fn tcp(written: &TcpTimersSection) -> Result<TcpTimers> {
         },
         ..default
     };
-    check::positive("network.tcp.rto_min", tcp.rto_min)?;
-    check::positive("network.tcp.syn_timeout", tcp.syn_timeout)?;
-    check::positive("network.tcp.retries_limit", tcp.retries_limit)?;
+    check::require_positive("network.tcp.rto_min", tcp.rto_min)?;
+    check::require_positive("network.tcp.syn_timeout", tcp.syn_timeout)?;
+    check::require_positive("network.tcp.retries_limit", tcp.retries_limit)?;
     check::between("network.tcp.syn_retries", tcp.syn_retries, 0, 30)?;
     let linear = u64::from(tcp.syn_linear_timeouts);
     check::between("network.tcp.syn_linear_timeouts", linear, 0, 30)?;

@@ -18,7 +18,7 @@ pub(crate) const DNS_NAME_PORT: u16 = 6379;
 /// Resolves the nodes and their addresses.
 pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let written = &scenario.nodes;
-    let shared = config("config", &Config::default(), scenario.config.as_ref())?;
+    let shared = resolve_config("config", &Config::default(), scenario.config.as_ref())?;
     let ids = written.iter().zip(0..);
     let ids: BTreeMap<&str, NodeId> = ids.map(|(node, id)| (&*node.name, NodeId(id))).collect();
     let mut nodes = Vec::with_capacity(written.len());
@@ -31,7 +31,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
                 Some(name) => Some(node_behaviour(format!("{path}.behaviour"), name)?),
                 None => None,
             },
-            config: config(&format!("{path}.config"), &shared, node.config.as_ref())?,
+            config: resolve_config(&format!("{path}.config"), &shared, node.config.as_ref())?,
         });
     }
     check_no_cycles(&nodes)?;
@@ -116,7 +116,7 @@ fn check_no_cycles(nodes: &[NodePlan]) -> Result<()> {
 }
 
 /// Applies `changes` to `base` and validates the result.
-fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Result<Config> {
+fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Result<Config> {
     let Some(ConfigOverrides(changes)) = changes else {
         return Ok(base.clone());
     };
@@ -143,7 +143,7 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
             "\"everything\" would override appendonly and appendfsync: expected \"last-sync\" or \"none\""
         );
     }
-    check::positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
+    check::require_positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
     if config.tcp_keepalive != Duration::ZERO && config.tcp_keepalive < Duration::secs(1) {
         return Err(FieldError::new(
             at(Parameter::TcpKeepalive.name()),

@@ -16,7 +16,7 @@ pub(super) enum FaultTargetProcess {
 }
 
 impl FaultTargetProcess {
-    pub(super) fn named(
+    pub(super) fn from_name(
         path: String,
         name: &str,
         names: &ScenarioNameTable<'_>,
@@ -33,7 +33,7 @@ impl FaultTargetProcess {
     }
 
     /// Returns the form of a fault that applies to this process.
-    pub(super) fn action(
+    pub(super) fn select_action(
         self,
         on_node: impl Fn(NodeId) -> TimelineAction,
         on_sentinel: SentinelAction,

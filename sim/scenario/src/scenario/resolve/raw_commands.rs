@@ -1,7 +1,7 @@
 //! Validation of the `send` action, whose commands go to a real server as they are written.
 
 use super::names::ScenarioNameTable;
-use super::real::{process, refusal};
+use super::real::{resolve_process, refusal};
 use super::{FieldError, Result};
 use crate::scenario::action::TimelineAction;
 use crate::scenario::format::RawCommandSpec;
@@ -35,14 +35,14 @@ const REFUSED: [(&[&str], &str); 3] = [
 ];
 
 /// Resolves a `send` action, and adds its commands to `plan`.
-pub(super) fn action(
+pub(super) fn resolve_action(
     path: &str,
     node: &str,
     run: &[RawCommandSpec],
     names: &ScenarioNameTable<'_>,
     plan: &mut RealServerPlan,
 ) -> Result<TimelineAction> {
-    let target = process(format!("{path}.node"), node, names)?;
+    let target = resolve_process(format!("{path}.node"), node, names)?;
     let first = plan.commands.len() as u32;
     let mut open_transaction = None;
     for (index, written) in run.iter().enumerate() {
@@ -52,7 +52,7 @@ pub(super) fn action(
             RawCommandSpec::Arguments(words) => words.iter().map(String::as_str).collect(),
         };
         check_allowed(&words).map_err(|message| FieldError::new(&path, message))?;
-        let arguments = words.iter().map(|word| argument(&path, word, names));
+        let arguments = words.iter().map(|word| resolve_argument(&path, word, names));
         let command = RawCommand {
             arguments: arguments.collect::<Result<_>>()?,
             text: words.join(" "),
@@ -79,7 +79,7 @@ pub(super) fn action(
     ))
 }
 
-fn argument(path: &str, word: &str, names: &ScenarioNameTable<'_>) -> Result<RawArgument> {
+fn resolve_argument(path: &str, word: &str, names: &ScenarioNameTable<'_>) -> Result<RawArgument> {
     let node = |prefix: &str| {
         let name = word.strip_prefix(prefix)?.strip_suffix('>')?;
         Some(names.node(path.to_owned(), name))

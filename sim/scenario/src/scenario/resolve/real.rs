@@ -137,7 +137,7 @@ pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
 }
 
 /// Returns the values of a setting, one for each line.
-fn values(value: &Value) -> Option<Vec<String>> {
+fn setting_values(value: &Value) -> Option<Vec<String>> {
     let text = |value: &Value| match value {
         Value::String(text) if text.is_empty() => Some("\"\"".to_owned()),
         Value::String(text) => Some(text.clone()).filter(|text| !text.contains(char::is_control)),
@@ -151,7 +151,7 @@ fn values(value: &Value) -> Option<Vec<String>> {
     lines.iter().map(text).collect()
 }
 
-fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
+fn resolve_settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
     let mut settings = Vec::new();
     for (key, value) in written {
         let problem = |message: &str| FieldError::new(format!("{path}.{key}"), message);
@@ -165,7 +165,7 @@ fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
             ));
         }
         let expected = "expected one line of text, a number, true, false, or a list of these";
-        for value in values(value).ok_or_else(|| problem(expected))? {
+        for value in setting_values(value).ok_or_else(|| problem(expected))? {
             if let Some(reason) = refusal(&name, &value) {
                 return Err(problem(&format!("\"{name}\" {reason}: remove it")));
             }
@@ -177,22 +177,22 @@ fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
 
 /// Checks every `server_config` of a scenario.
 pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
-    let shared = settings("server_config", &scenario.server_config)?;
+    let shared = resolve_settings("server_config", &scenario.server_config)?;
     let mut plan = RealServerPlan::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
-        let own = settings(
+        let own = resolve_settings(
             &format!("nodes[{index}].server_config"),
             &node.server_config,
         )?;
         plan.node_settings.push([shared.clone(), own].concat());
     }
     if let Some(sentinel) = &scenario.sentinel {
-        plan.sentinel_settings = settings("sentinel.server_config", &sentinel.server_config)?;
+        plan.sentinel_settings = resolve_settings("sentinel.server_config", &sentinel.server_config)?;
     }
     Ok(plan)
 }
 
-pub(super) fn process(
+pub(super) fn resolve_process(
     path: String,
     name: &str,
     names: &ScenarioNameTable<'_>,
@@ -204,7 +204,7 @@ pub(super) fn process(
 }
 
 /// Resolves a trigger that only real servers fire. Returns `None` for any other trigger.
-pub(super) fn trigger(
+pub(super) fn resolve_trigger(
     path: &str,
     when: &TriggerSpec,
     names: &ScenarioNameTable<'_>,
@@ -237,7 +237,7 @@ pub(super) fn trigger(
     if text.is_empty() {
         bail!(format!("{path}.{field}"), "expected some text to look for");
     }
-    let process = process(format!("{path}.node"), &when.node, names)?;
+    let process = resolve_process(format!("{path}.node"), &when.node, names)?;
     plan.conditions.push((process, kind(text)));
     Ok(Some(Trigger::Real(plan.conditions.len() as u16 - 1)))
 }
@@ -260,11 +260,11 @@ pub(super) fn clock_jump(
             );
         }
     };
-    check::positive(format!("{path}.{field}"), by)?;
+    check::require_positive(format!("{path}.{field}"), by)?;
     if by > WEEK {
         bail!(format!("{path}.{field}"), "expected a week at most");
     }
-    let process = process(format!("{path}.node"), node, names)?;
+    let process = resolve_process(format!("{path}.node"), node, names)?;
     Ok(TimelineAction::JumpClock(
         process,
         sign * by.as_nanos() as i64,
@@ -272,7 +272,7 @@ pub(super) fn clock_jump(
 }
 
 /// Resolves an `exercise` action.
-pub(super) fn exercise(
+pub(super) fn resolve_exercise(
     path: &str,
     families: &[CommandFamily],
     [every, lasts]: [Option<Duration>; 2],
@@ -287,7 +287,7 @@ pub(super) fn exercise(
     }
     check::not_longer_than_a_run(format!("{path}.every"), every)?;
     if let Some(lasts) = lasts {
-        check::positive(format!("{path}.lasts"), lasts)?;
+        check::require_positive(format!("{path}.lasts"), lasts)?;
         check::not_longer_than_a_run(format!("{path}.lasts"), lasts)?;
     }
     let all = CommandFamily::ALL.iter().copied();
@@ -309,12 +309,12 @@ pub(super) fn disk_fault(
     names: &ScenarioNameTable<'_>,
 ) -> Result<TimelineAction> {
     if let Some(latency) = fault.fsync_latency() {
-        check::positive(format!("{path}.fsync"), latency)?;
+        check::require_positive(format!("{path}.fsync"), latency)?;
         if latency > Duration::secs(60) {
             bail!(format!("{path}.fsync"), "expected a minute at most");
         }
     }
-    let process = process(format!("{path}.node"), node, names)?;
+    let process = resolve_process(format!("{path}.node"), node, names)?;
     Ok(TimelineAction::Disk(process, fault, lasts))
 }
 

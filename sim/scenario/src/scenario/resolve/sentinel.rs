@@ -42,14 +42,14 @@ pub fn sentinel(
         failover_timeout: written.failover_timeout.unwrap_or(default.failover_timeout),
         parallel_syncs: written.parallel_syncs.unwrap_or(default.parallel_syncs),
         reboot_down_after: written.reboot_down_after,
-        config_write: network::distribution("sentinel.config_write", &config_write)?,
+        config_write: network::resolve_distribution("sentinel.config_write", &config_write)?,
         timers: default.timers,
     };
     check::between("sentinel.quorum", config.quorum, 1, count.into())?;
-    check::positive("sentinel.down_after", config.down_after)?;
-    check::positive("sentinel.failover_timeout", config.failover_timeout)?;
+    check::require_positive("sentinel.down_after", config.down_after)?;
+    check::require_positive("sentinel.failover_timeout", config.failover_timeout)?;
     if let Some(allowed) = config.reboot_down_after {
-        check::positive("sentinel.reboot_down_after", allowed)?;
+        check::require_positive("sentinel.reboot_down_after", allowed)?;
     }
     check::between("sentinel.parallel_syncs", config.parallel_syncs, 1, 1_000)?;
     Ok(SentinelPlan {
@@ -78,7 +78,7 @@ fn monitored_primary(
 }
 
 /// Returns the name under which Sentinels monitor the primary.
-pub(super) fn service(scenario: &ScenarioFile) -> Result<&str> {
+pub(super) fn service_name(scenario: &ScenarioFile) -> Result<&str> {
     let written = scenario
         .sentinel
         .as_ref()
@@ -97,7 +97,7 @@ pub(super) fn service(scenario: &ScenarioFile) -> Result<&str> {
 }
 
 /// Parses an operator's command to a Sentinel. `SENTINEL SET` gives one command for each option.
-pub(super) fn command(
+pub(super) fn parse_command(
     path: &str,
     text: &str,
     (sentinels, service): (&SentinelPlan, &str),

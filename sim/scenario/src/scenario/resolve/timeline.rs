@@ -75,7 +75,7 @@ fn timeline_item(
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
     let action = match &item.action {
-        Some(written) => action(
+        Some(written) => resolve_action(
             &format!("{path}.do"),
             written,
             FaultDurationSource::Own,
@@ -112,8 +112,8 @@ fn timeline_item(
         }
         (None, Some(when)) => {
             let path = format!("{path}.when");
-            let trigger = real::trigger(&path, when, context.names, context.real)?
-                .map_or_else(|| trigger(&path, when, context.names), Ok)?;
+            let trigger = real::resolve_trigger(&path, when, context.names, context.real)?
+                .map_or_else(|| resolve_trigger(&path, when, context.names), Ok)?;
             let not_before = Time::ZERO + item.not_before.unwrap_or(Duration::ZERO);
             let timing = StepTiming::When {
                 trigger,
@@ -180,7 +180,7 @@ pub fn faults(
 ) -> Result<RandomFaultsPlan> {
     check_count("faults.may", written.may.len())?;
     let specs = (written.may.iter().enumerate())
-        .map(|(index, may)| fault(&format!("faults.may[{index}]"), may, context))
+        .map(|(index, may)| resolve_random_fault(&format!("faults.may[{index}]"), may, context))
         .collect::<Result<Vec<_>>>()?;
     let all = u32::try_from(specs.len()).unwrap_or(u32::MAX);
     Ok(RandomFaultsPlan {
@@ -189,7 +189,7 @@ pub fn faults(
     })
 }
 
-fn fault(
+fn resolve_random_fault(
     path: &str,
     may: &RandomFaultSpec,
     context: &mut ActionResolveContext<'_>,
@@ -208,12 +208,12 @@ fn fault(
     let source = match may.lasts {
         Some((low, high)) => {
             check::ordered(&at_lasts, low, high)?;
-            check::positive(&at_lasts, low)?;
+            check::require_positive(&at_lasts, low)?;
             FaultDurationSource::Drawn(high)
         }
         None => FaultDurationSource::Missing,
     };
-    let action = action(&format!("{path}.do"), &may.action, source, context)?;
+    let action = resolve_action(&format!("{path}.do"), &may.action, source, context)?;
     if may.lasts.is_some() && action.duration().is_none() {
         bail!(
             at_lasts,
@@ -241,8 +241,8 @@ enum FaultDurationSource {
 
 impl FaultDurationSource {
     /// Returns the duration of an action that requires one.
-    fn of(self, path: &str, own: Option<Duration>) -> Result<Duration> {
-        match self.optional(path, "lasts", own)? {
+    fn required_duration(self, path: &str, own: Option<Duration>) -> Result<Duration> {
+        match self.optional_duration(path, "lasts", own)? {
             Some(lasts) => Ok(lasts),
             None => Err(FieldError::new(
                 path,
@@ -259,11 +259,11 @@ impl FaultDurationSource {
     }
 
     /// Returns the duration of an action for which it is optional.
-    fn optional(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
+    fn optional_duration(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
         let at = format!("{path}.{field}");
         match (self, own) {
             (FaultDurationSource::Own, Some(lasts)) => {
-                check::positive(at, lasts)?;
+                check::require_positive(at, lasts)?;
                 Ok(Some(lasts))
             }
             (FaultDurationSource::Own | FaultDurationSource::Missing, None) => Ok(None),
@@ -278,13 +278,13 @@ impl FaultDurationSource {
     }
 }
 
-fn action(
+fn resolve_action(
     path: &str,
     act: &ActionSpec,
     length: FaultDurationSource,
     context: &mut ActionResolveContext<'_>,
 ) -> Result<TimelineAction> {
-    zones::action(path, act, context.names, |act| {
+    zones::resolve_action(path, act, context.names, |act| {
         single_action(path, act, length, context)
     })
 }
@@ -300,8 +300,8 @@ fn single_action(
     let path = &format!("{path}.{}", act.kind().name());
     let at = |field: &str| format!("{path}.{field}");
     let node = |name: &str| names.node(at("node"), name);
-    let process = |name: &str| FaultTargetProcess::named(at("node"), name, names);
-    let duration = |own: &Option<Duration>| length.of(path, *own);
+    let process = |name: &str| FaultTargetProcess::from_name(at("node"), name, names);
+    let duration = |own: &Option<Duration>| length.required_duration(path, *own);
     let paths = |from, to, both_ways| {
         let ends = names.ends(path, from, to, both_ways);
         ends.map(|ends| Paths { ends, both_ways })
@@ -315,7 +315,7 @@ fn single_action(
                     let mut commands = Vec::new();
                     for (n, text) in run.iter().enumerate() {
                         let (path, monitored) = (format!("{path}[{n}]"), (plan, context.service));
-                        commands.extend(sentinel::command(
+                        commands.extend(sentinel::parse_command(
                             &path,
                             text,
                             monitored,
@@ -325,7 +325,7 @@ fn single_action(
                     TimelineAction::Sentinel(sentinel, SentinelAction::Commands(commands))
                 }
                 (FaultTargetProcess::Node(node), _) => {
-                    TimelineAction::Operator(node, commands(&path, run, context)?)
+                    TimelineAction::Operator(node, parse_commands(&path, run, context)?)
                 }
                 (FaultTargetProcess::Sentinel(_), None) => return Err(no_sentinel(path)),
             }
@@ -349,12 +349,12 @@ fn single_action(
         }
         ActionSpec::Cut(between) => TimelineAction::Paths(
             paths(&between.from, &between.to, between.both_ways)?,
-            PathFault::Cut(between.direction.map(direction)),
+            PathFault::Cut(between.direction.map(resolve_direction)),
             duration(&between.lasts)?,
         ),
         ActionSpec::Clog(between) => TimelineAction::Paths(
             paths(&between.from, &between.to, between.both_ways)?,
-            PathFault::Clog(between.direction.map(direction)),
+            PathFault::Clog(between.direction.map(resolve_direction)),
             duration(&between.lasts)?,
         ),
         ActionSpec::Spike {
@@ -365,7 +365,7 @@ fn single_action(
             lasts,
         } => {
             let paths = paths(from, to, *both_ways)?;
-            check::positive(at("extra"), *extra)?;
+            check::require_positive(at("extra"), *extra)?;
             TimelineAction::Paths(paths, PathFault::Spike(*extra), duration(lasts)?)
         }
         ActionSpec::Loss {
@@ -387,7 +387,7 @@ fn single_action(
         } => TimelineAction::Reset(paths(from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
             let (process, lasts) = (process(name)?, duration(lasts)?);
-            process.action(
+            process.select_action(
                 |id| TimelineAction::Pause(id, lasts),
                 SentinelAction::Pause(lasts),
             )
@@ -409,8 +409,8 @@ fn single_action(
             restart_after,
         } => {
             let process = process(name)?;
-            let down = length.optional(path, "restart_after", *restart_after)?;
-            process.action(
+            let down = length.optional_duration(path, "restart_after", *restart_after)?;
+            process.select_action(
                 |id| TimelineAction::Crash(id, down),
                 SentinelAction::Crash(down),
             )
@@ -418,14 +418,14 @@ fn single_action(
         ActionSpec::HostDown { node: name, lasts } => {
             let (process, lasts) = (process(name)?, duration(lasts)?);
             let on_node = |id| TimelineAction::HostDown(id, lasts);
-            process.action(on_node, SentinelAction::HostDown(lasts))
+            process.select_action(on_node, SentinelAction::HostDown(lasts))
         }
         ActionSpec::Restart {
             node: name,
             behaviour: None,
             address: None,
             old_address: None,
-        } => process(name)?.action(TimelineAction::Restart, SentinelAction::Restart),
+        } => process(name)?.select_action(TimelineAction::Restart, SentinelAction::Restart),
         ActionSpec::Restart {
             node,
             behaviour,
@@ -460,10 +460,10 @@ fn single_action(
             families,
             every,
             lasts,
-        } => real::exercise(path, families, [*every, *lasts], context.real)?,
+        } => real::resolve_exercise(path, families, [*every, *lasts], context.real)?,
         ActionSpec::Send { node, run } => {
             check_command_count(&at("run"), run.len())?;
-            raw_commands::action(path, node, run, names, context.real)?
+            raw_commands::resolve_action(path, node, run, names, context.real)?
         }
     })
 }
@@ -483,7 +483,7 @@ fn no_sentinel(path: String) -> FieldError {
 }
 
 /// Parses an operator's commands to a node.
-fn commands(
+fn parse_commands(
     path: &str,
     run: &[String],
     context: &mut ActionResolveContext<'_>,
@@ -507,14 +507,14 @@ fn commands(
     Ok(commands)
 }
 
-fn direction(heading: PathDirection) -> Direction {
+fn resolve_direction(heading: PathDirection) -> Direction {
     match heading {
         PathDirection::Forward => Direction::Forward,
         PathDirection::Backward => Direction::Backward,
     }
 }
 
-fn trigger(path: &str, when: &TriggerSpec, names: &ScenarioNameTable<'_>) -> Result<Trigger> {
+fn resolve_trigger(path: &str, when: &TriggerSpec, names: &ScenarioNameTable<'_>) -> Result<Trigger> {
     if let Some(event) = &when.says {
         return sentinel::resolve_log_trigger(path, when, event, names);
     }

@@ -12,7 +12,7 @@ use rebound_server::text::{no_such, quoted};
 const MAX_NODE_ACTIONS: usize = 60_000;
 
 /// Collects the zones of the nodes and the client groups.
-pub(super) fn layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
+pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
     let mut zones = ZoneLayout::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let path = || format!("nodes[{index}].zone");
@@ -31,7 +31,7 @@ pub(super) fn layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
 }
 
 fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
-    check::identifier(path, name)?;
+    check::require_identifier(path, name)?;
     Ok(zones.find(name).unwrap_or_else(|| {
         zones.names.push(name.to_owned());
         ZoneId(zones.names.len() as u16 - 1)
@@ -39,7 +39,7 @@ fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
 }
 
 /// Resolves a zone's name, without its prefix.
-pub(super) fn named(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+pub(super) fn resolve_zone(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
     zones.find(name).ok_or_else(|| {
         let names: Vec<&str> = zones.iter().map(|zone| zones.name(zone)).collect();
         let message = if names.is_empty() {
@@ -53,7 +53,7 @@ pub(super) fn named(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId
 }
 
 /// Resolves an action with `resolve`, once for each node if it targets a zone.
-pub(super) fn action(
+pub(super) fn resolve_action(
     path: &str,
     written: &ActionSpec,
     names: &ScenarioNameTable<'_>,
@@ -65,7 +65,7 @@ pub(super) fn action(
         return resolve(written);
     };
     let path = format!("{path}.{}.node", written.kind().name());
-    let zone = named(&names.zones, &path, name)?;
+    let zone = resolve_zone(&names.zones, &path, name)?;
     let mut actions = Vec::new();
     for member in names.zones.nodes_in(zone) {
         if let Some(node) = single.node_or_zone_mut() {

@@ -7,7 +7,7 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, number,
+    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, parse_number,
 };
 
 pub(super) fn parse(text: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
@@ -60,7 +60,7 @@ fn convert(value: JsoncValue<'_>, depth: usize) -> Result<SyntaxNode, ScenarioSy
         JsoncValue::BooleanLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
         JsoncValue::StringLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
         JsoncValue::NumberLit(it) => SyntaxNodeValue::Scalar(
-            number(it.value)
+            parse_number(it.value)
                 .ok_or_else(|| ScenarioSyntaxError::new(offset, "not JSON: invalid number"))?,
         ),
         JsoncValue::Array(it) => {

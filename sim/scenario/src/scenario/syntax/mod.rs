@@ -102,7 +102,7 @@ fn is_toml(text: &str) -> bool {
 }
 
 /// Reads a JSON number. A decimal that a float would alter stays text: 8.10 is not version 8.1.
-fn number(text: &str) -> Option<Value> {
+fn parse_number(text: &str) -> Option<Value> {
     let number: serde_json::Number = text.parse().ok()?;
     let is_decimal = text.contains('.') && text.chars().all(|c| c.is_ascii_digit() || c == '.');
     Some(if is_decimal && number.to_string() != text {

@@ -6,7 +6,7 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, number,
+    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, parse_number,
 };
 
 /// The bytes that the copies for anchors and aliases may take in all. Nested aliases grow
@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
         if matches!(event, Event::StreamEnd) {
             break;
         }
-        let node = reader.node(event, offset, 0)?;
+        let node = reader.read_node(event, offset, 0)?;
         // A final `---` starts an empty document.
         if !matches!(node.content, SyntaxNodeValue::Scalar(Value::Null))
             && root.replace(node).is_some()
@@ -71,7 +71,7 @@ impl<'t> YamlReader<'t> {
     }
 
     /// Reads the value that starts with `event`.
-    fn node(&mut self, event: Event<'t>, offset: usize, depth: usize) -> Result<SyntaxNode> {
+    fn read_node(&mut self, event: Event<'t>, offset: usize, depth: usize) -> Result<SyntaxNode> {
         let fail = |message: &str| ScenarioSyntaxError::new(offset, message);
         if depth > MAX_DEPTH {
             return Err(ScenarioSyntaxError::too_deep(offset));
@@ -96,9 +96,9 @@ impl<'t> YamlReader<'t> {
                 text.into()
             })
         } else if matches!(event, Event::SequenceStart(..)) {
-            SyntaxNodeValue::List(self.items(depth + 1)?)
+            SyntaxNodeValue::List(self.read_items(depth + 1)?)
         } else if matches!(event, Event::MappingStart(..)) {
-            SyntaxNodeValue::Object(self.fields(depth + 1)?)
+            SyntaxNodeValue::Object(self.read_fields(depth + 1)?)
         } else {
             return Err(fail("not JSON or YAML: expected a value"));
         };
@@ -110,18 +110,18 @@ impl<'t> YamlReader<'t> {
         Ok(node)
     }
 
-    fn items(&mut self, depth: usize) -> Result<Vec<SyntaxNode>> {
+    fn read_items(&mut self, depth: usize) -> Result<Vec<SyntaxNode>> {
         let mut items = Vec::new();
         loop {
             let (event, offset) = self.next()?;
             if matches!(event, Event::SequenceEnd) {
                 return Ok(items);
             }
-            items.push(self.node(event, offset, depth)?);
+            items.push(self.read_node(event, offset, depth)?);
         }
     }
 
-    fn fields(&mut self, depth: usize) -> Result<Vec<SyntaxField>> {
+    fn read_fields(&mut self, depth: usize) -> Result<Vec<SyntaxField>> {
         let (mut fields, mut merged) = (Vec::new(), Vec::new());
         loop {
             let (event, offset) = self.next()?;
@@ -132,7 +132,7 @@ impl<'t> YamlReader<'t> {
                 return Err(ScenarioSyntaxError::new(offset, "expected text as a key"));
             };
             let (start, at) = self.next()?;
-            let value = self.node(start, at, depth)?;
+            let value = self.read_node(start, at, depth)?;
             if key == "<<" && style == ScalarStyle::Plain {
                 merge(value, offset, &mut merged)?;
             } else {
@@ -198,6 +198,6 @@ pub(in crate::scenario) fn plain_scalar(text: &str) -> Value {
         "" | "~" | "null" | "Null" | "NULL" => Value::Null,
         "true" | "True" | "TRUE" | "yes" | "Yes" | "YES" => true.into(),
         "false" | "False" | "FALSE" | "no" | "No" | "NO" => false.into(),
-        _ => number(text).unwrap_or_else(|| text.into()),
+        _ => parse_number(text).unwrap_or_else(|| text.into()),
     }
 }

@@ -242,7 +242,7 @@ enum ConfigFieldValue {
 }
 
 /// Returns the variant at `index`.
-fn variant<T: VariantArray + Copy>(index: u32) -> T {
+fn variant_at<T: VariantArray + Copy>(index: u32) -> T {
     T::VARIANTS[index as usize]
 }
 
@@ -267,7 +267,7 @@ macro_rules! field {
         $field = $setting.value.into()
     };
     (set Keyword $field:expr, $setting:expr) => {
-        $field = variant($setting.value)
+        $field = variant_at($setting.value)
     };
     (set SavePoints $field:expr, $setting:expr) => {
         $field = Some(SavePointList::unpack($setting.bits()))
@@ -279,7 +279,7 @@ macro_rules! field {
         $field = ShutdownOnSignal::unpack($setting.bits())
     };
     (get ShutdownOptions $field:expr) => {
-        ConfigFieldValue::Lines($field.lines())
+        ConfigFieldValue::Lines($field.config_lines())
     };
     (get Seconds $field:expr) => {
         ConfigFieldValue::Number($field.as_nanos())
@@ -303,10 +303,10 @@ macro_rules! field {
         ConfigFieldValue::Number($field as u64)
     };
     (get SavePoints $field:expr) => {
-        ConfigFieldValue::Lines($field.iter().flat_map(SavePointList::lines).collect())
+        ConfigFieldValue::Lines($field.iter().flat_map(SavePointList::config_lines).collect())
     };
     (get BufferLimit $field:expr) => {
-        ConfigFieldValue::Lines($field.lines())
+        ConfigFieldValue::Lines($field.config_lines())
     };
     (get $syntax:ident $field:expr) => {
         ConfigFieldValue::Number(u64::from($field))

@@ -95,7 +95,7 @@ impl SavePointList {
     }
 
     /// Returns the values of the lines of `valkey.conf`. Redis 6.2 takes one pair per line.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub(super) fn config_lines(&self) -> Vec<String> {
         let pairs = self.0.iter().map(SavePoint::to_string);
         std::iter::once("\"\"".to_owned()).chain(pairs).collect()
     }
@@ -240,7 +240,7 @@ impl OutputBufferLimits {
     }
 
     /// Returns the values of the lines of `valkey.conf`. Redis 6.2 takes one class per line.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub(super) fn config_lines(&self) -> Vec<String> {
         let line = |(class, limit)| ClientClassBufferLimit(class, limit).to_string();
         self.0.into_iter().enumerate().map(line).collect()
     }
@@ -273,7 +273,7 @@ impl FromStr for OutputBufferLimits {
 
 impl fmt::Display for OutputBufferLimits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.lines().join(" "))
+        f.write_str(&self.config_lines().join(" "))
     }
 }
 

@@ -552,7 +552,7 @@ hashed!(enum Message {
 
 impl Message {
     /// Wraps an internal request.
-    pub(crate) const fn own(command: Command) -> Message {
+    pub(crate) const fn internal_request(command: Command) -> Message {
         Message::Request(Request {
             tag: RequestTag::own(0),
             command,

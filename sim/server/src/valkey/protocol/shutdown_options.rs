@@ -14,7 +14,7 @@ impl Shutdown {
     pub(super) const OPTIONS: [&'static str; 6] =
         ["NOSAVE", "SAVE", "NOW", "FORCE", "SAFE", "FAILOVER"];
 
-    fn flags(&mut self) -> [&mut bool; 6] {
+    fn flags_mut(&mut self) -> [&mut bool; 6] {
         let Shutdown {
             nosave,
             save,
@@ -28,16 +28,16 @@ impl Shutdown {
 
     /// Sets the option named `word`, ignoring case. Returns `false` for an unknown option.
     pub(super) fn set(&mut self, word: &str) -> bool {
-        let mut options = Shutdown::OPTIONS.into_iter().zip(self.flags());
+        let mut options = Shutdown::OPTIONS.into_iter().zip(self.flags_mut());
         let found = options.find(|(name, _)| name.eq_ignore_ascii_case(word));
         found.map(|(_, flag)| *flag = true).is_some()
     }
 
     /// Returns the names of the options that are set.
-    pub(super) fn words(mut self) -> impl Iterator<Item = &'static str> {
+    pub(super) fn option_names(mut self) -> impl Iterator<Item = &'static str> {
         let options = Shutdown::OPTIONS
             .into_iter()
-            .zip(self.flags().map(|flag| *flag));
+            .zip(self.flags_mut().map(|flag| *flag));
         options.filter_map(|(name, is_set)| is_set.then_some(name))
     }
 
@@ -69,21 +69,21 @@ impl ShutdownOnSignal {
 
     /// Returns one bit for each option.
     pub(super) fn pack(mut self) -> u128 {
-        let flags = self.0.flags().into_iter().enumerate();
+        let flags = self.0.flags_mut().into_iter().enumerate();
         flags.map(|(bit, flag)| u128::from(*flag) << bit).sum()
     }
 
     /// The inverse of [`pack`](Self::pack).
     pub(super) fn unpack(bits: u128) -> ShutdownOnSignal {
         let mut options = Shutdown::default();
-        for (bit, flag) in options.flags().into_iter().enumerate() {
+        for (bit, flag) in options.flags_mut().into_iter().enumerate() {
             *flag = (bits >> bit) & 1 == 1;
         }
         ShutdownOnSignal(options)
     }
 
     /// Returns the value of its line in `valkey.conf`. The default has none, since 6.2 would reject it.
-    pub(super) fn lines(self) -> Vec<String> {
+    pub(super) fn config_lines(self) -> Vec<String> {
         Vec::from_iter((self != ShutdownOnSignal::default()).then(|| self.to_string()))
     }
 }
@@ -122,7 +122,7 @@ impl From<ShutdownOnSignal> for String {
 
 impl fmt::Display for ShutdownOnSignal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let words: Vec<String> = self.0.words().map(str::to_ascii_lowercase).collect();
+        let words: Vec<String> = self.0.option_names().map(str::to_ascii_lowercase).collect();
         if words.is_empty() {
             f.write_str("default")
         } else {

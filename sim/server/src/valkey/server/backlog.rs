@@ -24,7 +24,7 @@ pub(super) struct Backlog {
     /// restarted replica has no backlog until it connects.
     missing_from: Option<u64>,
     /// The offset at which the replicas' output buffers were last checked.
-    pub(super) checked: u64,
+    pub(super) checked_offset: u64,
     /// `repl_no_replicas_since`, as `replicationCron` has noticed it.
     pub(super) unused_since: Option<Time>,
 }
@@ -37,7 +37,7 @@ impl Backlog {
         self.start = offset;
         self.end = offset;
         self.missing_from = None;
-        self.checked = offset;
+        self.checked_offset = offset;
         self.unused_since = None;
     }
 
@@ -148,7 +148,7 @@ struct PackedReplStream {
 
 impl PackedReplStream {
     fn push(&mut self, ReplStreamEntry { end, mut op }: ReplStreamEntry) {
-        let [first, second] = operands(&mut op).map(|operand| operand.map_or(0, std::mem::take));
+        let [first, second] = variable_fields_mut(&mut op).map(|operand| operand.map_or(0, std::mem::take));
         let known = self.templates.iter().position(|template| *template == op);
         let template = known.unwrap_or_else(|| {
             self.templates.push(op);
@@ -167,7 +167,7 @@ impl PackedReplStream {
         let after = (0..self.rows.len()).rev().take_while(is_after).count();
         for [end, template, first, second] in self.rows.iter_from(self.rows.len() - after) {
             let mut op = self.templates[template as usize];
-            for (operand, value) in operands(&mut op).into_iter().zip([first, second]) {
+            for (operand, value) in variable_fields_mut(&mut op).into_iter().zip([first, second]) {
                 if let Some(operand) = operand {
                     *operand = value as u32;
                 }
@@ -179,7 +179,7 @@ impl PackedReplStream {
 }
 
 /// Returns the fields of an operation that have many different values in a run.
-fn operands(op: &mut ReplOp) -> [Option<&mut u32>; 2] {
+fn variable_fields_mut(op: &mut ReplOp) -> [Option<&mut u32>; 2] {
     match op {
         ReplOp::Set(key, WriteId(value))
         | ReplOp::Incr(key, WriteId(value))

@@ -2,7 +2,7 @@
 //! and the effect of a role change on them.
 
 use super::client::BlockingOperation;
-use super::execute::deadline;
+use super::execute::blocking_deadline;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
     Addr, ClientUnblockMode, CommandKind, ErrorKind, ErrorWording, Flags, InjectedDefect,
@@ -41,7 +41,7 @@ impl Server {
     pub(super) fn blocked_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         for slot in self
             .blocked
-            .due(turn.now, |offset| self.acknowledged(offset))
+            .due_clients(turn.now, |offset| self.count_acknowledged(offset))
         {
             if let Some((tag, reply)) = self.timeout_reply(self.clients[slot.0 as usize].blocked) {
                 self.unblock(slot, tag, reply, turn);
@@ -69,7 +69,7 @@ impl Server {
         {
             *until = Time::NEVER;
             self.blocked.remove(client.ticket, client.blocked);
-            self.block(slot, blocked);
+            self.block_client(slot, blocked);
         }
     }
 
@@ -80,7 +80,7 @@ impl Server {
                 Some((tag, Reply::Nil))
             }
             BlockingOperation::Wait { tag, offset, .. } => {
-                Some((tag, Reply::Int(self.acknowledged(offset))))
+                Some((tag, Reply::Int(self.count_acknowledged(offset))))
             }
             BlockingOperation::No
             | BlockingOperation::Postponed(_)
@@ -103,7 +103,7 @@ impl Server {
     }
 
     /// Blocks a client behind those that are already waiting.
-    pub(super) fn block(&mut self, slot: ConnSlot, blocked: BlockingOperation) {
+    pub(super) fn block_client(&mut self, slot: ConnSlot, blocked: BlockingOperation) {
         let client = &mut self.clients[slot.0 as usize];
         client.blocked = blocked;
         client.ticket = self.blocked.push(slot, blocked);
@@ -121,7 +121,7 @@ impl Server {
     ) {
         let until = match timeout_ms {
             0 => turn.pops_until.max(turn.now),
-            _ => deadline(turn, timeout_ms),
+            _ => blocking_deadline(turn, timeout_ms),
         };
         let blocked = BlockingOperation::List {
             tag,
@@ -129,7 +129,7 @@ impl Server {
             write,
             until,
         };
-        self.block(slot, blocked);
+        self.block_client(slot, blocked);
     }
 
     /// `handleClientsBlockedOnKeys`: a list that has grown serves its waiters in FIFO order. A
@@ -204,20 +204,20 @@ impl Server {
         }
         let client = &self.clients[slot.0 as usize];
         let offset = client.write_offset;
-        let acknowledged = self.acknowledged(offset);
+        let acknowledged = self.count_acknowledged(offset);
         let enough =
-            acknowledged >= u32::from(replicas) || turn.has(InjectedDefect::WaitReturnsAtOnce);
+            acknowledged >= u32::from(replicas) || turn.has_defect(InjectedDefect::WaitReturnsAtOnce);
         if enough || client.in_multi {
             return Some(Reply::Int(acknowledged));
         }
-        let until = deadline(turn, timeout_ms);
+        let until = blocking_deadline(turn, timeout_ms);
         let blocked = BlockingOperation::Wait {
             tag,
             replicas,
             offset,
             until,
         };
-        self.block(slot, blocked);
+        self.block_client(slot, blocked);
         self.getack_pending = true;
         None
     }
@@ -235,7 +235,7 @@ impl Server {
             RoleChange::FailoverSucceeded => !at_demotion,
             RoleChange::ReplicaOf | RoleChange::ClusterSetPrimary => true,
         };
-        if due && !turn.has(InjectedDefect::BlockedForgotten) {
+        if due && !turn.has_defect(InjectedDefect::BlockedForgotten) {
             self.disconnect_or_redirect_all_blocked_clients(turn);
             self.unblock_shutdown_clients(turn);
         }

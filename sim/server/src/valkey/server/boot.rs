@@ -77,10 +77,10 @@ impl Server {
         self.link.number = PrimaryLinkId::default();
         self.run_id = RunId::default();
         self.replid_count = 0;
-        self.published = 0;
+        self.published_count = 0;
         self.dropped.clear();
         if let Some(cluster) = &mut self.cluster {
-            cluster.form();
+            cluster.form_initial_cluster();
         }
         self.clear_volatile_state();
     }
@@ -93,7 +93,7 @@ impl Server {
             cluster,
             primary,
             link,
-            cached,
+            cached_primary: cached,
             replid2,
             second_replid_offset,
             replicas,
@@ -115,14 +115,14 @@ impl Server {
             loading,
             shutdown,
             shutdown_asap,
-            unaccepted,
+            deferred_bus_input: unaccepted,
             held_stream,
             getack_pending,
             clients_cron_cursor,
             inbox,
-            closing,
-            handled,
-            stalled,
+            closing_conns: closing,
+            commands_this_turn: handled,
+            extra_turn_time: stalled,
             // `boot` loads or sets these.
             data: _,
             replid: _,
@@ -138,7 +138,7 @@ impl Server {
             disk: _,
             run_id: _,
             replid_count: _,
-            published: _,
+            published_count: _,
             fan_out_limit: _,
             dropped: _,
         } = self;
@@ -262,7 +262,7 @@ impl Server {
         // follows, except in a cluster: `clusterCron` (8.0.1, cluster_legacy.c:5079) sets the primary
         // as for a demotion, which caches the node's own replication ID.
         if primary.is_some() && (!loses_history || self.cluster.is_some()) {
-            self.cached = Some((self.replid, self.offset));
+            self.cached_primary = Some((self.replid, self.offset));
         }
         match start {
             ServerStartMode::Earlier { .. } => {
@@ -307,7 +307,7 @@ impl Server {
     /// `CONFIG REWRITE` (8.0.1, `rewriteConfigReplicaOfOption` in config.c) saves the current
     /// primary, if any. In `failover-in-progress` that is the failover's target.
     pub(super) fn config_rewrite(&mut self, turn: &EventLoopTurn<'_>) {
-        if !turn.has(InjectedDefect::RoleNotSaved) {
+        if !turn.has_defect(InjectedDefect::RoleNotSaved) {
             self.disk.file = ReplicaOfLine::Rewritten(self.primary);
         }
         self.disk.config = turn.config.clone();

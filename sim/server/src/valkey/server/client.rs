@@ -79,7 +79,7 @@ pub(super) struct ServerClient {
     /// The client is a replica.
     pub(super) replica: bool,
     /// The address that a replica announces.
-    pub(super) announced: Option<Addr>,
+    pub(super) announced_addr: Option<Addr>,
     /// The replication offset after the connection's last write (`woff`).
     pub(super) write_offset: u64,
     pub(super) output: OutputBufferUsage,

@@ -64,7 +64,7 @@ impl ClientsByKeyOrChannel {
     }
 
     /// Returns the clients of `topic` in registration order.
-    pub(crate) fn of(&self, topic: u32) -> impl Iterator<Item = ConnSlot> {
+    pub(crate) fn clients_of(&self, topic: u32) -> impl Iterator<Item = ConnSlot> {
         let entries = self.topics.range((topic, 0)..=(topic, u64::MAX));
         entries.map(|(_, slot)| *slot)
     }
@@ -90,7 +90,7 @@ mod tests {
         for (slot, topic, new) in [(7, 1, true), (3, 1, true), (3, 2, true), (7, 1, false)] {
             assert_eq!(index.add(ConnSlot(slot), topic), new);
         }
-        let of = |index: &ClientsByKeyOrChannel, topic| index.of(topic).collect::<Vec<_>>();
+        let of = |index: &ClientsByKeyOrChannel, topic| index.clients_of(topic).collect::<Vec<_>>();
         assert_eq!(of(&index, 1), [ConnSlot(7), ConnSlot(3)]);
         assert_eq!(index.all().count(), 3);
         index.remove(ConnSlot(3));

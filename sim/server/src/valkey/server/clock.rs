@@ -15,7 +15,7 @@ pub struct HostClock {
 
 impl HostClock {
     /// Returns the elapsed time as a difference of `time()` values, which is off by up to a second.
-    pub(super) fn seconds(self, since: Time, now: Time) -> Duration {
+    pub(super) fn elapsed_whole_seconds(self, since: Time, now: Time) -> Duration {
         const SECOND: u64 = 1_000_000_000;
         let second = |at: Time| (at + self.ahead).0 / SECOND;
         Duration::secs(second(now) - second(since))
@@ -25,7 +25,7 @@ impl HostClock {
     /// `replicationCron` does throughout (8.0.1, replication.c:4505–4598).
     pub(super) fn longer_than(self, timeout: Duration, since: Time, now: Time) -> bool {
         const SECOND: u64 = 1_000_000_000;
-        self.seconds(since, now).0 / SECOND > timeout.0 / SECOND
+        self.elapsed_whole_seconds(since, now).0 / SECOND > timeout.0 / SECOND
     }
 }
 

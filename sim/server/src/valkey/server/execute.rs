@@ -1,7 +1,7 @@
 //! Execution of commands that have passed the checks of `processCommand`.
 
 use super::client::BlockingOperation;
-use super::keys::milliseconds;
+use super::keys::to_expiry_millis;
 use super::loading::loading_error;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::data::WrongType;
@@ -34,8 +34,8 @@ impl Server {
                 return self.block_for_element(slot, tag, key, write, timeout_ms, turn);
             }
             Command::XReadBlock { key, timeout_ms } => {
-                let until = deadline(turn, timeout_ms);
-                return self.block(slot, BlockingOperation::Stream { tag, key, until });
+                let until = blocking_deadline(turn, timeout_ms);
+                return self.block_client(slot, BlockingOperation::Stream { tag, key, until });
             }
             // There is no reply if the process panics.
             Command::ClientUnblock(id, why) => self.client_unblock(ConnSlot(id), why, turn),
@@ -150,7 +150,7 @@ impl Server {
                 if self.read(key, turn) == StoredValue::Absent {
                     return Reply::Int(0);
                 }
-                let at = milliseconds(turn.now).saturating_add(ms);
+                let at = to_expiry_millis(turn.now).saturating_add(ms);
                 self.write(slot, ReplOp::ExpireAt(key, at), turn)
             }
             Command::Script(script, key) => self.run_script(slot, script, key, turn),
@@ -259,11 +259,11 @@ impl Server {
             Command::FailoverMalformed(error) => Reply::Error(error),
             Command::ReplicaOf(primary) => self.replicaof_command(primary, turn),
             Command::ReplConfAddress(address) => {
-                self.clients[slot.0 as usize].announced = Some(address);
+                self.clients[slot.0 as usize].announced_addr = Some(address);
                 Reply::Ok
             }
             Command::ReplConfCapa => {
-                if self.primary.is_some() && turn.has(InjectedDefect::PromotedBeforeAsked) {
+                if self.primary.is_some() && turn.has_defect(InjectedDefect::PromotedBeforeAsked) {
                     self.replication_unset_primary(turn);
                 }
                 Reply::Ok
@@ -299,7 +299,7 @@ impl Server {
             Command::ClusterBumpEpoch => self.cluster_bumpepoch_command(turn),
             Command::ClusterPeer(how, peer) => self.cluster_peer_command(how, peer, turn),
             // WAIT and XREAD do not block inside a transaction. `execute` handles the other cases.
-            Command::Wait { .. } => Reply::Int(self.acknowledged(self.offset)),
+            Command::Wait { .. } => Reply::Int(self.count_acknowledged(self.offset)),
             Command::XReadBlock { .. } => Reply::Nil,
             Command::ClientUnblock(id, reason) => self
                 .client_unblock(ConnSlot(id), reason, turn)
@@ -367,7 +367,7 @@ impl Server {
         if let ReplOp::FlushAll(_) = op {
             self.reset_rdb_file(turn);
         }
-        if !turn.has(InjectedDefect::WritesNotReplicated) {
+        if !turn.has_defect(InjectedDefect::WritesNotReplicated) {
             self.propagate(op);
         }
         self.clients[slot.0 as usize].write_offset = self.offset;
@@ -449,7 +449,7 @@ impl Server {
 
     /// Returns the ID of the next message published here. IDs wrap after 2^24 messages per node.
     pub(super) fn next_message(&self) -> MessageId {
-        MessageId(u32::from(self.node.0) << 24 | (self.published & 0xff_ffff))
+        MessageId(u32::from(self.node.0) << 24 | (self.published_count & 0xff_ffff))
     }
 
     /// `publishCommand`, pubsub.c
@@ -460,7 +460,7 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let message = self.next_message();
-        self.published += 1;
+        self.published_count += 1;
         if let Some(peer) = self.clients[slot.0 as usize].peer {
             turn.effects.push(Effect::Note(ServerEvent::Published {
                 peer,
@@ -498,8 +498,8 @@ impl Server {
         let (mut receivers, first) = (0, turn.effects.len());
         // Patterns do not match shard channels.
         let by_pattern =
-            (self.subscribers.of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
-        for slot in self.subscribers.of(channel).chain(by_pattern) {
+            (self.subscribers.clients_of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
+        for slot in self.subscribers.clients_of(channel).chain(by_pattern) {
             let message = Message::Reply {
                 tag: RequestTag::PUSHED,
                 reply: Reply::Published(message),
@@ -509,7 +509,7 @@ impl Server {
             }
             receivers += 1;
         }
-        if message.hello().is_none() {
+        if message.hello_id().is_none() {
             for index in first..turn.effects.len() {
                 if let Effect::Send(slot, _) = turn.effects[index] {
                     self.limit_subscriber_buffer(slot, turn);
@@ -531,7 +531,7 @@ impl Server {
         if !client.in_multi {
             return Some(Reply::Error(ErrorKind::ExecWithoutMulti));
         }
-        if client.dirty_exec && !turn.has(InjectedDefect::IncompleteTransactionRuns) {
+        if client.dirty_exec && !turn.has_defect(InjectedDefect::IncompleteTransactionRuns) {
             self.discard_transaction(slot);
             return Some(Reply::Error(ErrorKind::ExecAbort));
         }
@@ -574,7 +574,7 @@ const fn unknown_capa(wording: ErrorWording) -> ErrorKind {
 }
 
 /// Returns the deadline of a blocking command. A timeout of zero means none.
-pub(super) fn deadline(turn: &EventLoopTurn<'_>, timeout_ms: u32) -> rebound_engine::Time {
+pub(super) fn blocking_deadline(turn: &EventLoopTurn<'_>, timeout_ms: u32) -> rebound_engine::Time {
     match timeout_ms {
         0 => rebound_engine::Time::NEVER,
         ms => turn.now + Duration::millis(u64::from(ms)),
@@ -588,7 +588,7 @@ fn has_client_value(op: ReplOp) -> bool {
         ReplOp::Set(..) | ReplOp::LPush(..) | ReplOp::RPush(..) | ReplOp::XAdd(..)
     );
     (has_value && op.write() != Some(WriteId::NONE))
-        || matches!(op, ReplOp::Publish(_, message) if message.hello().is_none())
+        || matches!(op, ReplOp::Publish(_, message) if message.hello_id().is_none())
 }
 
 /// Returns the size of an operation in the replication stream, in bytes of RESP with short keys and

@@ -23,7 +23,7 @@ pub(super) struct Failover {
     /// `target_replica_host` and `target_replica_port`
     pub(super) target: Option<Addr>,
     /// Without `TO`: the first replica to catch up, while a remedy delays the hand-over to it.
-    pub(super) chosen: Option<Addr>,
+    pub(super) chosen_target: Option<Addr>,
     /// The target has been announced to the replicas (target-holds).
     pub(super) announced: bool,
     /// `PSYNC … FAILOVER` has been sent, so the target may already be a primary.
@@ -32,8 +32,8 @@ pub(super) struct Failover {
 
 impl Failover {
     /// Returns the target of the failover, if it is known yet.
-    pub(super) fn candidate(&self) -> Option<Addr> {
-        self.target.or(self.chosen)
+    pub(super) fn known_target(&self) -> Option<Addr> {
+        self.target.or(self.chosen_target)
     }
 }
 
@@ -76,15 +76,15 @@ impl Server {
             }
         }
         let to = match self.replicas.first() {
-            Some(first) if turn.has(InjectedDefect::TargetIgnored) => first.address,
+            Some(first) if turn.has_defect(InjectedDefect::TargetIgnored) => first.address,
             Some(_) | None => to,
         };
         self.failover = Failover {
             state: FailoverState::WaitForSync,
             end: timeout_ms.map(|ms| turn.now + Duration::millis(u64::from(ms))),
-            force: force && !turn.has(InjectedDefect::ForceIgnored),
+            force: force && !turn.has_defect(InjectedDefect::ForceIgnored),
             target: to,
-            chosen: None,
+            chosen_target: None,
             announced: false,
             psync_sent: false,
         };
@@ -102,7 +102,7 @@ impl Server {
         if self.failover.state == FailoverState::NoFailover {
             return Reply::Error(ErrorKind::NoFailoverInProgress);
         }
-        if !turn.has(InjectedDefect::AbortIgnored) {
+        if !turn.has_defect(InjectedDefect::AbortIgnored) {
             self.abort_failover(FailoverEnd::Aborted, turn);
         }
         Reply::Ok
@@ -112,7 +112,7 @@ impl Server {
     /// of `replicationCron`. It does nothing in `failover-in-progress`, which has no timeout.
     pub(super) fn update_failover_status(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.failover.state == FailoverState::InProgress
-            && turn.has(InjectedDefect::TimeoutInProgress)
+            && turn.has_defect(InjectedDefect::TimeoutInProgress)
             && self.failover.end.is_some_and(|end| end <= turn.now)
         {
             self.abort_failover(FailoverEnd::TimedOut, turn);
@@ -123,22 +123,22 @@ impl Server {
         // The timeout is checked first, so a replica that catches up in the same turn is too late.
         if self.failover.end.is_some_and(|end| end <= turn.now) {
             if self.failover.force {
-                self.proceed(turn);
+                self.proceed_with_failover(turn);
             } else {
                 self.abort_failover(FailoverEnd::TimedOut, turn);
             }
             return;
         }
-        let Some(candidate) = self.failover.candidate() else {
+        let Some(candidate) = self.failover.known_target() else {
             self.choose_target(turn);
             return;
         };
         match self.find_replica(candidate) {
-            Some(replica) if self.is_caught_up(replica, turn) => self.proceed(turn),
+            Some(replica) if self.is_caught_up(replica, turn) => self.proceed_with_failover(turn),
             Some(_) => {}
             // A target named by `TO` may reconnect. One that was only chosen is not waited for.
             None if self.failover.target.is_none() => {
-                self.failover.chosen = None;
+                self.failover.chosen_target = None;
                 self.close_link(turn);
             }
             None => {}
@@ -146,7 +146,7 @@ impl Server {
     }
 
     fn is_caught_up(&self, replica: &Replica, turn: &EventLoopTurn<'_>) -> bool {
-        replica.acked == self.offset || turn.has(InjectedDefect::OffsetUnchecked)
+        replica.acked_offset == self.offset || turn.has_defect(InjectedDefect::OffsetUnchecked)
     }
 
     /// Without `TO`, the first replica to catch up becomes the target. Under target-holds it must
@@ -159,9 +159,9 @@ impl Server {
         let Some(chosen) = first.and_then(|replica| replica.address) else {
             return;
         };
-        self.failover.chosen = Some(chosen);
+        self.failover.chosen_target = Some(chosen);
         match turn.behaviour.failover_target {
-            FailoverTargetRedirectRule::Redirects => self.proceed(turn),
+            FailoverTargetRedirectRule::Redirects => self.proceed_with_failover(turn),
             FailoverTargetRedirectRule::Holds => self.announce_target(chosen, turn),
         }
     }
@@ -169,7 +169,7 @@ impl Server {
     /// Proceeds once the target has caught up or is forced. The node demotes itself at once, or
     /// when the hand-over connection is ready ([`DemotionTiming`]). Until then it is a waiting primary,
     /// subject to TIMEOUT, ABORT, and a target that falls behind or disconnects.
-    fn proceed(&mut self, turn: &mut EventLoopTurn<'_>) {
+    fn proceed_with_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         match turn.behaviour.demotion {
             DemotionTiming::BeforeDialling => self.fail_over(turn),
             DemotionTiming::WhenConnected => match self.link.repl_state {
@@ -195,19 +195,19 @@ impl Server {
     fn fail_over(&mut self, turn: &mut EventLoopTurn<'_>) {
         let target = self
             .failover
-            .candidate()
+            .known_target()
             .expect("a failover that proceeds has a target");
         self.failover.target = Some(target);
         self.failover.state = FailoverState::InProgress;
         let replica = self.find_replica(target);
-        let caught_up = replica.is_some_and(|replica| replica.acked == self.offset);
+        let caught_up = replica.is_some_and(|replica| replica.acked_offset == self.offset);
         let how = if caught_up {
             FailoverEnd::Underway
         } else {
             FailoverEnd::Forced
         };
         self.trace_failover(how, turn);
-        if turn.has(InjectedDefect::PauseLiftedEarly) {
+        if turn.has_defect(InjectedDefect::PauseLiftedEarly) {
             self.unpause(PausePurpose::DuringFailover, turn);
         }
         match turn.behaviour.demotion {
@@ -230,7 +230,7 @@ impl Server {
                 self.announce_cancellation();
                 self.close_link(turn);
             }
-            FailoverState::InProgress if turn.has(InjectedDefect::DemotedForGood) => {}
+            FailoverState::InProgress if turn.has_defect(InjectedDefect::DemotedForGood) => {}
             FailoverState::InProgress => self.replication_unset_primary(turn),
         }
         self.clear_failover_state(how, turn);
@@ -258,11 +258,11 @@ impl Server {
             | FailoverEnd::TimedOut
             | FailoverEnd::Rejected => {}
         }
-        if turn.has(InjectedDefect::PauseNeverLifted) {
+        if turn.has_defect(InjectedDefect::PauseNeverLifted) {
             return;
         }
         let release = self.pause.unpause(turn.now, PausePurpose::DuringFailover);
-        if !turn.has(InjectedDefect::PostponedForgotten) {
+        if !turn.has_defect(InjectedDefect::PostponedForgotten) {
             self.release(release, turn);
         }
     }

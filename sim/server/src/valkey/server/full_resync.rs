@@ -29,7 +29,7 @@ impl Server {
         }
         if !self.loads_from_socket() && self.uses_diskless_load(turn) {
             let keeps_data = turn.config.repl_diskless_load == DisklessLoad::Swapdb;
-            if self.rejects(snapshot, keeps_data, turn) {
+            if self.abandon_if_unknown_format(snapshot, keeps_data, turn) {
                 return;
             }
             self.suspend_append_only_file(turn.config);
@@ -73,7 +73,7 @@ impl Server {
         let ReplState::Received { snapshot, .. } = self.link.repl_state else {
             return;
         };
-        if !self.rejects(snapshot, false, turn) {
+        if !self.abandon_if_unknown_format(snapshot, false, turn) {
             self.install_snapshot(true, turn);
             self.start_loading(DatasetOrigin::Primary, turn.config.snapshot_load, turn);
         }
@@ -83,7 +83,7 @@ impl Server {
     /// Returns whether it is. Before 9.0 the node has deleted its data by then, unless it
     /// `keeps_data`. Later versions lose only their replication history
     /// (`replicaLoadPrimaryRDBFromDisk`, 9.1.2, replication.c).
-    fn rejects(
+    fn abandon_if_unknown_format(
         &mut self,
         snapshot: SnapshotId,
         keeps_data: bool,
@@ -140,7 +140,7 @@ impl Server {
     /// Only at this point does the node drop its cached primary and disconnect its replicas
     /// (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
     fn attach_to_new_primary(&mut self) {
-        self.cached = None;
+        self.cached_primary = None;
         self.disconnect_replicas();
         self.backlog.forget();
     }

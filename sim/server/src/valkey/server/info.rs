@@ -57,7 +57,7 @@ impl Server {
             (LinkState::None | LinkState::Up, _) => 0,
             (LinkState::Down | LinkState::Sync, None) => -1,
             (LinkState::Down | LinkState::Sync, Some(since)) => {
-                let seconds = self.clock.seconds(since, turn.now).0 / 1_000_000_000;
+                let seconds = self.clock.elapsed_whole_seconds(since, turn.now).0 / 1_000_000_000;
                 i16::try_from(seconds).unwrap_or(i16::MAX)
             }
         }
@@ -70,7 +70,7 @@ impl Server {
     /// (`shouldPropagate`, 8.0.1, server.c:3209). The model's does advance, to identify lost writes.
     fn reported_offset(&self, turn: &EventLoopTurn<'_>) -> u64 {
         let frozen = (self.backlog.missing_from()).filter(|_| !turn.config.appendonly);
-        match (self.replication_status().link, self.cached) {
+        match (self.replication_status().link, self.cached_primary) {
             (LinkState::None | LinkState::Up, _) => frozen.unwrap_or(self.offset),
             (LinkState::Down | LinkState::Sync, Some((_, offset))) => frozen.unwrap_or(offset),
             (LinkState::Down | LinkState::Sync, None) => 1,
@@ -83,8 +83,8 @@ impl Server {
             Some(ReplicaInfo {
                 address: replica.address?,
                 online: replica.is_online(),
-                offset: replica.acked,
-                lag: self.clock.seconds(replica.acked_at, turn.now).0 / 1_000_000_000,
+                offset: replica.acked_offset,
+                lag: self.clock.elapsed_whole_seconds(replica.acked_at, turn.now).0 / 1_000_000_000,
             })
         });
         let open = self

@@ -161,7 +161,7 @@ pub struct EventLoopTurn<'a> {
 
 impl EventLoopTurn<'_> {
     /// Returns the address that clients are given for a cluster node.
-    pub(super) fn endpoint(&self, node: NodeId) -> Addr {
+    pub(super) fn client_endpoint(&self, node: NodeId) -> Addr {
         if self.behaviour.redis.cluster_hostnames {
             self.addresses.endpoint(node)
         } else {
@@ -185,7 +185,7 @@ impl EventLoopTurn<'_> {
 
     /// Returns whether the node runs with `defect`.
     #[inline]
-    pub(super) fn has(&self, defect: InjectedDefect) -> bool {
+    pub(super) fn has_defect(&self, defect: InjectedDefect) -> bool {
         self.behaviour.defect == Some(defect)
     }
 }

@@ -74,7 +74,7 @@ impl Server {
             self.link.repl_state
         );
         assert!(
-            self.cached.is_none()
+            self.cached_primary.is_none()
                 && (self.loading.is_none() || self.loads_from_disk())
                 && self.held_stream.is_empty(),
             "a primary has something left of a primary of its own"

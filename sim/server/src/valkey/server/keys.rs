@@ -7,7 +7,7 @@ use crate::valkey::{
 use rebound_engine::Time;
 
 /// Converts a time to the milliseconds in which expiry times are stored. Saturates after 49 days.
-pub(super) fn milliseconds(now: Time) -> u32 {
+pub(super) fn to_expiry_millis(now: Time) -> u32 {
     u32::try_from(now.0 / 1_000_000).unwrap_or(u32::MAX)
 }
 
@@ -42,7 +42,7 @@ impl Server {
     /// primary's deletion.
     #[inline]
     pub(super) fn expire_if_needed(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) {
-        if self.data.is_expired(key, milliseconds(turn.now)) {
+        if self.data.is_expired(key, to_expiry_millis(turn.now)) {
             self.expire(key);
         }
     }
@@ -65,7 +65,7 @@ impl Server {
         if self.primary.is_some() || !self.pause.is_empty() {
             return;
         }
-        while let Some(key) = self.data.first_expired(milliseconds(turn.now)) {
+        while let Some(key) = self.data.first_expired(to_expiry_millis(turn.now)) {
             self.expire(key);
         }
     }
@@ -73,7 +73,7 @@ impl Server {
     /// `lookupKey`: an expired key reads as absent, even if it cannot be deleted yet.
     #[inline]
     pub(super) fn read(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> StoredValue {
-        if self.data.is_expired(key, milliseconds(turn.now)) {
+        if self.data.is_expired(key, to_expiry_millis(turn.now)) {
             self.expire(key);
             return StoredValue::Absent;
         }
@@ -97,7 +97,7 @@ impl Server {
         for key in keys.clone() {
             self.expire_if_needed(key, turn);
         }
-        let now = milliseconds(turn.now);
+        let now = to_expiry_millis(turn.now);
         let data = &self.data;
         let values = keys.map(|key| {
             if data.is_expired(key, now) {
@@ -144,7 +144,7 @@ impl Server {
 
     /// Returns the number of keys that `KEYS *` lists. Unlike `DBSIZE`, it skips expired keys.
     pub(super) fn count_live_keys(&self, turn: &EventLoopTurn<'_>) -> u16 {
-        let now = milliseconds(turn.now);
+        let now = to_expiry_millis(turn.now);
         let there = |key: &u32| !self.data.is_expired(*key, now);
         self.data.keys().filter(there).count() as u16
     }
@@ -180,17 +180,17 @@ impl Server {
     #[inline]
     pub(super) fn touch_watched(&mut self, op: ReplOp) {
         if !self.watched.is_empty() {
-            self.touch(op);
+            self.touch_watched_keys(op);
         }
     }
 
     #[cold]
-    fn touch(&mut self, op: ReplOp) {
+    fn touch_watched_keys(&mut self, op: ReplOp) {
         if matches!(op, ReplOp::FlushAll(_)) {
             return self.touch_all_watched();
         }
         // A dirty client needs no further watching, and removing it keeps later writes cheap.
-        while let Some(by) = op.key().and_then(|key| self.watched.of(key).next()) {
+        while let Some(by) = op.key().and_then(|key| self.watched.clients_of(key).next()) {
             self.clients[by.0 as usize].dirty_cas = true;
             self.watched.remove(by);
         }

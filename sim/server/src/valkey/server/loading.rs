@@ -102,7 +102,7 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) {
         if takes < LOADED_BETWEEN_EVENTS {
-            self.stalled = takes;
+            self.extra_turn_time = takes;
             self.finish_loading(turn);
             return;
         }
@@ -217,7 +217,7 @@ impl Server {
             self.send_ack(turn);
         }
         self.trace_role(turn);
-        while let Some(input) = self.unaccepted.pop_front() {
+        while let Some(input) = self.deferred_bus_input.pop_front() {
             self.handle(input, turn);
         }
     }

@@ -85,7 +85,7 @@ pub struct Server {
     primary: Option<Addr>,
     link: PrimaryLink,
     /// `cached_primary`: the replication ID and offset for a partial resync.
-    cached: Option<(ReplId, u64)>,
+    cached_primary: Option<(ReplId, u64)>,
     replid: ReplId,
     replid2: Option<ReplId>,
     second_replid_offset: u64,
@@ -131,7 +131,7 @@ pub struct Server {
     /// `shutdown_asap`: the next `serverCron` starts a shutdown.
     shutdown_asap: bool,
     /// Cluster bus input that waits until the server has loaded its data.
-    unaccepted: VecDeque<Input>,
+    deferred_bus_input: VecDeque<Input>,
     /// Replication stream entries that a pause of this node holds back, in order.
     held_stream: VecDeque<super::replication::ReplStreamEntry>,
     /// `get_ack_from_replicas`
@@ -146,16 +146,16 @@ pub struct Server {
     clients_cron_cursor: usize,
     inbox: Vec<Input>,
     /// Connections to close and free at the end of this turn.
-    closing: Vec<ConnSlot>,
+    closing_conns: Vec<ConnSlot>,
     /// The number of commands handled in this turn, which determines its duration.
-    handled: u32,
+    commands_this_turn: u32,
     /// Extra time that this turn takes, for a short load.
-    stalled: Duration,
+    extra_turn_time: Duration,
     run_id: RunId,
     /// The number of replication IDs that this node has generated.
     replid_count: u32,
     /// The number of messages published on this node in the run.
-    published: u32,
+    published_count: u32,
     /// See [`limit_fan_out`](Self::limit_fan_out).
     fan_out_limit: usize,
     dropped: Vec<DroppedWrites>,
@@ -169,7 +169,7 @@ impl Server {
             cluster: None,
             primary: None,
             link: PrimaryLink::default(),
-            cached: None,
+            cached_primary: None,
             replid: ReplId::default(),
             replid2: None,
             second_replid_offset: 0,
@@ -198,7 +198,7 @@ impl Server {
             loading: None,
             shutdown: None,
             shutdown_asap: false,
-            unaccepted: VecDeque::new(),
+            deferred_bus_input: VecDeque::new(),
             held_stream: VecDeque::new(),
             getack_pending: false,
             cron_loops: 0,
@@ -207,12 +207,12 @@ impl Server {
             clock: HostClock::default(),
             clients_cron_cursor: 0,
             inbox: Vec::new(),
-            closing: Vec::new(),
-            handled: 0,
-            stalled: Duration::ZERO,
+            closing_conns: Vec::new(),
+            commands_this_turn: 0,
+            extra_turn_time: Duration::ZERO,
             run_id: RunId::default(),
             replid_count: 0,
-            published: 0,
+            published_count: 0,
             fan_out_limit: usize::MAX,
             dropped: Vec::new(),
         }
@@ -333,7 +333,7 @@ impl Server {
     #[inline]
     pub fn turn(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
         let before = self.stream_position();
-        self.handled = 0;
+        self.commands_this_turn = 0;
         for index in 0..self.inbox.len() {
             if let Input::Request(slot, request) = self.inbox[index] {
                 if let Some(Input::Request(later, _)) = self.inbox.get(index + REQUESTS_AHEAD) {
@@ -356,7 +356,7 @@ impl Server {
         interface::group_by_socket(&mut self.inbox);
         self.link.header_wait.resume(turn.now);
         let before = self.stream_position();
-        self.handled = 0;
+        self.commands_this_turn = 0;
         self.finish_turn(before, turn)
     }
 
@@ -369,8 +369,8 @@ impl Server {
         self.time_events(turn);
         self.before_sleep(turn);
         self.assert_invariants(before, turn.now);
-        let handled = turn.config.service_time.times(u64::from(self.handled));
-        turn.config.turn_time + handled + std::mem::take(&mut self.stalled)
+        let handled = turn.config.service_time.times(u64::from(self.commands_this_turn));
+        turn.config.turn_time + handled + std::mem::take(&mut self.extra_turn_time)
     }
 
     #[inline(never)]
@@ -392,14 +392,14 @@ impl Server {
             Input::LinkConnected(link) => self.link_connected(link, turn),
             Input::LinkFailed(link, why) => self.link_failed(link, why, turn),
             Input::LinkMessage(link, message) => {
-                self.handled += 1;
+                self.commands_this_turn += 1;
                 self.link_message(link, message, turn);
             }
             Input::LinkClosed(link) => self.link_lost(link, turn),
             Input::Terminate => self.handle_sigterm(turn),
-            Input::Bus(..) if self.loads_from_disk() => self.unaccepted.push_back(input),
+            Input::Bus(..) if self.loads_from_disk() => self.deferred_bus_input.push_back(input),
             Input::Bus(peer, input) => {
-                self.handled += 1;
+                self.commands_this_turn += 1;
                 self.bus_input(peer, input, turn);
             }
         }
@@ -429,7 +429,7 @@ impl Server {
         if self.loading.is_none() {
             self.work_before_sleep(turn);
         }
-        while let Some(slot) = self.closing.pop() {
+        while let Some(slot) = self.closing_conns.pop() {
             turn.effects.push(Effect::Close(slot));
             self.release_slot(slot);
         }
@@ -465,7 +465,7 @@ impl Server {
         let client = &mut self.clients[slot.0 as usize];
         if client.is_open() && !client.closing {
             client.closing = true;
-            self.closing.push(slot);
+            self.closing_conns.push(slot);
         }
     }
 
@@ -611,7 +611,7 @@ impl Server {
 
     /// Returns the slots and epoch that the node advertises, in cluster mode.
     pub fn claim(&self) -> Option<AdvertisedSlotsAndEpoch> {
-        self.cluster.as_ref().map(|cluster| cluster.claim())
+        self.cluster.as_ref().map(|cluster| cluster.advertised_claim())
     }
 
     pub(super) fn trace_role(&self, turn: &mut EventLoopTurn<'_>) {

@@ -6,8 +6,8 @@
 //! blocking, expiry and replication. It sees a module's value as a string identified by its write.
 
 use super::client::BlockingOperation;
-use super::execute::deadline;
-use super::keys::milliseconds;
+use super::execute::blocking_deadline;
+use super::keys::to_expiry_millis;
 use super::{ClusterInfo, ConnSlot, EventLoopTurn, ReplicationInfo, Server};
 use crate::valkey::sentinel_messages::EVENTS;
 use crate::valkey::{
@@ -86,7 +86,7 @@ impl ExternalCommandContext<'_, '_> {
 
     /// Returns the milliseconds since the start of the run.
     pub fn now_ms(&self) -> u32 {
-        milliseconds(self.turn.now)
+        to_expiry_millis(self.turn.now)
     }
 
     /// Returns whether the command may block, which it may not inside a transaction.
@@ -160,7 +160,7 @@ impl ExternalCommandContext<'_, '_> {
     pub fn publish(&mut self, channel: u32) -> (MessageId, Vec<ConnSlot>) {
         let message = self.server.next_message();
         self.call(Command::Publish(channel));
-        (message, self.server.subscribers.of(EVENTS).collect())
+        (message, self.server.subscribers.clients_of(EVENTS).collect())
     }
 
     /// Returns the state that `INFO` and `ROLE` report.
@@ -254,9 +254,9 @@ impl Server {
                     tag,
                     key: keys[0],
                     write: WriteId::NONE,
-                    until: deadline(turn, timeout_ms),
+                    until: blocking_deadline(turn, timeout_ms),
                 };
-                self.block(slot, blocked);
+                self.block_client(slot, blocked);
                 self.clients[slot.0 as usize].blocked_call = Some(call);
                 for key in keys {
                     self.module_waiters.add(slot, key);
@@ -286,7 +286,7 @@ impl Server {
     /// FIFO order, until one blocks again.
     pub(super) fn serve_module_calls(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) {
         loop {
-            let Some(slot) = self.module_waiters.of(key).next() else {
+            let Some(slot) = self.module_waiters.clients_of(key).next() else {
                 return;
             };
             let client = &self.clients[slot.0 as usize];

@@ -17,7 +17,7 @@ const SOCKET_BUFFER: u64 = 4 << 20;
 #[derive(Copy, Clone, Debug, Default, Hash)]
 pub(super) struct OutputBufferUsage {
     /// An upper bound of the bytes published to a subscriber that it has not received.
-    published: u64,
+    published_bytes: u64,
     /// `published` was exact at the start of this turn.
     is_measured: bool,
     /// `obuf_soft_limit_reached_time`
@@ -61,9 +61,9 @@ impl Server {
         for index in (0..self.replicas.len()).rev() {
             let replica = &self.replicas[index];
             let used = match replica.state {
-                ReplicaState::Saving { .. } | ReplicaState::WaitAck => self.offset - replica.sent,
-                ReplicaState::Online if !replica.reads(turn.now) => {
-                    let received = replica.acked.max(replica.stream_start);
+                ReplicaState::Saving { .. } | ReplicaState::WaitAck => self.offset - replica.sent_offset,
+                ReplicaState::Online if !replica.keeps_up_with_stream(turn.now) => {
+                    let received = replica.acked_offset.max(replica.stream_start);
                     self.offset.saturating_sub(received + SOCKET_BUFFER)
                 }
                 ReplicaState::Online | ReplicaState::WaitSave { .. } => 0,
@@ -92,8 +92,8 @@ impl Server {
     pub(super) fn limit_subscriber_buffer(&mut self, slot: ConnSlot, turn: &mut EventLoopTurn<'_>) {
         let bytes = self.message_bytes();
         let output = &mut self.clients[slot.0 as usize].output;
-        output.published += bytes;
-        let used = output.published.saturating_sub(SOCKET_BUFFER);
+        output.published_bytes += bytes;
+        let used = output.published_bytes.saturating_sub(SOCKET_BUFFER);
         if output.is_measured {
             let limit = turn.config.client_output_buffer_limit.pubsub();
             self.close_if_over_limit(slot, used, limit, turn);
@@ -112,8 +112,8 @@ impl Server {
         let bytes = self.message_bytes();
         self.backed_up.retain(|slot| {
             let output = &mut self.clients[slot.0 as usize].output;
-            output.published = output.published.min(undelivered(*slot) * bytes);
-            output.is_measured = output.published > SOCKET_BUFFER;
+            output.published_bytes = output.published_bytes.min(undelivered(*slot) * bytes);
+            output.is_measured = output.published_bytes > SOCKET_BUFFER;
             if !output.is_measured {
                 output.over_soft_limit_since = None;
             }

@@ -175,7 +175,7 @@ impl Server {
         }
         if was_primary {
             // `replicationCachePrimaryUsingMyself` (8.0.1, replication.c:4097)
-            self.cached = Some((self.replid, self.offset));
+            self.cached_primary = Some((self.replid, self.offset));
         }
         self.trace_role(turn);
     }
@@ -187,7 +187,7 @@ impl Server {
         self.close_link(turn);
         self.held_stream.clear();
         self.loading = None;
-        self.cached = None;
+        self.cached_primary = None;
         self.shift_replication_id(turn);
         self.promoted_from = None;
         self.increment_epoch(turn);
@@ -201,10 +201,10 @@ impl Server {
 
     /// `shiftReplicationId` (8.0.1, replication.c:1836)
     fn shift_replication_id(&mut self, turn: &EventLoopTurn<'_>) {
-        if turn.has(InjectedDefect::ReplidKept) {
+        if turn.has_defect(InjectedDefect::ReplidKept) {
             return;
         }
-        let is_kept = !turn.has(InjectedDefect::SecondReplidForgotten);
+        let is_kept = !turn.has_defect(InjectedDefect::SecondReplidForgotten);
         self.replid2 = is_kept.then_some(self.replid);
         self.second_replid_offset = self.offset + 1;
         self.replid = self.new_replid();
@@ -221,7 +221,7 @@ impl Server {
     /// `connectWithPrimary` (8.0.1, replication.c:3680). A primary connects only to the target of
     /// its failover (demote-when-connected).
     pub(super) fn connect_with_primary(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let Some(primary) = self.primary.or(self.failover.candidate()) else {
+        let Some(primary) = self.primary.or(self.failover.known_target()) else {
             return;
         };
         self.link.number.0 += 1;
@@ -232,7 +232,7 @@ impl Server {
     }
 
     pub(super) fn send_primary(&mut self, command: Command, turn: &mut EventLoopTurn<'_>) {
-        let request = Message::own(command);
+        let request = Message::internal_request(command);
         turn.effects
             .push(Effect::LinkSend(self.link.number, request));
     }
@@ -290,7 +290,7 @@ impl Server {
             | ReplState::ReceiveAddress
             | ReplState::ReceiveCapa(_)
             | ReplState::Ready => {
-                if turn.has(InjectedDefect::NothingRetried) {
+                if turn.has_defect(InjectedDefect::NothingRetried) {
                     self.psync_failed(turn);
                 }
             }
@@ -324,8 +324,8 @@ impl Server {
     /// networking.c:1586; 8.0.1, networking.c:1675).
     fn cache_primary(&mut self, turn: &EventLoopTurn<'_>) {
         let blocked = !self.held_stream.is_empty();
-        let kept = !blocked && !turn.has(InjectedDefect::PlaceForgotten);
-        self.cached = kept.then_some((self.replid, self.offset));
+        let kept = !blocked && !turn.has_defect(InjectedDefect::PlaceForgotten);
+        self.cached_primary = kept.then_some((self.replid, self.offset));
         self.held_stream.clear();
         self.link.down_since = Some(turn.now);
     }
@@ -430,7 +430,7 @@ impl Server {
     /// `PSYNC replid offset [FAILOVER]` (8.0.1, replication.c:3044)
     pub(super) fn send_psync(&mut self, turn: &mut EventLoopTurn<'_>) {
         let failover = self.failover.state == FailoverState::InProgress;
-        let (replid, offset) = match self.cached {
+        let (replid, offset) = match self.cached_primary {
             Some((replid, offset)) => (Some(replid), offset + 1),
             None => (None, 0),
         };
@@ -462,7 +462,7 @@ impl Server {
                     self.replid = replid;
                     self.disconnect_replicas();
                 }
-                self.cached = None;
+                self.cached_primary = None;
                 if self.backlog.is_missing() {
                     // `replicaTryPartialResynchronization`
                     self.backlog.start_at(self.offset);
@@ -484,7 +484,7 @@ impl Server {
                 // (`slaveTryPartialResynchronization` and `syncWithMaster`, 6.2.14, replication.c),
                 // so an interrupted transfer costs another full resync.
                 if !turn.behaviour.redis.history_is_kept {
-                    self.cached = None;
+                    self.cached_primary = None;
                     self.disconnect_replicas();
                     self.backlog.forget();
                 }
@@ -557,7 +557,7 @@ impl Server {
                 return;
             }
             self.held_stream.pop_front();
-            if !turn.has(InjectedDefect::PausedStreamLost) {
+            if !turn.has_defect(InjectedDefect::PausedStreamLost) {
                 self.apply_stream(entry, turn);
             }
         }
@@ -591,7 +591,7 @@ impl Server {
             | ReplOp::Expired(_) => {
                 // On a writable replica the key may have another type, and then stays unchanged.
                 let _ = self.data.apply(entry.op);
-                if turn.has(InjectedDefect::WritesReplicatedTwice) {
+                if turn.has_defect(InjectedDefect::WritesReplicatedTwice) {
                     let _ = self.data.apply(entry.op);
                 }
                 self.touch_watched(entry.op);
@@ -604,7 +604,7 @@ impl Server {
         self.offset = end;
         self.backlog.push(end, entry.op);
         self.saves.count(entry.op);
-        if turn.has(InjectedDefect::AcknowledgedAtOnce) {
+        if turn.has_defect(InjectedDefect::AcknowledgedAtOnce) {
             self.send_ack(turn);
         }
         match entry.op {

@@ -65,7 +65,7 @@ impl Server {
         request: Request,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        self.handled += 1;
+        self.commands_this_turn += 1;
         if let Command::Module(_, call) = request.command
             && self.reject_module_command(slot, request, call, turn)
         {
@@ -143,7 +143,7 @@ impl Server {
                 // This pattern fails to compile if a gate is missing from the list.
                 const _: fn(Gate) = |($(Gate::$gate)|*)| {};
                 $(if self.evaluate_gate(Gate::$gate, slot, kind, flags, turn) != CommandGateDecision::Pass {
-                    active |= bit(Gate::$gate);
+                    active |= gate_bit(Gate::$gate);
                 })*
             };
         }
@@ -167,9 +167,9 @@ impl Server {
     ) -> Option<GateVerdict> {
         let mut gates = turn.behaviour.gates.iter().copied();
         while active != 0
-            && let Some(gate) = gates.find(|gate| active & bit(*gate) != 0)
+            && let Some(gate) = gates.find(|gate| active & gate_bit(*gate) != 0)
         {
-            active &= !bit(gate);
+            active &= !gate_bit(gate);
             return Some(match self.evaluate_gate(gate, slot, kind, flags, turn) {
                 CommandGateDecision::RouteByKeys
                     if self.redirect_in_cluster(slot, *request, flags, turn) =>
@@ -178,7 +178,7 @@ impl Server {
                 }
                 CommandGateDecision::Pass | CommandGateDecision::RouteByKeys => continue,
                 CommandGateDecision::Redirect => match self.primary {
-                    Some(_) if turn.has(InjectedDefect::RedirectsToItself) => {
+                    Some(_) if turn.has_defect(InjectedDefect::RedirectsToItself) => {
                         GateVerdict::Redirected(gate, AddressBook::of(self.node))
                     }
                     Some(primary) => GateVerdict::Redirected(gate, primary),
@@ -200,7 +200,7 @@ impl Server {
         turn: &EventLoopTurn<'_>,
     ) -> Flags {
         let flags_of = |kind: CommandKind| {
-            let flags = turn.behaviour.redis.flags(kind);
+            let flags = turn.behaviour.redis.command_flags(kind);
             if kind == CommandKind::ClusterSetSlot && turn.behaviour.cluster.replicates_setslot {
                 flags.with(Flags::MAY_REPLICATE)
             } else {
@@ -264,7 +264,7 @@ impl Server {
             }
             Gate::StandaloneRedirect => {
                 if client.capa && self.primary.is_some() {
-                    return self.redirect(flags, client.readonly, turn);
+                    return self.evaluate_redirect_gate(flags, client.readonly, turn);
                 }
             }
             Gate::MinReplicas => {
@@ -339,7 +339,7 @@ impl Server {
     /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
     /// the link, the pause, and whether `primary_host` really is a primary.
     #[inline]
-    fn redirect(
+    fn evaluate_redirect_gate(
         &self,
         flags: Flags,
         readonly: bool,
@@ -354,7 +354,7 @@ impl Server {
                 CommandGateDecision::Pass
             };
         }
-        let served = readonly && !turn.has(InjectedDefect::ReadersRedirected);
+        let served = readonly && !turn.has_defect(InjectedDefect::ReadersRedirected);
         if !flags.any(Flags::WRITE) && (served || !flags.any(Flags::READ)) {
             return CommandGateDecision::Pass;
         }
@@ -440,7 +440,7 @@ fn checks_staleness_itself(kind: CommandKind, turn: &EventLoopTurn<'_>) -> bool 
 }
 
 /// Returns a gate's bit in a gate mask.
-const fn bit(gate: Gate) -> u16 {
+const fn gate_bit(gate: Gate) -> u16 {
     const { assert!(Gate::ALL.len() <= u16::BITS as usize) };
     1 << gate as u16
 }

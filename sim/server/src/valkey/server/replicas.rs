@@ -63,11 +63,11 @@ pub(super) struct Replica {
     /// The announced address. A client that sends a bare PSYNC has none.
     pub(super) address: Option<Addr>,
     /// `repl_ack_off`
-    pub(super) acked: u64,
+    pub(super) acked_offset: u64,
     /// `repl_ack_time`
     pub(super) acked_at: Time,
     /// The offset up to which the stream has been sent.
-    pub(super) sent: u64,
+    pub(super) sent_offset: u64,
     /// The offset at which its stream started.
     pub(super) stream_start: u64,
     /// It was counted by the last `refreshGoodReplicasCount`.
@@ -87,7 +87,7 @@ impl Replica {
 
     /// Returns whether the replica is taken to read the stream as fast as it is sent.
     #[inline]
-    pub(super) fn reads(&self, now: Time) -> bool {
+    pub(super) fn keeps_up_with_stream(&self, now: Time) -> bool {
         self.state == ReplicaState::Online && now.since(self.acked_at) <= ACK_OVERDUE
     }
 
@@ -122,8 +122,8 @@ impl Server {
     }
 
     /// Returns the number of replicas that have acknowledged `offset`.
-    pub(super) fn acknowledged(&self, offset: u64) -> u32 {
-        let reached = |replica: &&Replica| replica.is_online() && replica.acked >= offset;
+    pub(super) fn count_acknowledged(&self, offset: u64) -> u32 {
+        let reached = |replica: &&Replica| replica.is_online() && replica.acked_offset >= offset;
         self.replicas.iter().filter(reached).count() as u32
     }
 
@@ -131,7 +131,7 @@ impl Server {
     /// replica comes online, and after `CONFIG SET`. An acknowledgement alone changes nothing.
     pub(super) fn refresh_good_replicas(&mut self, turn: &EventLoopTurn<'_>) {
         for replica in &mut self.replicas {
-            let lag = self.clock.seconds(replica.acked_at, turn.now);
+            let lag = self.clock.elapsed_whole_seconds(replica.acked_at, turn.now);
             replica.is_good = replica.is_online() && lag <= turn.config.min_replicas_max_lag;
         }
     }
@@ -180,7 +180,7 @@ impl Server {
             .iter_mut()
             .find(|replica| replica.slot == slot)
         {
-            replica.acked = replica.acked.max(offset);
+            replica.acked_offset = replica.acked_offset.max(offset);
             replica.acked_at = turn.now;
             self.clients[slot.0 as usize].output = OutputBufferUsage::default();
             if replica.state == ReplicaState::WaitAck {
@@ -230,25 +230,25 @@ impl Server {
     #[inline]
     pub(super) fn flush_replicas(&mut self, turn: &mut EventLoopTurn<'_>) {
         // Valkey checks the limits whenever the stream grows.
-        if self.backlog.checked != self.offset {
-            self.backlog.checked = self.offset;
-            if !self.replicas.iter().all(|replica| replica.reads(turn.now)) {
+        if self.backlog.checked_offset != self.offset {
+            self.backlog.checked_offset = self.offset;
+            if !self.replicas.iter().all(|replica| replica.keeps_up_with_stream(turn.now)) {
                 self.limit_replica_buffers(turn);
             }
         }
         let mut least = u64::MAX;
         for replica in &mut self.replicas {
-            if replica.state == ReplicaState::Online && replica.sent < self.offset {
-                self.backlog.for_each_after(replica.sent, |entry| {
+            if replica.state == ReplicaState::Online && replica.sent_offset < self.offset {
+                self.backlog.for_each_after(replica.sent_offset, |entry| {
                     turn.effects
                         .push(Effect::Send(replica.slot, Message::Stream(entry)));
                 });
-                replica.sent = self.offset;
+                replica.sent_offset = self.offset;
             }
             // `canFeedReplicaReplBuffer` (8.0.1, replication.c:287): a replica holds no part of the
             // backlog until its snapshot starts.
             if !matches!(replica.state, ReplicaState::WaitSave { .. }) {
-                least = least.min(replica.sent);
+                least = least.min(replica.sent_offset);
             }
         }
         self.backlog.trim(turn.backlog_size(), least);
@@ -300,7 +300,7 @@ impl Server {
                     snapshot,
                     ..
                 } => {
-                    let part = Message::Snapshot(snapshot.part());
+                    let part = Message::Snapshot(snapshot.partial_id());
                     turn.effects.push(Effect::Send(replica.slot, part));
                 }
                 ReplicaState::Online | ReplicaState::WaitAck => {

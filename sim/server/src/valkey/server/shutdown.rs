@@ -16,7 +16,7 @@ use rebound_engine::Time;
 /// A `SHUTDOWN` that waits for replicas.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct PendingShutdown {
-    how: Shutdown,
+    options: Shutdown,
     /// `shutdown_mstime`
     until: Time,
     /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted, or if the node
@@ -73,7 +73,7 @@ impl Server {
         }
         self.pause_writes(PausePurpose::DuringShutdown, Time::NEVER, turn);
         self.shutdown = Some(PendingShutdown {
-            how,
+            options: how,
             until: turn.now + limit,
             clients: Vec::new(),
         });
@@ -141,14 +141,14 @@ impl Server {
                 Some(turn.config.shutdown_on_sigterm).filter(|it| it.exists_in(turn.behaviour));
             return self.prepare_for_shutdown(configured.unwrap_or_default().options(), turn);
         };
-        let how = shutdown.how;
+        let how = shutdown.options;
         (shutdown.until <= turn.now || self.is_ready_to_shut_down())
             && self.finish_shutdown(how, turn)
     }
 
     /// Returns the number of replicas that have not acknowledged the current offset.
     fn count_lagging_replicas(&self) -> u32 {
-        let lags = |replica: &&Replica| replica.acked != self.offset;
+        let lags = |replica: &&Replica| replica.acked_offset != self.offset;
         self.replicas.iter().filter(lags).count() as u32
     }
 
@@ -189,7 +189,7 @@ impl Server {
         if self.cluster.is_none() || self.primary.is_some() {
             return;
         }
-        let fit = |replica: &&Replica| replica.is_online() && replica.acked == self.offset;
+        let fit = |replica: &&Replica| replica.is_online() && replica.acked_offset == self.offset;
         let best = self.replicas.iter().rev().find(fit);
         let address = best.and_then(|replica| replica.address);
         if let Some(node) = address.and_then(|address| turn.addresses.node(address)) {

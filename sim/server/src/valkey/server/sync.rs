@@ -64,7 +64,7 @@ impl Server {
                     }
                     PromotionCheck::Link | PromotionCheck::Nothing => {}
                 }
-                if !turn.has(InjectedDefect::NeverPromoted) {
+                if !turn.has_defect(InjectedDefect::NeverPromoted) {
                     self.replication_unset_primary(turn);
                     self.promoted_from = replid;
                 }
@@ -82,15 +82,15 @@ impl Server {
         let format = self.snapshot_format(slot, turn);
         let client = &mut self.clients[slot.0 as usize];
         client.replica = true;
-        let address = client.announced;
+        let address = client.announced_addr;
         let mut replica = Replica {
             slot,
             state: ReplicaState::Online,
             format,
             address,
-            acked: 0,
+            acked_offset: 0,
             acked_at: turn.now,
-            sent: 0,
+            sent_offset: 0,
             stream_start: offset.saturating_sub(1),
             is_good: false,
         };
@@ -100,12 +100,12 @@ impl Server {
             turn.effects.push(Effect::Note(event));
         }
         if how == Resync::Partial {
-            replica.sent = offset - 1;
+            replica.sent_offset = offset - 1;
             self.replicas.push(replica);
             self.refresh_good_replicas(turn);
             let replid = self.replid;
             let epoch = self.advertised_epoch(turn);
-            if !(failover && turn.has(InjectedDefect::PromotionUnanswered)) {
+            if !(failover && turn.has_defect(InjectedDefect::PromotionUnanswered)) {
                 self.reply(slot, tag, Reply::Continue { replid, epoch }, turn);
             }
             return None;
@@ -121,7 +121,7 @@ impl Server {
             self.trace_role(turn);
         }
         replica.state = ReplicaState::WaitSave { since: turn.now };
-        replica.sent = self.offset;
+        replica.sent_offset = self.offset;
         self.replicas.push(replica);
         self.serve_waiting_replica(slot, format, turn);
         None
@@ -148,7 +148,7 @@ impl Server {
         });
         let is_delayed = turn.diskless_sync() && turn.config.repl_diskless_sync_delay.0 > 0;
         if let Some(other) = on_disk {
-            self.announce_snapshot(other.state, other.sent, |it| it.slot == slot, turn);
+            self.announce_snapshot(other.state, other.sent_offset, |it| it.slot == slot, turn);
         } else if !is_delayed && !self.has_child() {
             self.start_save(format, turn);
         }
@@ -165,7 +165,7 @@ impl Server {
             {
                 waiting += 1;
                 is_due |=
-                    self.clock.seconds(since, turn.now) >= turn.config.repl_diskless_sync_delay;
+                    self.clock.elapsed_whole_seconds(since, turn.now) >= turn.config.repl_diskless_sync_delay;
             }
         }
         is_due |= (1..=waiting).contains(&turn.config.repl_diskless_sync_max_replicas);
@@ -191,7 +191,7 @@ impl Server {
             if Some(replid) != self.replid2 {
                 return Resync::OtherHistory;
             }
-            if offset > self.second_replid_offset && !turn.has(InjectedDefect::DivergenceAccepted) {
+            if offset > self.second_replid_offset && !turn.has_defect(InjectedDefect::DivergenceAccepted) {
                 return Resync::AheadOfHistory;
             }
         }
@@ -246,7 +246,7 @@ impl Server {
                 continue;
             }
             replica.state = state;
-            replica.sent = offset;
+            replica.sent_offset = offset;
             replica.stream_start = offset;
             turn.effects.push(Effect::Send(replica.slot, reply));
             if let ReplicaState::Saving {
@@ -255,7 +255,7 @@ impl Server {
                 ..
             } = state
             {
-                let part = Message::Snapshot(snapshot.part());
+                let part = Message::Snapshot(snapshot.partial_id());
                 turn.effects.push(Effect::Send(replica.slot, part));
             }
         }

@@ -124,7 +124,7 @@ impl BlockedClientQueue {
     /// Returns the clients that have timed out, and those in `WAIT` that have enough replicas,
     /// newest first. `acknowledged` counts the replicas at an offset, and must not increase with
     /// the offset.
-    pub(super) fn due(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
+    pub(super) fn due_clients(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
         let over = self.deadlines.range(..=(now, WaitQueueTicket::LAST));
         let mut due: Vec<WaitQueueTicket> = over.map(|(_, ticket)| *ticket).collect();
         let mut next = self.acknowledgements.first();
@@ -230,13 +230,13 @@ mod tests {
 
         let on_key: Vec<_> = queue.on_key(4).collect();
         assert_eq!(on_key, [ConnSlot(1), ConnSlot(2)]);
-        assert_eq!(queue.due(Time(49), |_| 0), []);
+        assert_eq!(queue.due_clients(Time(49), |_| 0), []);
         assert_eq!(
-            queue.due(Time(90), |_| 0),
+            queue.due_clients(Time(90), |_| 0),
             [ConnSlot(4), ConnSlot(3), ConnSlot(1)]
         );
         queue.remove(first, list(4, Time(50)));
-        assert_eq!(queue.due(Time(69), |_| 0), []);
+        assert_eq!(queue.due_clients(Time(69), |_| 0), []);
         assert_eq!(queue.on_key(4).next(), Some(ConnSlot(2)));
         assert_eq!(
             queue.newest_first(),
@@ -260,7 +260,7 @@ mod tests {
                 let (tag, until) = (RequestTag::own(0), Time(until));
                 queue.push(slot, BlockingOperation::Wait { tag, replicas, offset, until });
             }
-            prop_assert_eq!(queue.due(Time(now), acknowledged), due);
+            prop_assert_eq!(queue.due_clients(Time(now), acknowledged), due);
         }
     }
 }

@@ -503,28 +503,28 @@ pub static BEHAVIOURS: &[Behaviour] = &[
         aliases: &["8.0.0-rc1+state-check"],
         summary: "8.0.0-rc1, but does not redirect while its failover is in progress: writes get READONLY instead",
         source: "proposed in issue 821; 8.0.0-rc1 with the redirect's condition changed",
-        ..RC1.with(Remedy::StateCheck)
+        ..RC1.with_remedy(Remedy::StateCheck)
     },
     Behaviour {
         name: "pause-first",
         aliases: &["8.0.0-rc1+pause-first"],
         summary: "8.0.0-rc1 with the pause checked before the redirect: reads, which the pause lets through, still bounce",
         source: "proposed in issue 821; 8.0.0-rc1 with the order of two checks changed",
-        ..RC1.with(Remedy::PauseFirst)
+        ..RC1.with_remedy(Remedy::PauseFirst)
     },
     Behaviour {
         name: "combined",
         aliases: &["8.0.0-rc1+combined"],
         summary: "state-check and pause-first together: writes wait, reads are served by a node that is no longer the primary",
         source: "proposed in issue 821; 8.0.0-rc1 with both changes",
-        ..RC1.with(Remedy::StateCheck).with(Remedy::PauseFirst)
+        ..RC1.with_remedy(Remedy::StateCheck).with_remedy(Remedy::PauseFirst)
     },
     Behaviour {
         name: "merged",
         aliases: &["8.0.0-rc1+merged"],
         summary: "8.0.0-rc1 with only the fix that was merged for issue 821 (PR 871): commands that would be redirected wait",
         source: "8.0.0-rc2 server.c:3808, without PR 895",
-        ..RC1.with(Remedy::Merged)
+        ..RC1.with_remedy(Remedy::Merged)
     },
     Behaviour {
         name: "unblock-at-completion",
@@ -534,7 +534,7 @@ pub static BEHAVIOURS: &[Behaviour] = &[
                   them; they still get UNBLOCKED and lose their connection, and they wait forever \
                   if the failover does not end",
         source: "first commit of PR 848, closed unmerged; 8.0.1 with that change",
-        ..V8_0_1.with(Remedy::UnblockAtCompletion)
+        ..V8_0_1.with_remedy(Remedy::UnblockAtCompletion)
     },
     Behaviour {
         name: "redirect-at-completion",
@@ -543,13 +543,13 @@ pub static BEHAVIOURS: &[Behaviour] = &[
                   REPLICAOF: with the capability, no error and no lost connection; without it, \
                   and in WAIT, still UNBLOCKED; all wait forever if the failover does not end",
         source: "PR 2329, merged, blocked.c of 9.x disconnectOrRedirectAllBlockedClients; 8.0.1 with that change",
-        ..V8_0_1.with(Remedy::RedirectAtCompletion)
+        ..V8_0_1.with_remedy(Remedy::RedirectAtCompletion)
     },
 ];
 
 impl Behaviour {
     /// Applies `remedy`. This is the only place that maps remedies to rules.
-    pub(super) const fn with(mut self, remedy: Remedy) -> Behaviour {
+    pub(super) const fn with_remedy(mut self, remedy: Remedy) -> Behaviour {
         self.remedies = self.remedies.with(remedy);
         match remedy {
             Remedy::StateCheck => self.while_in_progress = RedirectDuringFailover::FallThrough,
@@ -604,7 +604,7 @@ mod tests {
     #[test]
     fn an_order_names_each_gate_once() {
         for base in BaseVersion::ALL {
-            for behaviour in [base.behaviour(), base.behaviour().with(Remedy::PauseFirst)] {
+            for behaviour in [base.behaviour(), base.behaviour().with_remedy(Remedy::PauseFirst)] {
                 let mut gates = behaviour.gates.to_vec();
                 gates.sort_unstable();
                 gates.dedup();

@@ -54,14 +54,14 @@ type RegisteredBinaries = (&'static Behaviour, &'static dyn OpaqueServerBinaries
 /// The binaries live beside their behaviours, so that `Behaviour` remains plain data.
 static REGISTRY: Mutex<Vec<RegisteredBinaries>> = Mutex::new(Vec::new());
 
-fn registry() -> MutexGuard<'static, Vec<RegisteredBinaries>> {
+fn lock_registry() -> MutexGuard<'static, Vec<RegisteredBinaries>> {
     // The list is only pushed to, so a panic cannot have left it inconsistent.
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the behaviour of real servers that this process last registered under `name`.
-pub(crate) fn registered(name: &str) -> Option<&'static Behaviour> {
-    let registry = registry();
+pub(crate) fn registered_behaviour(name: &str) -> Option<&'static Behaviour> {
+    let registry = lock_registry();
     let mut behaviours = registry.iter().rev().map(|(behaviour, _)| *behaviour);
     behaviours.find(|behaviour| behaviour.name == name)
 }
@@ -121,7 +121,7 @@ impl Behaviour {
     /// # Errors
     /// If the name is of a modelled version that does not exist.
     pub fn of_results(name: &str) -> Result<&'static Behaviour, String> {
-        if name.contains('@') && registered(name).is_none() {
+        if name.contains('@') && registered_behaviour(name).is_none() {
             return Ok(Behaviour::register(
                 name.to_owned(),
                 None,
@@ -145,13 +145,13 @@ impl Behaviour {
                 .map_or(BaseVersion::V9_1, |model| model.base)
                 .behaviour()
         }));
-        registry().push((behaviour, Box::leak(Box::new(binaries))));
+        lock_registry().push((behaviour, Box::leak(Box::new(binaries))));
         behaviour
     }
 
     /// Returns the real binaries that this behaviour stands for, if any.
     pub fn binaries(&self) -> Option<&'static dyn OpaqueServerBinaries> {
-        let registry = registry();
+        let registry = lock_registry();
         let entry = registry
             .iter()
             .find(|(known, _)| std::ptr::eq(*known, self));

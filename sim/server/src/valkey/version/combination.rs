@@ -126,7 +126,7 @@ fn intern(base: BaseVersion, remedies: FailoverRemedySet) -> &'static Behaviour 
     let version = base.name();
     let rules = remedies
         .iter()
-        .fold(base.behaviour(), |rules, remedy| rules.with(remedy));
+        .fold(base.behaviour(), |rules, remedy| rules.with_remedy(remedy));
     let behaviour: &'static Behaviour = Box::leak(Box::new(Behaviour {
         name: leak(format!("{version}+{}", joined(Remedy::name, "+"))),
         aliases: &[],
@@ -167,7 +167,7 @@ impl Behaviour {
             known.or_else(|| Behaviour::of_release(name))
         };
         let is = |name: &str| exactly(name).or_else(|| exactly(&canonical_version(name)?));
-        let registered = || super::binaries::registered(name);
+        let registered = || super::binaries::registered_behaviour(name);
         if let Some(known) = exactly(name).or_else(registered).or_else(|| is(name)) {
             return Ok(known);
         }
@@ -371,7 +371,7 @@ mod tests {
     fn each_remedy_changes_a_rule_and_only_those_of_its_axis() {
         for base in BaseVersion::ALL {
             for remedy in base.behaviour().compatible_remedies() {
-                let with = base.behaviour().with(remedy);
+                let with = base.behaviour().with_remedy(remedy);
                 let plain = base.behaviour();
                 let changed = [
                     (

@@ -77,7 +77,7 @@ impl LegacyRedisRules {
 
     /// Returns a command's flags in this version (6.2.14, `redisCommandTable` in server.c).
     #[inline]
-    pub(crate) const fn flags(&self, kind: CommandKind) -> Flags {
+    pub(crate) const fn command_flags(&self, kind: CommandKind) -> Flags {
         let flags = kind.flags();
         if self.newer_flags {
             flags
@@ -105,11 +105,11 @@ mod tests {
 
     #[test]
     fn versions_differ_in_few_flags() {
-        let differs = |kind: &&CommandKind| LegacyRedisRules::V6_2.flags(**kind) != kind.flags();
+        let differs = |kind: &&CommandKind| LegacyRedisRules::V6_2.command_flags(**kind) != kind.flags();
         let names: Vec<_> = CommandKind::ALL.iter().filter(differs).collect();
         assert_eq!(names.len(), 8, "{names:?}");
         for kind in CommandKind::ALL {
-            assert_eq!(LegacyRedisRules::V7_0.flags(*kind), kind.flags());
+            assert_eq!(LegacyRedisRules::V7_0.command_flags(*kind), kind.flags());
         }
     }
 }

@@ -50,11 +50,11 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
     let parts = if number == "latest" {
         Vec::new()
     } else {
-        numbers(number)?
+        version_numbers(number)?
     };
     let (version, number) = match parts[..] {
         [] | [_] => {
-            let (major, minor) = newest(known, is_redis, parts.first().copied())?;
+            let (major, minor) = newest_release(known, is_redis, parts.first().copied())?;
             ((major, minor), format!("{major}.{minor}"))
         }
         [major, minor] | [major, minor, _] => ((major, minor), number.to_owned()),
@@ -72,18 +72,18 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
     })
 }
 
-fn numbers(version: &str) -> Option<Vec<u32>> {
+fn version_numbers(version: &str) -> Option<Vec<u32>> {
     let number = |part: &str| part.parse().ok().filter(|_| !part.starts_with('+'));
     version.split('.').map(number).collect()
 }
 
 fn major_and_minor(name: &str) -> Option<(u32, u32)> {
-    let [major, minor] = *numbers(name)?.first_chunk()?;
+    let [major, minor] = *version_numbers(name)?.first_chunk()?;
     Some((major, minor))
 }
 
 /// Returns the newest released version of a product among the `known` names.
-fn newest(known: &[&str], is_redis: bool, major: Option<u32>) -> Option<(u32, u32)> {
+fn newest_release(known: &[&str], is_redis: bool, major: Option<u32>) -> Option<(u32, u32)> {
     let last = if is_redis {
         FORK
     } else {

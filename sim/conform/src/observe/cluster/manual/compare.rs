@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_sim::valkey::ClusterFailover;
 
 use super::run::{CommandWithReplies, ManualFailoverHistory};
-use crate::agreement::{ComparedAspect, difference, not_compared, observation};
-use crate::observe::statistics::{Millis, range};
+use crate::agreement::{ComparedAspect, mismatch_at, not_compared, compared_aspect};
+use crate::observe::statistics::{Millis, min_and_max};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -194,7 +194,7 @@ struct RecordedAndModelRuns<'a> {
 
 impl RecordedAndModelRuns<'_> {
     /// Returns an observation whose differences, as (recorded, model), have the failover's time.
-    fn row(
+    fn compared_aspect(
         &self,
         what: &str,
         compared: usize,
@@ -204,8 +204,8 @@ impl RecordedAndModelRuns<'_> {
             return not_compared(what, "the recording has no data for it");
         }
         let at = self.recorded.first().map_or(0.0, |run| run.start);
-        let timed = |(recorded, model)| difference(at, recorded, model);
-        observation(what, compared, differences.into_iter().map(timed))
+        let timed = |(recorded, model)| mismatch_at(at, recorded, model);
+        compared_aspect(what, compared, differences.into_iter().map(timed))
     }
 
     /// Compares the values of each fact that `of` yields. `count` returns the number of facts.
@@ -236,7 +236,7 @@ impl RecordedAndModelRuns<'_> {
             };
             (!same).then(|| (format!("{key}: {}", describe(real)), describe(modelled)))
         });
-        self.row(what, count(&recorded), differences.collect())
+        self.compared_aspect(what, count(&recorded), differences.collect())
     }
 
     fn compare_chains(&self) -> ComparedAspect {
@@ -255,7 +255,7 @@ impl RecordedAndModelRuns<'_> {
             _ => format!("{most} redirects in a row at most"),
         };
         let differences = Vec::from_iter((!same).then(|| (describe(real), describe(modelled))));
-        self.row("redirects in a row", self.recorded.len(), differences)
+        self.compared_aspect("redirects in a row", self.recorded.len(), differences)
     }
 
     fn compare_order(&self) -> ComparedAspect {
@@ -274,7 +274,7 @@ impl RecordedAndModelRuns<'_> {
                 ));
             }
         }
-        self.row("order of the failover's steps", compared, differences)
+        self.compared_aspect("order of the failover's steps", compared, differences)
     }
 
     /// Compares a duration that spans `packets` bus packets and may be off by `slack`.
@@ -286,7 +286,7 @@ impl RecordedAndModelRuns<'_> {
         packets: u8,
     ) -> ComparedAspect {
         let [real, modelled] =
-            [self.recorded, self.model].map(|runs| range(runs.iter().filter_map(&of)));
+            [self.recorded, self.model].map(|runs| min_and_max(runs.iter().filter_map(&of)));
         let describe = |spread: Option<(Millis, Millis)>| match spread {
             Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
             None => "never".to_owned(),
@@ -306,6 +306,6 @@ impl RecordedAndModelRuns<'_> {
         };
         let differences = (!same).then(|| (describe(real), describe(modelled)));
         let compared = self.recorded.iter().filter_map(&of).count();
-        self.row(what, compared, Vec::from_iter(differences))
+        self.compared_aspect(what, compared, Vec::from_iter(differences))
     }
 }

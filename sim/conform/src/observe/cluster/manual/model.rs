@@ -26,7 +26,7 @@ const POLICY: &str = r#"{"preset": "valkey-cli-cluster", "max_redirects": 16}"#;
 
 /// Returns the scenario. One-shot clients stand in for recorded clients that send every command to
 /// the same node first.
-fn script(how: ClusterFailover, paths: &str) -> String {
+fn scenario_json(how: ClusterFailover, paths: &str) -> String {
     let how = match how {
         ClusterFailover::Agreed => "",
         ClusterFailover::Force => " FORCE",
@@ -64,7 +64,7 @@ pub fn model_runs(
     paths: &str,
     seeds: std::ops::Range<u64>,
 ) -> Result<Vec<ManualFailoverHistory>, scenario::ScenarioError> {
-    let mut plan = scenario::parse(&script(how, paths), "the recorded cluster")?;
+    let mut plan = scenario::parse(&scenario_json(how, paths), "the recorded cluster")?;
     use_loopback_tcp(&mut plan, !paths.is_empty());
     let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let run = |seed| {
@@ -75,17 +75,17 @@ pub fn model_runs(
     Ok(seeds.map(run).collect())
 }
 
-fn millis(at: Time) -> f64 {
+fn to_millis(at: Time) -> f64 {
     at.nanos() as f64 / 1e6 - START
 }
 
-fn letter(node: NodeId) -> char {
+fn node_letter(node: NodeId) -> char {
     "abcd".chars().nth(usize::from(node.0)).unwrap_or('?')
 }
 
 fn node_at(addr: Addr) -> char {
     let found = (0..4).map(NodeId).find(|n| AddressBook::of(*n) == addr);
-    found.map_or('?', letter)
+    found.map_or('?', node_letter)
 }
 
 /// Formats a redirect with `SLOT` in place of the slot number, because recordings use another key.
@@ -98,7 +98,7 @@ fn redirect_text(via: RedirectKind) -> String {
 }
 
 /// Returns the marks that a real log would yield for a cluster event, each with its number.
-fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
+fn expected_log_marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
     match what {
         ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
             vec![("accepted", None)]
@@ -138,15 +138,15 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
     };
     let mut open = BTreeMap::new();
     for record in trace {
-        let at = millis(record.at);
+        let at = to_millis(record.at);
         match record.event {
             Event::Node(node, ServerEvent::Cluster(what)) => {
-                for (what, number) in marks(node, what) {
-                    add_mark(&mut run, at, letter(node), what, number);
+                for (what, number) in expected_log_marks(node, what) {
+                    add_mark(&mut run, at, node_letter(node), what, number);
                 }
             }
             Event::Node(node, ServerEvent::Role { role, offset, .. }) if at > 0.0 => {
-                add_role_marks(&mut run, at, (letter(node), role), offset);
+                add_role_marks(&mut run, at, (node_letter(node), role), offset);
             }
             Event::Node(_, ServerEvent::Operator { reply, .. }) => {
                 run.reply = if reply == Reply::Ok {
@@ -180,7 +180,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                 run.redirect = redirect_text(via);
                 if let Some(op) = open.get_mut(&(client, command)) {
                     op.steps.push(CommandHopReply {
-                        node: letter(from),
+                        node: node_letter(from),
                         answer: format!("moved {}", node_at(to)),
                         at,
                     });

@@ -22,11 +22,11 @@ fn required_marks(how: ClusterFailover) -> &'static [&'static str] {
 
 /// Returns whether the operator sends `CLUSTER FAILOVER` in the recording.
 pub(crate) fn is_cluster(recording: &[RecordingFileLine]) -> bool {
-    failover(recording).is_some()
+    find_manual_failover(recording).is_some()
 }
 
 /// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
-fn failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFailover)> {
+fn find_manual_failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFailover)> {
     recording.iter().find_map(|line| {
         let RecordedEvent::Tx { node, cmd } = &line.event else {
             return None;
@@ -49,11 +49,11 @@ fn failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFai
 pub fn read_manual_failover(
     recording: &[RecordingFileLine],
 ) -> Result<ManualFailoverHistory, RecordingError> {
-    let Some((start, target, how)) = failover(recording) else {
+    let Some((start, target, how)) = find_manual_failover(recording) else {
         let expected = "the operator's CLUSTER FAILOVER";
         return Err(RecordingError::whole("no such command", expected));
     };
-    let ports = ports(recording);
+    let ports = client_ports(recording);
     let mut nodes: Vec<&str> = ports.iter().map(|(node, _)| *node).collect();
     nodes.sort_unstable();
     if nodes != ["A", "B", "C", "D"] || target != "B" {
@@ -69,7 +69,7 @@ pub fn read_manual_failover(
         if let RecordedEvent::Log { line: text } = &line.event
             && at > -CLOCK_SKEW
         {
-            run.marks.extend(mark(at, &line.who, text));
+            run.marks.extend(parse_milestone(at, &line.who, text));
         }
         if let RecordedEvent::Rx { node, reply } = &line.event
             && line.who == "admin"
@@ -109,7 +109,7 @@ fn is_cut_short(line: &RecordingFileLine, end: Millis) -> bool {
 }
 
 /// Returns each node with the port on which clients reach it.
-fn ports(recording: &[RecordingFileLine]) -> Vec<(&str, u16)> {
+fn client_ports(recording: &[RecordingFileLine]) -> Vec<(&str, u16)> {
     let started = recording.iter().filter_map(|line| {
         let RecordedEvent::Start { node, port, .. } = &line.event else {
             return None;
@@ -119,7 +119,7 @@ fn ports(recording: &[RecordingFileLine]) -> Vec<(&str, u16)> {
     started.collect()
 }
 
-fn mark(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMilestone> {
+fn parse_milestone(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMilestone> {
     let (what, number) = match NodeLogEvent::parse(text)? {
         NodeLogEvent::Cluster(event) => cluster_mark(event)?,
         NodeLogEvent::Replication(event) => replication_mark(event)?,
@@ -234,15 +234,15 @@ fn add_command(
         let redirect = redirect.trim_start_matches('-');
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
         steps.push(CommandHopReply {
-            node: letter(&hop.0),
-            answer: format!("moved {}", letter(to)),
+            node: node_letter(&hop.0),
+            answer: format!("moved {}", node_letter(to)),
             at: hop.1 - run.start,
         });
     }
     let sent = t0 - run.start;
     steps.push(CommandHopReply {
-        node: letter(node),
-        answer: answer(command, last),
+        node: node_letter(node),
+        answer: describe_answer(command, last),
         at: sent + lat,
     });
     run.redirects[(*red).min(3) as usize] += 1;
@@ -254,11 +254,11 @@ fn add_command(
     Ok(())
 }
 
-fn letter(node: &str) -> char {
+fn node_letter(node: &str) -> char {
     node.chars().next().map_or('?', |c| c.to_ascii_lowercase())
 }
 
-fn answer(command: &str, last: &Value) -> String {
+fn describe_answer(command: &str, last: &Value) -> String {
     match last.as_str() {
         Some("+OK") if command == "SET" => "ok".to_owned(),
         Some(text) if text.starts_with('$') && command == "GET" => "value".to_owned(),

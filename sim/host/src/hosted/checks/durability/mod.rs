@@ -98,7 +98,7 @@ impl DurabilityChecks {
     }
 
     /// Judges the next output of the server at `index`.
-    pub(super) fn output(
+    pub(super) fn judge_output(
         &mut self,
         servers: &RealServers,
         index: usize,
@@ -132,7 +132,7 @@ impl DurabilityChecks {
             monitor.end_iteration(now, disk.is_impaired(now), |id| disk.is_durable(id));
         }
         if servers.clock().in_scenario() {
-            let findings = monitor.unreported.drain(..);
+            let findings = monitor.unreported_findings.drain(..);
             effects.extend(findings.map(|(cause, text)| Effect::Violation(cause, text)));
         }
     }
@@ -179,7 +179,7 @@ impl DurabilityChecks {
         if let Some(counted) = leniently {
             self.servers[index]
                 .monitor
-                .flag(Cause::OverstatedWaitaof, || {
+                .record_finding(Cause::OverstatedWaitaof, || {
                     format!("counted {counted} in a reply to WAITAOF before the write was synced.")
                 });
         } else if let Some(counted) = strictly {
@@ -190,7 +190,7 @@ impl DurabilityChecks {
 
     /// Remembers a client's write that the primary at `index` has acknowledged, if it must have
     /// it after any restart. A cluster node serves no reads at that time.
-    pub(super) fn acknowledged(&mut self, index: usize, op: ReplOp) {
+    pub(super) fn on_write_acknowledged(&mut self, index: usize, op: ReplOp) {
         let server = &mut self.servers[index];
         if let ReplOp::Set(key, write) = op
             && self.plan.cluster.is_none()
@@ -228,7 +228,7 @@ impl DurabilityChecks {
     pub(super) fn flag_missing_write(&mut self, index: usize, number: u32) {
         self.servers[index]
             .monitor
-            .flag(Cause::MissingAfterRestart, || {
+            .record_finding(Cause::MissingAfterRestart, || {
                 format!(
                     "restarted without the last SET of {}, which it had acknowledged under \
                  appendfsync always.",

@@ -24,7 +24,7 @@ struct OpenCommandLog {
     inode: InodeNumber,
     path: Arc<str>,
     /// The newest append, unless an `fsync` has covered it.
-    unsynced: Option<DiskChangeId>,
+    unsynced_append: Option<DiskChangeId>,
     /// The running time since the oldest unsynced append.
     age: Duration,
 }
@@ -55,7 +55,7 @@ pub(super) struct DurabilityMonitor {
     last_iteration: Time,
     causes: Vec<Cause>,
     /// The first finding of each cause, until it is reported.
-    pub(super) unreported: Vec<(Cause, String)>,
+    pub(super) unreported_findings: Vec<(Cause, String)>,
 }
 
 impl DurabilityMonitor {
@@ -88,11 +88,11 @@ impl DurabilityMonitor {
     }
 
     /// Records a finding, unless its cause has one. `what` follows the server's name.
-    pub(super) fn flag(&mut self, cause: Cause, what: impl FnOnce() -> String) {
+    pub(super) fn record_finding(&mut self, cause: Cause, what: impl FnOnce() -> String) {
         if !self.causes.contains(&cause) {
             self.causes.push(cause);
             let text = format!("{} {}", self.name, what());
-            self.unreported.push((cause, text));
+            self.unreported_findings.push((cause, text));
         }
     }
 
@@ -138,15 +138,15 @@ impl DurabilityMonitor {
                     let log = self.log.get_or_insert_with(|| OpenCommandLog {
                         inode: *inode,
                         path: Arc::clone(path),
-                        unsynced: None,
+                        unsynced_append: None,
                         age: Duration::ZERO,
                     });
-                    log.unsynced = Some(*change);
+                    log.unsynced_append = Some(*change);
                 }
             }
             DiskEvent::Synced { inode, end } => {
                 if let Some(log) = self.log.as_mut().filter(|log| log.inode == *inode) {
-                    log.unsynced.take_if(|newest| *newest < *end);
+                    log.unsynced_append.take_if(|newest| *newest < *end);
                     log.age = Duration::ZERO;
                 }
             }
@@ -163,13 +163,13 @@ impl DurabilityMonitor {
         };
         let (cause, verb) = if arrival.file_writes == self.file_writes {
             (Cause::ReplyBeforeWrite, "written the command to")
-        } else if log.unsynced.is_some() {
+        } else if log.unsynced_append.is_some() {
             (Cause::ReplyBeforeSync, "synced")
         } else {
             return;
         };
         let path = Arc::clone(&log.path);
-        self.flag(cause, || {
+        self.record_finding(cause, || {
             format!(
                 "acknowledged {command} before it had {verb} {path}, although appendfsync is always."
             )
@@ -181,7 +181,7 @@ impl DurabilityMonitor {
             return;
         }
         if !file.was_synced {
-            self.flag(Cause::RenameBeforeSync, || {
+            self.record_finding(Cause::RenameBeforeSync, || {
                 format!(
                     "renamed a file to {} before it had synced its data, so a power loss can \
                      leave that file empty or incomplete.",
@@ -211,7 +211,7 @@ impl DurabilityMonitor {
             .retain(|rename| !is_disk_impaired && !is_durable(rename.change));
         self.renames.iter_mut().for_each(|rename| rename.age += gap);
         if let Some(rename) = self.renames.pop_if(|rename| rename.age > MAX_UNSYNCED_AGE) {
-            self.flag(Cause::UnsyncedRename, || {
+            self.record_finding(Cause::UnsyncedRename, || {
                 format!(
                     "renamed a file to {} and had not synced its directory {MAX_UNSYNCED_AGE} \
                      later, so a power loss can undo the rename.",
@@ -219,7 +219,7 @@ impl DurabilityMonitor {
                 )
             });
         }
-        let Some(log) = self.log.as_mut().filter(|log| log.unsynced.is_some()) else {
+        let Some(log) = self.log.as_mut().filter(|log| log.unsynced_append.is_some()) else {
             return;
         };
         let is_excused = is_disk_impaired || self.clock_went_back;
@@ -230,7 +230,7 @@ impl DurabilityMonitor {
         };
         if log.age > MAX_UNSYNCED_AGE && self.settings.policy == Some(FsyncPolicy::EverySecond) {
             let path = Arc::clone(&log.path);
-            self.flag(Cause::LateSync, || {
+            self.record_finding(Cause::LateSync, || {
                 format!(
                     "left data in {path} unsynced for more than {MAX_UNSYNCED_AGE} on a healthy \
                      disk, although appendfsync is everysec."

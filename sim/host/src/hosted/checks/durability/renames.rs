@@ -26,7 +26,7 @@ struct SavedEpochs {
     current: u64,
     last_vote: u64,
     /// The configuration epoch on the node's own line.
-    own: u64,
+    own_config_epoch: u64,
     is_primary: bool,
 }
 
@@ -39,7 +39,7 @@ impl SavedEpochs {
         Some(SavedEpochs {
             current: variables.current_epoch,
             last_vote: variables.last_vote_epoch,
-            own: myself.epoch()?,
+            own_config_epoch: myself.epoch()?,
             is_primary: myself.is_primary(),
         })
     }
@@ -48,8 +48,8 @@ impl SavedEpochs {
     /// both to be synced before the node goes on. `CLUSTER SET-CONFIG-EPOCH`, which replaces an
     /// epoch of zero, is exempt.
     fn commits_to_more_than(self, old: SavedEpochs) -> bool {
-        let has_new_epoch = self.is_primary && self.own == self.current && self.own > old.own;
-        self.last_vote > old.last_vote || (has_new_epoch && old.own > 0)
+        let has_new_epoch = self.is_primary && self.own_config_epoch == self.current && self.own_config_epoch > old.own_config_epoch;
+        self.last_vote > old.last_vote || (has_new_epoch && old.own_config_epoch > 0)
     }
 }
 

@@ -117,7 +117,7 @@ impl ReplyPairing {
         while let Some(reply) = self.replies.next_frame().transpose() {
             match (reply, self.awaited.pop_front()) {
                 (Ok(reply), Some((awaited, arrival))) => {
-                    claims.extend(self.claim(awaited, arrival, &reply));
+                    claims.extend(self.durability_claim(awaited, arrival, &reply));
                 }
                 (Err(_), _) | (_, None) => self.give_up(),
             }
@@ -125,7 +125,7 @@ impl ReplyPairing {
         claims
     }
 
-    fn claim(
+    fn durability_claim(
         &mut self,
         awaited: AwaitedReply,
         arrival: RequestArrival,

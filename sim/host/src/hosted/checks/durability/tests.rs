@@ -54,7 +54,7 @@ fn causes(policy: &str, calls: &str) -> Vec<Cause> {
         };
         monitor.observe(now, &output);
     }
-    monitor.unreported.iter().map(|(cause, _)| *cause).collect()
+    monitor.unreported_findings.iter().map(|(cause, _)| *cause).collect()
 }
 
 #[test]

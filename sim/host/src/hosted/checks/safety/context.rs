@@ -48,7 +48,7 @@ impl RuleContext {
     }
 
     /// Returns the time since `start`, rounded down to milliseconds.
-    pub(super) fn elapsed(&self, start: Time) -> Duration {
+    pub(super) fn elapsed_since(&self, start: Time) -> Duration {
         Duration::millis(self.now.since(start).as_nanos() / 1_000_000)
     }
 }

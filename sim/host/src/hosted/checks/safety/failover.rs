@@ -35,7 +35,7 @@ pub(super) fn acknowledged_offset(bytes: &[u8]) -> Option<u64> {
 #[derive(Debug, Default)]
 pub(super) struct FailoverCommandRules {
     /// The highest offset that each server has acknowledged, by the server's index.
-    acknowledged: BTreeMap<usize, u64>,
+    acknowledged_offsets: BTreeMap<usize, u64>,
     /// The offset at which the current failover has paused writes.
     paused_at: Option<u64>,
     /// True if a `FAILOVER` may have had `FORCE`.
@@ -44,9 +44,9 @@ pub(super) struct FailoverCommandRules {
 
 impl FailoverCommandRules {
     /// Handles bytes that have arrived from the server `peer`.
-    pub(super) fn arrived(&mut self, peer: usize, bytes: &[u8]) {
+    pub(super) fn on_bytes_arrived(&mut self, peer: usize, bytes: &[u8]) {
         if let Some(offset) = acknowledged_offset(bytes) {
-            let highest = self.acknowledged.entry(peer).or_default();
+            let highest = self.acknowledged_offsets.entry(peer).or_default();
             *highest = offset.max(*highest);
         }
     }
@@ -66,7 +66,7 @@ impl FailoverCommandRules {
             FailoverState::NoFailover => {
                 self.paused_at = None;
                 if status.replication.link == LinkState::Sync {
-                    self.acknowledged.clear();
+                    self.acknowledged_offsets.clear();
                 }
             }
         }
@@ -83,7 +83,7 @@ impl FailoverCommandRules {
     }
 
     /// Handles bytes that the node has written to the server `peer`, which is called `name`.
-    pub(super) fn wrote(
+    pub(super) fn on_bytes_written(
         &mut self,
         peer: usize,
         name: &str,
@@ -102,7 +102,7 @@ impl FailoverCommandRules {
             return;
         };
         self.judge_offset(offset, context);
-        let acknowledged = self.acknowledged.get(&peer).copied().unwrap_or(0);
+        let acknowledged = self.acknowledged_offsets.get(&peer).copied().unwrap_or(0);
         if acknowledged < offset && !self.may_be_forced {
             let text = format!(
                 "handed over to {name} at offset {offset} without FORCE, but {name} had \

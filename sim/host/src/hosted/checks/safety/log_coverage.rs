@@ -32,7 +32,7 @@ fn consume(lines: &mut u32) -> bool {
 
 impl RoleChangeLogCoverage {
     /// Handles a log line, and the event that it stands for on a node.
-    pub(super) fn logged(&mut self, text: &str, event: Option<NodeLogEvent<'_>>) {
+    pub(super) fn on_log_line(&mut self, text: &str, event: Option<NodeLogEvent<'_>>) {
         use {ClusterLogEvent as Cluster, ReplicationLogEvent as Replication};
         const SWITCHES: [&str; 3] = ["+switch-master ", "+reset-master ", "+promoted-slave "];
         match event {
@@ -74,7 +74,7 @@ impl RoleChangeLogCoverage {
         );
         let (old_role, failed_over) = self.node.replace((role, fails_over))?;
         // `CLUSTER RESET` makes a replica an empty primary, and older versions do not log that.
-        let is_empty = status.claim(me).is_some_and(|claim| claim.slots == 0);
+        let is_empty = status.claimed_slots(me).is_some_and(|claim| claim.slots == 0);
         if fails_over && !failed_over && !consume(&mut self.failovers) {
             return Some("began a FAILOVER");
         }

@@ -26,7 +26,7 @@ impl MinReplicasRule {
         self.heard_at.insert(node, now);
     }
 
-    pub(super) fn logged(&mut self, text: &str, now: Time) {
+    pub(super) fn on_log_line(&mut self, text: &str, now: Time) {
         if text.ends_with("succeeded") {
             self.synchronized_at = now;
         }
@@ -75,7 +75,7 @@ mod tests {
         rule.hear_from(2, second(13));
         assert_eq!(causes(&rule, 13), []);
         assert_eq!(causes(&rule, 14), [Cause::WriteWithoutReplicas]);
-        rule.logged("Synchronization with replica b succeeded", second(12));
+        rule.on_log_line("Synchronization with replica b succeeded", second(12));
         assert_eq!(causes(&rule, 14), []);
     }
 }

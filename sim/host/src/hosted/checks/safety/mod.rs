@@ -35,7 +35,7 @@ use self::min_replicas::MinReplicasRule;
 use self::sentinel::SentinelRules;
 use crate::hosted::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
-use crate::hosted::launch::{RealServers, owner};
+use crate::hosted::launch::{RealServers, owning_server};
 use crate::hosted::observe::status::NodeStatus;
 use crate::hosted::relay::Relay;
 use crate::kernel::{FileId, KernelOutput};
@@ -87,7 +87,7 @@ struct WatchedServerState {
     /// True if a setting that the rules depend on may differ from the scenario's `config`.
     is_reconfigured: bool,
     /// The causes that have been reported for this server. Each is reported once in a run.
-    reported: BTreeSet<Cause>,
+    reported_causes: BTreeSet<Cause>,
 }
 
 impl WatchedServerState {
@@ -112,15 +112,15 @@ impl WatchedServerState {
         self.bus_sockets.contains(&socket)
     }
 
-    fn closed(&mut self, socket: FileId) {
+    fn on_closed(&mut self, socket: FileId) {
         self.unread.remove(&socket);
         self.bus_sockets.remove(&socket);
         self.cluster
             .iter_mut()
-            .for_each(|rules| rules.closed(socket));
+            .for_each(|rules| rules.on_closed(socket));
         self.sentinel
             .iter_mut()
-            .for_each(|rules| rules.closed(socket));
+            .for_each(|rules| rules.on_closed(socket));
     }
 
     /// Reads the file, which may have changed. It has its contents of the end of the iteration, so
@@ -131,16 +131,16 @@ impl WatchedServerState {
             && let Ok(text) = fs::read_to_string(&self.file)
             && text != self.file_text
         {
-            self.cluster.iter_mut().for_each(|rules| rules.saved(&text));
+            self.cluster.iter_mut().for_each(|rules| rules.on_file_saved(&text));
             self.sentinel
                 .iter_mut()
-                .for_each(|rules| rules.saved(&text));
+                .for_each(|rules| rules.on_file_saved(&text));
             self.file_text = text;
         }
     }
 
     /// Judges a write, given the node's replication link before and after the turn.
-    fn acknowledged(&mut self, links: [LinkState; 2], is_read_only: bool) {
+    fn on_write_acknowledged(&mut self, links: [LinkState; 2], is_read_only: bool) {
         if let Some(rules) = &mut self.cluster {
             rules.judge_write(&mut self.context);
         }
@@ -151,7 +151,7 @@ impl WatchedServerState {
         }
     }
 
-    fn logged(&mut self, text: &str, event: Option<NodeLogEvent<'_>>, is_read_only: bool) {
+    fn on_log_line(&mut self, text: &str, event: Option<NodeLogEvent<'_>>, is_read_only: bool) {
         const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
         let context = &mut self.context;
         if let Some(cause) = invariants::broken_invariant(text, !is_read_only) {
@@ -159,17 +159,17 @@ impl WatchedServerState {
         }
         context.cannot_save |= SAVE_FAILURES.iter().any(|marker| text.contains(marker));
         context.shutting_down |= text.contains("shutdown") || text.contains("shutting down");
-        self.log_coverage.logged(text, event);
-        self.min_replicas.logged(text, context.now);
+        self.log_coverage.on_log_line(text, event);
+        self.min_replicas.on_log_line(text, context.now);
         if let Some(NodeLogEvent::Replication(ReplicationLogEvent::FailoverRequested(_))) = event {
             self.failover.restart();
         }
         if let Some(rules) = &mut self.cluster {
             if let Some(event) = event {
-                rules.logged(event, context);
+                rules.on_log_event(event, context);
             }
         } else if let Some(rules) = &mut self.sentinel {
-            rules.logged(text, context);
+            rules.on_log_line(text, context);
         }
     }
 }
@@ -183,7 +183,7 @@ pub(super) struct SafetyRuleMonitor {
     clock_has_jumped: bool,
     resharded: bool,
     /// The findings that wait for the end of the warm-up.
-    unreported: Vec<Effect>,
+    unreported_findings: Vec<Effect>,
 }
 
 impl SafetyRuleMonitor {
@@ -205,7 +205,7 @@ impl SafetyRuleMonitor {
             watched: (0..server_count).map(server).collect(),
             resharded: has_real_clients,
             clock_has_jumped: false,
-            unreported: Vec::new(),
+            unreported_findings: Vec::new(),
         }
     }
 
@@ -266,7 +266,7 @@ impl SafetyRuleMonitor {
         let old = std::mem::take(&mut self.watched[index]);
         let mut new = WatchedServerState {
             is_reconfigured: old.is_reconfigured,
-            reported: old.reported,
+            reported_causes: old.reported_causes,
             ..WatchedServerState::default()
         };
         new.failover.may_be_forced = self.plan.visit.is_some();
@@ -306,7 +306,7 @@ impl SafetyRuleMonitor {
     }
 
     /// Handles bytes that have arrived at a server's socket.
-    pub(super) fn arrived(
+    pub(super) fn on_bytes_arrived(
         &mut self,
         servers: &RealServers,
         relay: &Relay,
@@ -317,7 +317,7 @@ impl SafetyRuleMonitor {
         let Some(peer) = relay.peer_of(socket) else {
             return;
         };
-        let watched = &mut self.watched[owner(socket)];
+        let watched = &mut self.watched[owning_server(socket)];
         if watched.sentinel.is_some() || watched.is_on_bus(socket, bytes) {
             watched
                 .unread
@@ -325,7 +325,7 @@ impl SafetyRuleMonitor {
                 .or_default()
                 .extend_from_slice(bytes);
         } else {
-            watched.failover.arrived(peer, bytes);
+            watched.failover.on_bytes_arrived(peer, bytes);
             if peer < self.plan.nodes.len() {
                 watched
                     .min_replicas
@@ -369,7 +369,7 @@ impl SafetyRuleMonitor {
     }
 
     /// Handles one output of a server's kernel.
-    pub(super) fn output(
+    pub(super) fn on_output(
         &mut self,
         servers: &RealServers,
         relay: &Relay,
@@ -380,14 +380,14 @@ impl SafetyRuleMonitor {
         if let KernelOutput::Read { socket, count } = output {
             watched.read(*socket, *count);
         } else if let KernelOutput::Wrote { socket, bytes, .. } = output {
-            self.wrote(servers, relay, index, *socket, bytes);
+            self.on_bytes_written(servers, relay, index, *socket, bytes);
         } else if let KernelOutput::Connect { socket, to } = output {
             watched
                 .sentinel
                 .iter_mut()
-                .for_each(|rules| rules.dialed(*socket, *to));
+                .for_each(|rules| rules.on_dialed(*socket, *to));
         } else if let KernelOutput::Closed(socket) = output {
-            watched.closed(*socket);
+            watched.on_closed(*socket);
         } else if let KernelOutput::Renamed = output {
             watched.reread_file();
         } else if let KernelOutput::Log(raw) = output
@@ -399,7 +399,7 @@ impl SafetyRuleMonitor {
             && !server.is_crashing()
         {
             let event = server.node().and_then(|_| NodeLogEvent::parse(text));
-            watched.logged(
+            watched.on_log_line(
                 text,
                 event,
                 server.config().replica_read_only && !watched.is_reconfigured,
@@ -407,7 +407,7 @@ impl SafetyRuleMonitor {
         }
     }
 
-    fn wrote(
+    fn on_bytes_written(
         &mut self,
         servers: &RealServers,
         relay: &Relay,
@@ -422,15 +422,15 @@ impl SafetyRuleMonitor {
         let is_on_bus = watched.is_on_bus(socket, bytes);
         let context = &mut watched.context;
         match (&mut watched.sentinel, &mut watched.cluster) {
-            (Some(rules), _) => rules.wrote(socket, bytes, context),
-            (_, Some(rules)) if is_on_bus => rules.wrote(socket, bytes, context),
+            (Some(rules), _) => rules.on_bytes_written(socket, bytes, context),
+            (_, Some(rules)) if is_on_bus => rules.on_bytes_written(socket, bytes, context),
             (_, Some(rules)) if failover::acknowledged_offset(bytes).is_some() => {
                 rules.record_link_up(context.now);
             }
             (_, Some(_)) => {}
             (None, None) => watched
                 .failover
-                .wrote(peer, servers[peer].name(), bytes, context),
+                .on_bytes_written(peer, servers[peer].name(), bytes, context),
         }
     }
 
@@ -452,7 +452,7 @@ impl SafetyRuleMonitor {
 
     /// Judges a client's write that a node has acknowledged. `replication` is its state before and
     /// after the turn. Unless that `is_current`, the node may have been promoted since.
-    pub(super) fn acknowledged(
+    pub(super) fn on_write_acknowledged(
         &mut self,
         servers: &RealServers,
         node: NodeId,
@@ -462,7 +462,7 @@ impl SafetyRuleMonitor {
         let index = usize::from(node.0);
         let (server, watched) = (&servers[index], &mut self.watched[index]);
         let links = replication.map(|state| state.link);
-        watched.acknowledged(links, server.config().replica_read_only && is_current);
+        watched.on_write_acknowledged(links, server.config().replica_read_only && is_current);
         if is_current && replication.iter().all(|state| state.role == Role::Primary) {
             (watched.min_replicas).judge_write(server.config(), &mut watched.context);
         }
@@ -500,7 +500,7 @@ impl SafetyRuleMonitor {
             watched.context.violations.clear();
         }
         for (cause, text) in watched.context.violations.drain(..) {
-            if watched.reported.insert(cause) {
+            if watched.reported_causes.insert(cause) {
                 let when = if in_scenario {
                     ""
                 } else {
@@ -511,11 +511,11 @@ impl SafetyRuleMonitor {
                     addresses::with_names(&self.plan, &text),
                 );
                 let finding = Effect::Violation(cause, format!("{when}{name} {text}"));
-                self.unreported.push(finding);
+                self.unreported_findings.push(finding);
             }
         }
         if in_scenario {
-            effects.append(&mut self.unreported);
+            effects.append(&mut self.unreported_findings);
         }
     }
 }
@@ -527,6 +527,6 @@ fn warn_of_unlogged(servers: &RealServers, index: usize, change: &str) {
              read elections and failovers from the log may miss findings. Restore the message's \
              wording.",
         server.name(),
-        server.binary().given.display()
+        server.binary().given_path.display()
     ));
 }

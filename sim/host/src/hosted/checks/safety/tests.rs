@@ -24,9 +24,9 @@ fn failover_pauses_writes_and_waits_for_its_target() {
             &status(Role::Primary, FailoverState::WaitForSync),
             &mut context,
         );
-        rules.arrived(1, &encode(&["REPLCONF", "ACK", acknowledged]));
-        rules.arrived(2, &encode(&["REPLCONF", "ACK", "100"]));
-        rules.wrote(
+        rules.on_bytes_arrived(1, &encode(&["REPLCONF", "ACK", acknowledged]));
+        rules.on_bytes_arrived(2, &encode(&["REPLCONF", "ACK", "100"]));
+        rules.on_bytes_written(
             1,
             "b",
             &encode(&["PSYNC", "id", next, "FAILOVER"]),
@@ -53,7 +53,7 @@ fn failover_pauses_writes_and_waits_for_its_target() {
 fn only_a_writable_replica_acknowledges_writes() {
     let acknowledge = |links: [LinkState; 2], is_read_only| {
         let mut server = WatchedServerState::default();
-        server.acknowledged(links, is_read_only);
+        server.on_write_acknowledged(links, is_read_only);
         server.context.violations.pop().map(|(cause, _)| cause)
     };
     assert_eq!(
@@ -107,7 +107,7 @@ fn corruption_is_a_broken_invariant_and_a_fault_is_not() {
 fn a_change_of_role_needs_a_recognized_line() {
     let change = |roles: [Role; 2], line| {
         let mut coverage = RoleChangeLogCoverage::default();
-        coverage.logged(line, NodeLogEvent::parse(line));
+        coverage.on_log_line(line, NodeLogEvent::parse(line));
         roles.map(|role| coverage.status(NodeId(0), &status(role, FailoverState::NoFailover)))[1]
     };
     let (up, down) = (
@@ -120,7 +120,7 @@ fn a_change_of_role_needs_a_recognized_line() {
     assert_eq!(change(down, "Now a replica"), Some("became a replica"));
     let switch = |line| {
         let mut coverage = RoleChangeLogCoverage::default();
-        coverage.logged(line, NodeLogEvent::parse(line));
+        coverage.on_log_line(line, NodeLogEvent::parse(line));
         ["192.0.2.1:1", "192.0.2.2:1"]
             .map(|primary| coverage.saved_primary(primary.parse().unwrap()))
     };

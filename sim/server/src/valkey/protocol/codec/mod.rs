@@ -135,7 +135,7 @@ impl CommandParser<'_> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let (name, arguments) = match words.as_slice() {
             [] => return Err("empty command".to_owned()),
-            [group, _, rest @ ..] if is(group, "CLIENT") || is(group, "CLUSTER") => {
+            [group, _, rest @ ..] if is_keyword(group, "CLIENT") || is_keyword(group, "CLUSTER") => {
                 (&words[..2], rest)
             }
             [_, rest @ ..] => (&words[..1], rest),
@@ -150,9 +150,9 @@ impl CommandParser<'_> {
             ("LPUSH", [key, _]) => Command::LPush(self.parse_key(key)?, self.write()),
             ("RPUSH", [key, _]) => Command::RPush(self.parse_key(key)?, self.write()),
             ("XADD", [key, "*", _, _]) => Command::XAdd(self.parse_key(key)?, self.write()),
-            ("PEXPIRE", [key, ms]) => Command::PExpire(self.parse_key(key)?, milliseconds(ms)?),
+            ("PEXPIRE", [key, ms]) => Command::PExpire(self.parse_key(key)?, parse_milliseconds(ms)?),
             ("PFCOUNT", [key]) => Command::PfCount(self.parse_key(key)?),
-            ("OBJECT", [word, key]) if is(word, "ENCODING") => {
+            ("OBJECT", [word, key]) if is_keyword(word, "ENCODING") => {
                 Command::ObjectEncoding(self.parse_key(key)?)
             }
             ("WATCH", [key]) => Command::Watch(self.parse_key(key)?),
@@ -173,33 +173,33 @@ impl CommandParser<'_> {
             ("PING", [] | [_]) => Command::Ping,
             ("INFO", [] | [_]) => Command::Info,
             ("WAIT", [count, timeout]) => Command::Wait {
-                replicas: integer(count).ok_or_else(|| {
+                replicas: parse_integer(count).ok_or_else(|| {
                     format!("WAIT for {} replicas: expected 0 to 255", quoted(count))
                 })?,
-                timeout_ms: milliseconds(timeout)?,
+                timeout_ms: parse_milliseconds(timeout)?,
             },
-            ("FAILOVER", [word]) if is(word, "ABORT") => Command::FailoverAbort,
-            ("FAILOVER", _) => self.failover(arguments)?,
+            ("FAILOVER", [word]) if is_keyword(word, "ABORT") => Command::FailoverAbort,
+            ("FAILOVER", _) => self.parse_failover(arguments)?,
             ("REPLICAOF" | "SLAVEOF", [host, port]) => self.replica_of(host, port)?,
-            ("SHUTDOWN", [word]) if is(word, "ABORT") => Command::ShutdownAbort,
+            ("SHUTDOWN", [word]) if is_keyword(word, "ABORT") => Command::ShutdownAbort,
             ("SHUTDOWN", _) => shutdown(arguments)?,
-            ("CONFIG", [word]) if is(word, "REWRITE") => Command::ConfigRewrite,
-            ("CONFIG", [word, key, value @ ..]) if is(word, "SET") && !value.is_empty() => {
+            ("CONFIG", [word]) if is_keyword(word, "REWRITE") => Command::ConfigRewrite,
+            ("CONFIG", [word, key, value @ ..]) if is_keyword(word, "SET") && !value.is_empty() => {
                 config_set(key, &value.join(" "))?
             }
-            ("CLIENT PAUSE", [ms]) => Command::ClientPause(PauseKind::All, milliseconds(ms)?),
+            ("CLIENT PAUSE", [ms]) => Command::ClientPause(PauseKind::All, parse_milliseconds(ms)?),
             ("CLIENT PAUSE", [ms, kind]) => {
                 let kinds = [PauseKind::Write, PauseKind::All].map(|kind| (kind.name(), kind));
-                let kind = keyword("CLIENT PAUSE mode", "modes", kind, &kinds)?;
-                Command::ClientPause(kind, milliseconds(ms)?)
+                let kind = parse_keyword("CLIENT PAUSE mode", "modes", kind, &kinds)?;
+                Command::ClientPause(kind, parse_milliseconds(ms)?)
             }
             ("CLIENT UNPAUSE", []) => Command::ClientUnpause,
             ("CLIENT KILL", [filter, kind, rest @ ..]) => client_kill(filter, kind, rest)?,
-            ("CLIENT CAPA", [word]) if is(word, "redirect") => Command::ClientCapa,
+            ("CLIENT CAPA", [word]) if is_keyword(word, "redirect") => Command::ClientCapa,
             ("CLUSTER FAILOVER", []) => Command::ClusterFailover(ClusterFailover::Agreed),
             ("CLUSTER FAILOVER", [mode]) => {
                 let what = "CLUSTER FAILOVER mode";
-                Command::ClusterFailover(keyword(what, "modes", mode, &FAILOVER_MODES)?)
+                Command::ClusterFailover(parse_keyword(what, "modes", mode, &FAILOVER_MODES)?)
             }
             ("CLUSTER SLOTS", []) => Command::ClusterSlots,
             ("CLUSTER NODES", []) => Command::ClusterNodes,
@@ -210,15 +210,15 @@ impl CommandParser<'_> {
             }
             ("CLUSTER CANCELSLOTMIGRATIONS", []) => Command::ClusterCancelSlotMigrations,
             ("CLUSTER BUMPEPOCH", []) => Command::ClusterBumpEpoch,
-            ("CLUSTER MEET", [host, port]) => self.meet(host, port)?,
+            ("CLUSTER MEET", [host, port]) => self.parse_meet(host, port)?,
             ("CLUSTER FORGET", [node]) => {
-                Command::ClusterPeer(MembershipSubcommand::Forget, self.node(node)?)
+                Command::ClusterPeer(MembershipSubcommand::Forget, self.parse_node(node)?)
             }
             ("CLUSTER REPLICATE", [node]) => {
-                Command::ClusterPeer(MembershipSubcommand::Replicate, self.node(node)?)
+                Command::ClusterPeer(MembershipSubcommand::Replicate, self.parse_node(node)?)
             }
             (upper, _) if recorded => self.parse_non_operator_command(upper, arguments)?,
-            (_, _) => return Err(usage(name)),
+            (_, _) => return Err(usage_error(name)),
         })
     }
 
@@ -236,7 +236,7 @@ impl CommandParser<'_> {
             },
             ("XREAD", ["BLOCK", ms, "STREAMS", key, "$"]) => Command::XReadBlock {
                 key: self.parse_key(key)?,
-                timeout_ms: milliseconds(ms)?,
+                timeout_ms: parse_milliseconds(ms)?,
             },
             ("SUBSCRIBE", [channel]) => Command::Subscribe(self.parse_key(channel)?),
             ("EVAL" | "EVAL_RO", [body @ .., "1", key]) => {
@@ -281,7 +281,7 @@ impl CommandParser<'_> {
         })
     }
 
-    fn node(&self, name: &str) -> Result<NodeId, String> {
+    fn parse_node(&self, name: &str) -> Result<NodeId, String> {
         let found = self.addresses.nodes().find(|(_, host)| *host == name);
         found.map(|(node, _)| node).ok_or_else(|| {
             let names: Vec<&str> = self.addresses.nodes().map(|(_, host)| host).collect();
@@ -290,13 +290,13 @@ impl CommandParser<'_> {
     }
 
     /// Parses the options of `FAILOVER` one by one, as `failoverCommand` does.
-    fn failover(&mut self, mut rest: &[&str]) -> Result<Command, String> {
+    fn parse_failover(&mut self, mut rest: &[&str]) -> Result<Command, String> {
         let malformed = |error| Ok(Command::FailoverMalformed(error));
         let (mut to, mut force, mut timeout_ms) = (None, false, None);
         while !rest.is_empty() {
             rest = match rest {
-                [word, ms, rest @ ..] if is(word, "TIMEOUT") && timeout_ms.is_none() => {
-                    match integer::<i64>(ms) {
+                [word, ms, rest @ ..] if is_keyword(word, "TIMEOUT") && timeout_ms.is_none() => {
+                    match parse_integer::<i64>(ms) {
                         None => return malformed(ErrorKind::NotAnInteger),
                         Some(..=0) => return malformed(ErrorKind::FailoverTimeout),
                         // No run lasts the 49 days at which this saturates.
@@ -304,8 +304,8 @@ impl CommandParser<'_> {
                     }
                     rest
                 }
-                [word, host, port, rest @ ..] if is(word, "TO") && to.is_none() => {
-                    let Some(port) = integer::<i64>(port) else {
+                [word, host, port, rest @ ..] if is_keyword(word, "TO") && to.is_none() => {
+                    let Some(port) = parse_integer::<i64>(port) else {
                         return malformed(ErrorKind::NotAnInteger);
                     };
                     // An invalid port parses, and then matches no replica, as port 0 does.
@@ -313,7 +313,7 @@ impl CommandParser<'_> {
                     to = Some(self.addresses.intern(host, port)?);
                     rest
                 }
-                [word, rest @ ..] if is(word, "FORCE") && !force => {
+                [word, rest @ ..] if is_keyword(word, "FORCE") && !force => {
                     force = true;
                     rest
                 }
@@ -328,20 +328,20 @@ impl CommandParser<'_> {
     }
 
     fn replica_of(&mut self, host: &str, port: &str) -> Result<Command, String> {
-        if is(host, "NO") && is(port, "ONE") {
+        if is_keyword(host, "NO") && is_keyword(port, "ONE") {
             return Ok(Command::ReplicaOf(None));
         }
-        let port = integer(port)
+        let port = parse_integer(port)
             .ok_or_else(|| format!("REPLICAOF with port {}: expected 0 to 65535", quoted(port)))?;
         Ok(Command::ReplicaOf(Some(self.addresses.intern(host, port)?)))
     }
 
     fn set_slot(&self, slot: &str, state: &str, node: &[&str]) -> Result<Command, String> {
         let state = match (&*state.to_ascii_uppercase(), node) {
-            ("MIGRATING", [node]) => SetSlot::Migrating(self.node(node)?),
-            ("IMPORTING", [node]) => SetSlot::Importing(self.node(node)?),
-            ("NODE", [node]) => SetSlot::Node(self.node(node)?),
-            ("MIGRATING" | "IMPORTING" | "NODE", _) => return Err(usage(&["CLUSTER", "SETSLOT"])),
+            ("MIGRATING", [node]) => SetSlot::Migrating(self.parse_node(node)?),
+            ("IMPORTING", [node]) => SetSlot::Importing(self.parse_node(node)?),
+            ("NODE", [node]) => SetSlot::Node(self.parse_node(node)?),
+            ("MIGRATING" | "IMPORTING" | "NODE", _) => return Err(usage_error(&["CLUSTER", "SETSLOT"])),
             ("STABLE", []) => SetSlot::Stable,
             ("STABLE", _) => return Err("CLUSTER SETSLOT … STABLE takes no node".to_owned()),
             _ => {
@@ -353,10 +353,10 @@ impl CommandParser<'_> {
     }
 
     /// Parses `CLUSTER MEET`. The model's bus has no port of its own, so the node's is enough.
-    fn meet(&self, host: &str, port: &str) -> Result<Command, String> {
-        let node = self.node(host)?;
+    fn parse_meet(&self, host: &str, port: &str) -> Result<Command, String> {
+        let node = self.parse_node(host)?;
         let own = self.addresses.entry(AddressBook::of(node)).port;
-        if integer(port) != Some(own) {
+        if parse_integer(port) != Some(own) {
             let port = quoted(port);
             return Err(format!(
                 "CLUSTER MEET with port {port}: expected {own}, where {host} listens"
@@ -369,7 +369,7 @@ impl CommandParser<'_> {
     fn migrate_slots(&self, arguments: [&str; 5]) -> Result<Command, String> {
         let [range, first, last, node, name] = arguments;
         for (word, expected) in [(range, "SLOTSRANGE"), (node, "NODE")] {
-            if !is(word, expected) {
+            if !is_keyword(word, expected) {
                 let what = "CLUSTER MIGRATESLOTS keyword";
                 return Err(no_such(what, "keywords", word, &["SLOTSRANGE", "NODE"]));
             }
@@ -383,7 +383,7 @@ impl CommandParser<'_> {
                 "slots {first} to {last}: the first is greater than the last"
             ));
         }
-        Ok(Command::ClusterMigrateSlots(slots, self.node(name)?))
+        Ok(Command::ClusterMigrateSlots(slots, self.parse_node(name)?))
     }
 }
 
@@ -393,7 +393,7 @@ const FAILOVER_MODES: [(&str, ClusterFailover); 2] = [
 ];
 
 /// Returns the error for a command that did not parse: its usage, or the nearest known name.
-fn usage(name: &[&str]) -> String {
+fn usage_error(name: &[&str]) -> String {
     let upper = name.join(" ").to_ascii_uppercase();
     let known = USAGE.iter().map(|(name, ..)| *name);
     match (USAGE.iter().find(|(name, ..)| *name == upper), name) {
@@ -419,7 +419,7 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
         .iter()
         .map(|key| (key.name(), *key))
         .collect();
-    let parameter = keyword("parameter", "parameters", name, &known)?;
+    let parameter = parse_keyword("parameter", "parameters", name, &known)?;
     let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
     let value = unquoted('"').or(unquoted('\'')).unwrap_or(value);
     let setting = ConfigSetting::read(parameter, value);
@@ -431,15 +431,15 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
 
 /// Parses `CLIENT KILL TYPE`, the only filter that the model has.
 fn client_kill(filter: &str, kind: &str, rest: &[&str]) -> Result<Command, String> {
-    keyword("CLIENT KILL filter", "filters", filter, &[("TYPE", ())])?;
+    parse_keyword("CLIENT KILL filter", "filters", filter, &[("TYPE", ())])?;
     let kinds = [ClientType::Normal, ClientType::PubSub, ClientType::Replica];
     let kinds = kinds.map(|kind| (kind.name(), kind));
-    let kind = if is(kind, "slave") { "replica" } else { kind };
-    let kill = Command::ClientKill(keyword("client type", "types", kind, &kinds)?);
+    let kind = if is_keyword(kind, "slave") { "replica" } else { kind };
+    let kill = Command::ClientKill(parse_keyword("client type", "types", kind, &kinds)?);
     let error = match rest {
         [] => return Ok(kill),
-        [word, yes] if is(word, "SKIPME") && is(yes, "yes") => return Ok(kill),
-        [word, ..] if is(word, "SKIPME") => {
+        [word, yes] if is_keyword(word, "SKIPME") && is_keyword(yes, "yes") => return Ok(kill),
+        [word, ..] if is_keyword(word, "SKIPME") => {
             "CLIENT KILL with SKIPME other than yes: expected \"SKIPME yes\" or nothing, since the \
              operator's own connection always exists"
         }
@@ -452,7 +452,7 @@ fn client_kill(filter: &str, kind: &str, rest: &[&str]) -> Result<Command, Strin
 }
 
 fn shutdown(arguments: &[&str]) -> Result<Command, String> {
-    if arguments.iter().any(|word| is(word, "ABORT")) {
+    if arguments.iter().any(|word| is_keyword(word, "ABORT")) {
         return Err("SHUTDOWN ABORT takes nothing else".to_owned());
     }
     let mut options = Shutdown::default();
@@ -482,18 +482,18 @@ fn mget(first: &str, rest: &[&str]) -> Result<Command, String> {
     Ok(Command::MGet(first, more))
 }
 
-fn is(word: &str, keyword: &str) -> bool {
+fn is_keyword(word: &str, keyword: &str) -> bool {
     word.eq_ignore_ascii_case(keyword)
 }
 
 /// Looks `word` up in `known`, ignoring case. `what` and `plural` name the entries in the error.
-fn keyword<T: Copy>(
+fn parse_keyword<T: Copy>(
     what: &str,
     plural: &str,
     word: &str,
     known: &[(&str, T)],
 ) -> Result<T, String> {
-    let found = known.iter().find(|(name, _)| is(word, name));
+    let found = known.iter().find(|(name, _)| is_keyword(word, name));
     found.map(|(_, value)| *value).ok_or_else(|| {
         let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
         no_such(what, plural, word, &names)
@@ -501,7 +501,7 @@ fn keyword<T: Copy>(
 }
 
 /// Parses an integer as `string2ll` does: without a plus sign or leading zeros.
-fn integer<T: TryFrom<i64>>(text: &str) -> Option<T> {
+fn parse_integer<T: TryFrom<i64>>(text: &str) -> Option<T> {
     let value: i64 = text.parse().ok()?;
     T::try_from(value)
         .ok()
@@ -509,20 +509,20 @@ fn integer<T: TryFrom<i64>>(text: &str) -> Option<T> {
 }
 
 fn key_number(text: &str) -> Result<u32, String> {
-    integer(text).filter(|key: &u32| *key < KEYS).ok_or_else(|| {
+    parse_integer(text).filter(|key: &u32| *key < KEYS).ok_or_else(|| {
         let text = quoted(text);
         format!("key {text}: expected a number below {KEYS}, since keys and channels are numbers here")
     })
 }
 
 fn hash_slot(text: &str) -> Result<HashSlot, String> {
-    let slot = integer(text).filter(|slot: &u16| *slot < HASH_SLOTS);
+    let slot = parse_integer(text).filter(|slot: &u16| *slot < HASH_SLOTS);
     slot.map(HashSlot)
         .ok_or_else(|| format!("slot {}: expected 0 to {}", quoted(text), HASH_SLOTS - 1))
 }
 
-fn milliseconds(text: &str) -> Result<u32, String> {
-    integer(text).ok_or_else(|| {
+fn parse_milliseconds(text: &str) -> Result<u32, String> {
+    parse_integer(text).ok_or_else(|| {
         let (text, max) = (quoted(text), u32::MAX);
         format!("{text} milliseconds: expected a whole number from 0 to {max}")
     })
@@ -712,7 +712,7 @@ pub fn print(
         Command::ReplicaOf(primary) => out(&[name, primary.map_or(Keywords("NO ONE"), Address)]),
         Command::Shutdown(options) => {
             out(&[name]);
-            options.words().for_each(|word| out(&[Keywords(word)]));
+            options.option_names().for_each(|word| out(&[Keywords(word)]));
         }
         Command::ClusterFailover(mode) => match FAILOVER_MODES.iter().find(|row| row.1 == mode) {
             Some((word, _)) => out(&[name, Keywords(word)]),

@@ -127,8 +127,8 @@ impl Cluster {
             ClusterSlotsEntry {
                 first: slots.first,
                 last: slots.last,
-                primary: turn.endpoint(owner),
-                replicas: own.map(|(_, replica)| turn.endpoint(*replica)).collect(),
+                primary: turn.client_endpoint(owner),
+                replicas: own.map(|(_, replica)| turn.client_endpoint(*replica)).collect(),
             }
         });
         let ranges: Vec<ClusterSlotsEntry> = ranges.collect();
@@ -163,7 +163,7 @@ impl Cluster {
         if !self.myself().is_primary() {
             return Err(ErrorKind::SetSlotOnReplica);
         }
-        let mine = self.owners.of(slot) == Some(self.me);
+        let mine = self.owners.owner_of(slot) == Some(self.me);
         match what {
             SetSlot::Migrating(_) if !mine => return Err(ErrorKind::SetSlotNotOwner),
             SetSlot::Importing(_) if mine => return Err(ErrorKind::SetSlotOwner),
@@ -200,7 +200,7 @@ impl Cluster {
         if !occupied {
             set_partner(&mut self.migrating, slot, None);
         }
-        let was_mine = self.owners.of(slot) == Some(self.me);
+        let was_mine = self.owners.owner_of(slot) == Some(self.me);
         self.del_slots(slot.into());
         self.add_slots(node, slot.into());
         if was_mine && self.myself().slots == 0 && turn.config.cluster_allow_replica_migration {

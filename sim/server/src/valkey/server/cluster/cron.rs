@@ -26,7 +26,7 @@ impl Cluster {
         let me = self.me;
         self.node_mut(me).nofailover = turn.config.cluster_replica_no_failover;
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
-        let mut due = std::mem::take(&mut self.due);
+        let mut due = std::mem::take(&mut self.peers_to_visit);
         due.extend(self.due_peers(turn.now, turn.config.cluster_node_timeout));
         for &peer in &due {
             if self.node(peer).health == NodeFailureFlag::PossiblyFailing {
@@ -44,7 +44,7 @@ impl Cluster {
             update_state |= self.check_peer(peer, turn) == PeerTimeoutResult::PossiblyFailing;
             self.summarize(peer);
         }
-        self.due = due;
+        self.peers_to_visit = due;
         self.manual_failover_check_timeout(turn);
         if !self.myself().is_primary() {
             self.handle_manual_failover(turn);
@@ -56,7 +56,7 @@ impl Cluster {
         }
         if self.role_broadcast_pending
             && self
-                .others()
+                .other_nodes()
                 .all(|peer| !self.knows(peer) || self.is_connected(peer))
         {
             self.role_broadcast_pending = false;
@@ -76,8 +76,8 @@ impl Cluster {
             {
                 continue;
             }
-            let silence = self.node(peer).silence(turn.now);
-            if oldest.is_none_or(|oldest| self.node(oldest).silence(turn.now) < silence) {
+            let silence = self.node(peer).time_since_pong(turn.now);
+            if oldest.is_none_or(|oldest| self.node(oldest).time_since_pong(turn.now) < silence) {
                 oldest = Some(peer);
             }
         }
@@ -107,7 +107,7 @@ impl Cluster {
         let node = self.node(peer);
         let waited = node.ping_sent.map(|sent| now.since(sent));
         if self.has_link(peer) {
-            let overdue = waited.is_none() && node.silence(now) > half;
+            let overdue = waited.is_none() && node.time_since_pong(now) > half;
             let fails_over = self.manual.end.is_some()
                 && self.myself().is_primary()
                 && self.manual.replica == Some(peer);
@@ -127,7 +127,7 @@ impl Cluster {
         let rules = &turn.behaviour.cluster;
         let alone =
             (self.size == 1 && rules.sole_primary_marks_fail) || rules.fail_checked_at_pfail;
-        if alone && self.myself().votes() {
+        if alone && self.myself().is_voting_primary() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }
         PeerTimeoutResult::PossiblyFailing
@@ -171,6 +171,6 @@ impl Cluster {
         if todo.broadcast {
             self.broadcast_pong(PongRecipients::All, turn);
         }
-        self.awake = std::mem::take(&mut self.written) && self.todo != ClusterTodoFlags::default();
+        self.awake = std::mem::take(&mut self.sent_this_turn) && self.todo != ClusterTodoFlags::default();
     }
 }

@@ -17,11 +17,11 @@ pub(super) struct ReplicaElectionState {
     /// `failover_auth_time`: the start time, or `None` if no election is scheduled.
     pub(super) at: Option<Time>,
     /// The voters that have voted (`failover_auth_count`).
-    voted: Vec<NodeId>,
+    votes_from: Vec<NodeId>,
     /// The voters that have refused (`failover_auth_nack_count`, 9.2).
-    refused: Vec<NodeId>,
+    refusals_from: Vec<NodeId>,
     /// `failover_auth_sent`
-    sent: bool,
+    request_sent: bool,
     /// The rank that is included in `at`.
     rank: ReplicaRank,
     /// `failover_auth_epoch`
@@ -32,7 +32,7 @@ pub(super) struct ReplicaElectionState {
 
 impl ReplicaElectionState {
     fn has_answered(&self, voter: NodeId) -> bool {
-        self.voted.contains(&voter) || self.refused.contains(&voter)
+        self.votes_from.contains(&voter) || self.refusals_from.contains(&voter)
     }
 }
 
@@ -72,7 +72,7 @@ impl Cluster {
             if !self.schedule_election(turn) {
                 return;
             }
-        } else if !self.election.sent && self.manual.end.is_none() {
+        } else if !self.election.request_sent && self.manual.end.is_none() {
             self.update_rank(turn);
         }
         let Some(at) = self.election.at.filter(|at| *at <= now) else {
@@ -81,9 +81,9 @@ impl Cluster {
         if now.since(at) > timeout {
             return self.cannot_fail_over(CannotFailOver::Expired, turn);
         }
-        if !self.election.sent {
+        if !self.election.request_sent {
             self.request_failover_auth(turn);
-        } else if self.election.voted.len() as u32 >= self.votes_to_win(turn) {
+        } else if self.election.votes_from.len() as u32 >= self.votes_to_win(turn) {
             self.election_won(turn);
         }
     }
@@ -97,7 +97,7 @@ impl Cluster {
     }
 
     fn votes_to_win(&self, turn: &EventLoopTurn<'_>) -> u32 {
-        if turn.has(InjectedDefect::OneVoteWins) {
+        if turn.has_defect(InjectedDefect::OneVoteWins) {
             1
         } else {
             self.quorum()
@@ -151,7 +151,7 @@ impl Cluster {
             Duration::ZERO
         } else {
             let late = wait.without_data(self.server_view.replica_offset);
-            wait.unit() + jitter + late + wait.of(rank)
+            wait.base_delay() + jitter + late + wait.delay_for_rank(rank)
         };
         self.election = ReplicaElectionState {
             at: Some(turn.now + delay),
@@ -194,7 +194,7 @@ impl Cluster {
         let moved = if self.is_best_ranked(rank, rules) {
             at.min(turn.now)
         } else {
-            Time((at.0 + wait.of(rank).0).saturating_sub(wait.of(old).0))
+            Time((at.0 + wait.delay_for_rank(rank).0).saturating_sub(wait.delay_for_rank(old).0))
         };
         self.election.rank = rank;
         if moved != at {
@@ -209,9 +209,9 @@ impl Cluster {
     fn request_failover_auth(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.current_epoch += 1;
         self.election.epoch = self.current_epoch;
-        self.election.sent = true;
+        self.election.request_sent = true;
         let best = self.is_best_ranked(self.election.rank, &turn.behaviour.cluster);
-        let mut packet = self.packet(PacketBody::Nothing, turn);
+        let mut packet = self.build_packet(PacketBody::Nothing, turn);
         packet.force_ack = self.manual.end.is_some() || best;
         let message = turn.packets.store(BusKind::FailoverAuthRequest, packet);
         self.broadcast(message, turn);
@@ -239,7 +239,7 @@ impl Cluster {
         turn: &mut EventLoopTurn<'_>,
     ) {
         if turn.behaviour.cluster.reset_by_foreign_epoch
-            && self.election.sent
+            && self.election.request_sent
             && epoch >= self.election.epoch
         {
             self.reset_election(ElectionReset::EpochTaken, turn);
@@ -255,17 +255,17 @@ impl Cluster {
         turn: &EventLoopTurn<'_>,
     ) {
         let rules = &turn.behaviour.cluster;
-        let asked = self.election.at.is_some() && self.election.sent;
+        let asked = self.election.at.is_some() && self.election.request_sent;
         let again = match rules.lost_election {
             LostElectionRule::ByNumbers => false,
             LostElectionRule::ByVoter => self.election.has_answered(sender),
         };
-        if self.node(sender).votes()
+        if self.node(sender).is_voting_primary()
             && packet.current_epoch >= self.election.epoch
             && (asked || rules.late_votes)
             && !again
         {
-            self.election.voted.push(sender);
+            self.election.votes_from.push(sender);
             self.todo.handle_failover = true;
         }
     }
@@ -281,9 +281,9 @@ impl Cluster {
     ) {
         let rules = &turn.behaviour.cluster;
         let counts = self.election.at.is_some()
-            && self.election.sent
+            && self.election.request_sent
             && epoch == self.election.epoch
-            && self.node(sender).votes()
+            && self.node(sender).is_voting_primary()
             && !self.node(sender).is_failed()
             && match rules.counted_refusals {
                 VoteRefusalCountRule::All => true,
@@ -292,7 +292,7 @@ impl Cluster {
         if !counts {
             return;
         }
-        self.election.refused.push(sender);
+        self.election.refusals_from.push(sender);
         if self.votes_within_reach(rules.lost_election) < self.quorum() {
             self.reset_election(ElectionReset::Refused, turn);
         }
@@ -302,16 +302,16 @@ impl Cluster {
     fn votes_within_reach(&self, rule: LostElectionRule) -> u32 {
         match rule {
             LostElectionRule::ByNumbers => {
-                let failed = self.nodes.iter().filter(|n| n.votes() && n.is_failed());
-                let lost = failed.count() + self.election.refused.len();
+                let failed = self.nodes.iter().filter(|n| n.is_voting_primary() && n.is_failed());
+                let lost = failed.count() + self.election.refusals_from.len();
                 self.size.saturating_sub(lost as u32)
             }
             LostElectionRule::ByVoter => {
-                let open = self.others().filter(|voter| {
+                let open = self.other_nodes().filter(|voter| {
                     let node = self.node(*voter);
-                    node.votes() && !node.is_failed() && !self.election.has_answered(*voter)
+                    node.is_voting_primary() && !node.is_failed() && !self.election.has_answered(*voter)
                 });
-                (self.election.voted.len() + open.count()) as u32
+                (self.election.votes_from.len() + open.count()) as u32
             }
         }
     }

@@ -25,7 +25,7 @@ impl Cluster {
         let (me, epoch) = (self.me, self.current_epoch);
         self.node_mut(me).config_epoch = epoch;
         self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
-        let claim = Some(self.claim());
+        let claim = Some(self.advertised_claim());
         self.trace(ClusterEvent::EpochTaken { epoch, claim }, turn);
     }
 
@@ -41,7 +41,7 @@ impl Cluster {
             && self.node(sender).is_primary()
             && packet.config_epoch == self.myself().config_epoch
             && self.node(sender).config_epoch == self.myself().config_epoch;
-        if collide && self.me < sender && !turn.has(InjectedDefect::EpochShared) {
+        if collide && self.me < sender && !turn.has_defect(InjectedDefect::EpochShared) {
             self.take_next_epoch(turn);
             self.save_config();
         }

@@ -14,7 +14,7 @@ impl Cluster {
     /// Returns whether the reports of `node` count towards a `FAIL`.
     fn reports_failures(&self, node: NodeId, turn: &EventLoopTurn<'_>) -> bool {
         let node = self.node(node);
-        node.votes() || (node.is_primary() && turn.behaviour.cluster.empty_primaries_report)
+        node.is_voting_primary() || (node.is_primary() && turn.behaviour.cluster.empty_primaries_report)
     }
 
     /// `clusterProcessGossipSection` (8.0.1, cluster_legacy.c:2211)
@@ -100,11 +100,11 @@ impl Cluster {
         }
         let mut reports = self.node_mut(peer).count_reports(timeout, now);
         if turn.behaviour.cluster.failure_reports == FailureReportCountRule::OfVoters {
-            let voters = self.node(peer).reporters();
-            reports = voters.filter(|from| self.node(*from).votes()).count() as u32;
+            let voters = self.node(peer).failure_reporters();
+            reports = voters.filter(|from| self.node(*from).is_voting_primary()).count() as u32;
         }
         let failed = reports + u32::from(self.reports_failures(self.me, turn)) >= self.quorum();
-        if !failed && !turn.has(InjectedDefect::FailedByOne) {
+        if !failed && !turn.has_defect(InjectedDefect::FailedByOne) {
             return;
         }
         self.mark_node_as_failing(peer, turn);
@@ -146,7 +146,7 @@ impl Cluster {
     ) {
         let undo_time = turn.config.cluster_node_timeout.times(2);
         let node = self.node_mut(peer);
-        if !node.votes() || turn.now.since(node.failed_at) > undo_time {
+        if !node.is_voting_primary() || turn.now.since(node.failed_at) > undo_time {
             node.health = NodeFailureFlag::Reachable;
             self.replica_counts.invalidate();
             if self.myself().replicaof == Some(peer) {

@@ -58,7 +58,7 @@ impl Server {
             let own = owned.iter().filter(|(_, owner)| *owner == id);
             ReportedClusterNode {
                 node: id,
-                endpoint: turn.endpoint(id),
+                endpoint: turn.client_endpoint(id),
                 replica_of: node.replicaof,
                 shard: node.shard,
                 suspected: node.health == NodeFailureFlag::PossiblyFailing,

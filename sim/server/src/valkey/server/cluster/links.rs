@@ -58,7 +58,7 @@ impl Cluster {
             turn.effects
                 .push(Effect::BusSend(peer, BusDirection::Out, message));
         }
-        self.written |= waiting;
+        self.sent_this_turn |= waiting;
         let unanswered = self.node(peer).ping_sent;
         let kind = if self.node(peer).meet_pending {
             BusKind::Meet
@@ -149,7 +149,7 @@ impl Cluster {
     ) {
         match direction {
             BusDirection::In => {
-                self.written = true;
+                self.sent_this_turn = true;
                 turn.effects
                     .push(Effect::BusSend(peer, BusDirection::In, message));
             }
@@ -159,7 +159,7 @@ impl Cluster {
                     BusLinkState::None => {}
                     BusLinkState::Connecting => link.queue.push(message),
                     BusLinkState::Connected => {
-                        self.written = true;
+                        self.sent_this_turn = true;
                         turn.effects
                             .push(Effect::BusSend(peer, BusDirection::Out, message));
                     }
@@ -170,7 +170,7 @@ impl Cluster {
 
     /// `clusterBroadcastMessage`
     pub(super) fn broadcast(&mut self, message: BusMessage, turn: &mut EventLoopTurn<'_>) {
-        for peer in self.others() {
+        for peer in self.other_nodes() {
             self.send_message(peer, BusDirection::Out, message, turn);
         }
     }

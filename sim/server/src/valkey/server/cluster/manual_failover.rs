@@ -23,7 +23,7 @@ pub(super) struct ManualFailover {
     primary_offset: Option<u64>,
     /// On the primary: an MFSTART that waits for the end of a slot migration
     /// (failover-after-slots).
-    waits: Option<(NodeId, BusDirection)>,
+    deferred_mfstart: Option<(NodeId, BusDirection)>,
 }
 
 /// `CLUSTER_MF_TIMEOUT`
@@ -33,7 +33,7 @@ const TIMEOUT_BEFORE_8_1: Duration = Duration::millis(5_000);
 pub(super) const PAUSE_MULT: u64 = 2;
 
 /// Returns the timeout of a manual failover.
-pub(super) fn timeout(turn: &EventLoopTurn<'_>) -> Duration {
+pub(super) fn manual_failover_timeout(turn: &EventLoopTurn<'_>) -> Duration {
     if turn.behaviour.cluster.manual_timeout_option {
         turn.config.cluster_manual_failover_timeout
     } else {
@@ -57,7 +57,7 @@ impl Cluster {
             return Err(ErrorKind::ClusterFailoverPrimaryDown);
         }
         self.reset_manual_failover(turn);
-        self.manual.end = Some(turn.now + timeout(turn));
+        self.manual.end = Some(turn.now + manual_failover_timeout(turn));
         self.trace(
             ClusterEvent::ManualFailoverStarted { replica: self.me },
             turn,
@@ -88,14 +88,14 @@ impl Cluster {
             return;
         }
         if turn.behaviour.cluster.failover_after_slots && self.has_granted_export() {
-            self.manual.waits = Some((sender, direction));
+            self.manual.deferred_mfstart = Some((sender, direction));
             return;
         }
         self.reset_manual_failover(turn);
-        self.manual.end = Some(turn.now + timeout(turn));
+        self.manual.end = Some(turn.now + manual_failover_timeout(turn));
         self.manual.replica = Some(sender);
         self.actions.push(ClusterToServerAction::PauseWrites {
-            until: turn.now + timeout(turn).times(PAUSE_MULT),
+            until: turn.now + manual_failover_timeout(turn).times(PAUSE_MULT),
         });
         self.trace(
             ClusterEvent::ManualFailoverStarted { replica: sender },
@@ -105,13 +105,13 @@ impl Cluster {
     }
 
     pub(super) fn manual_failover_waits(&self) -> bool {
-        self.manual.waits.is_some()
+        self.manual.deferred_mfstart.is_some()
     }
 
     /// Starts a manual failover that was waiting for the end of a slot migration.
     pub(super) fn resume_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         if !self.has_granted_export()
-            && let Some((sender, direction)) = self.manual.waits.take()
+            && let Some((sender, direction)) = self.manual.deferred_mfstart.take()
         {
             self.manual_failover_requested(sender, direction, turn);
         }
@@ -140,7 +140,7 @@ impl Cluster {
             return;
         };
         if offset == self.server_view.replica_offset
-            || turn.has(InjectedDefect::ManualOffsetUnchecked)
+            || turn.has_defect(InjectedDefect::ManualOffsetUnchecked)
         {
             self.manual_failover_can_start(turn);
             self.todo.handle_failover = true;

@@ -3,7 +3,7 @@
 
 use super::node::{ClusterNode, NodeFailureFlag};
 use super::packet::Packet;
-use super::ping::{PongRecipients, seconds};
+use super::ping::{PongRecipients, truncate_to_seconds};
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply};
 use rebound_engine::{DefaultChoice, Duration, Time};
@@ -128,7 +128,7 @@ impl Cluster {
 
     /// `clusterBlacklistExists` (8.0.1, cluster_legacy.c:1983)
     fn is_blacklisted(&self, node: NodeId, now: Time) -> bool {
-        let now = seconds(now);
+        let now = truncate_to_seconds(now);
         (self.blacklist.iter()).any(|entry| entry.node == node && entry.until >= now)
     }
 
@@ -210,7 +210,7 @@ impl Cluster {
         if self.myself().replicaof == Some(peer) {
             return Err(ErrorKind::ForgetPrimary);
         }
-        self.forget(peer, seconds(turn.now) + BLACKLIST_TTL, turn);
+        self.forget(peer, truncate_to_seconds(turn.now) + BLACKLIST_TTL, turn);
         Ok(Reply::Ok)
     }
 
@@ -245,11 +245,11 @@ impl Cluster {
 
     /// Returns the blacklisted nodes with their remaining seconds, for a PING or PONG (7.2;
     /// `CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
-    pub(super) fn forgotten(&self, turn: &EventLoopTurn<'_>) -> Box<[(NodeId, u32)]> {
+    pub(super) fn blacklisted_nodes(&self, turn: &EventLoopTurn<'_>) -> Box<[(NodeId, u32)]> {
         if self.blacklist.is_empty() || !turn.behaviour.cluster.forgotten_by_all {
             return Box::default();
         }
-        let now = seconds(turn.now);
+        let now = truncate_to_seconds(turn.now);
         let lasting = self.blacklist.iter().filter(|entry| entry.until >= now);
         lasting
             .map(|entry| (entry.node, entry.until - now))
@@ -268,7 +268,7 @@ impl Cluster {
         }
         for (peer, left) in &packet.forgotten {
             if *peer != self.me && self.knows(*peer) && self.myself().replicaof != Some(*peer) {
-                self.forget(*peer, seconds(turn.now) + left, turn);
+                self.forget(*peer, truncate_to_seconds(turn.now) + left, turn);
             }
         }
     }

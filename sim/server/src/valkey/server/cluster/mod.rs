@@ -153,7 +153,7 @@ pub(super) struct Cluster {
     manual: ManualFailover,
     todo: ClusterTodoFlags,
     /// A message was sent in this turn.
-    written: bool,
+    sent_this_turn: bool,
     /// The next turn follows at once, because a message was sent and work remains.
     awake: bool,
     /// The node has yet to broadcast its role after `CLUSTER REPLICATE`.
@@ -172,13 +172,13 @@ pub(super) struct Cluster {
     /// `slot_migration_jobs`
     jobs: Vec<migrateslots::MigrationJob>,
     /// The slots that this process has imported by atomic migration.
-    migrated: Vec<SlotRange>,
+    migrated_slots: Vec<SlotRange>,
     /// `nodes_black_list`
     blacklist: Vec<BlacklistEntry>,
     /// The slots lost in the current update. It is a field so that its memory is reused.
     scratch: SlotSet,
     /// The peers that the current `clusterCron` visits. It is a field for the same reason.
-    due: Vec<NodeId>,
+    peers_to_visit: Vec<NodeId>,
 }
 
 impl Cluster {
@@ -187,7 +187,7 @@ impl Cluster {
     }
 
     /// Returns the slots and epoch that the node advertises.
-    pub(super) fn claim(&self) -> AdvertisedSlotsAndEpoch {
+    pub(super) fn advertised_claim(&self) -> AdvertisedSlotsAndEpoch {
         let own = self.myself();
         AdvertisedSlotsAndEpoch {
             slots: own.slots as u16,
@@ -206,7 +206,7 @@ impl Cluster {
 
     /// Returns all other nodes in scenario order, including unknown ones. Valkey iterates over a
     /// hash table, in arbitrary order.
-    fn others(&self) -> impl Iterator<Item = NodeId> + use<> {
+    fn other_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let me = self.me;
         (0..self.nodes.len() as u16)
             .map(NodeId)
@@ -254,7 +254,7 @@ impl Server {
     /// Returns a slot's owner in this node's table, or `None` if it has none or outside cluster
     /// mode.
     pub fn slot_owner(&self, slot: HashSlot) -> Option<NodeId> {
-        self.cluster.as_ref()?.owners.of(slot)
+        self.cluster.as_ref()?.owners.owner_of(slot)
     }
 
     /// Returns the assigned slots in this node's table, as maximal ranges in order.
@@ -304,14 +304,14 @@ impl Server {
     fn apply_action(&mut self, action: ClusterToServerAction, turn: &mut EventLoopTurn<'_>) {
         match action {
             ClusterToServerAction::SetPrimary { primary, full_sync } => {
-                let (primary, cached) = (AddressBook::of(primary), self.cached);
+                let (primary, cached) = (AddressBook::of(primary), self.cached_primary);
                 self.replication_set_primary(primary, RoleChange::ClusterSetPrimary, turn);
                 if full_sync {
                     // The call caches nothing, but keeps what an earlier loss of the link has cached
                     // (`replicationSetPrimary`, 8.0.1, replication.c:3754).
-                    self.cached = cached;
+                    self.cached_primary = cached;
                     if turn.behaviour.cluster.stands_when_synced {
-                        (self.cached, self.link.down_since) = (None, None);
+                        (self.cached_primary, self.link.down_since) = (None, None);
                     }
                 }
             }
@@ -343,12 +343,12 @@ impl Server {
         };
         ReplStateForCluster {
             offset: self.offset,
-            replica_offset: match (self.link.state(), self.cached) {
+            replica_offset: match (self.link.state(), self.cached_primary) {
                 (LinkState::Up, _) => self.offset,
                 (_, Some((_, offset))) => offset,
                 (_, None) => 0,
             },
-            data_age: since.map(|since| self.clock.seconds(since, turn.now)),
+            data_age: since.map(|since| self.clock.elapsed_whole_seconds(since, turn.now)),
             has_subscribers: !self.subscribers.is_empty(),
         }
     }

@@ -154,7 +154,7 @@ impl ClusterNode {
     }
 
     /// Returns the time since the node's last PONG.
-    pub(super) fn silence(&self, now: Time) -> Duration {
+    pub(super) fn time_since_pong(&self, now: Time) -> Duration {
         now.since(self.pong_received) + self.silent_before
     }
 
@@ -167,7 +167,7 @@ impl ClusterNode {
     }
 
     /// `clusterNodeIsVotingPrimary`: a primary with slots.
-    pub(super) fn votes(&self) -> bool {
+    pub(super) fn is_voting_primary(&self) -> bool {
         self.is_primary() && self.slots > 0
     }
 
@@ -190,7 +190,7 @@ impl ClusterNode {
     }
 
     /// Returns the nodes that report this one as failing.
-    pub(super) fn reporters(&self) -> impl Iterator<Item = NodeId> + '_ {
+    pub(super) fn failure_reporters(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.reports.iter().map(|report| report.0)
     }
 

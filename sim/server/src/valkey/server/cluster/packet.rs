@@ -138,7 +138,7 @@ pub struct BusPacketStore {
     places: Vec<u32>,
     stored: Vec<StoredPacket>,
     /// The number of places in `stored` that this run has used.
-    used: usize,
+    used_places: usize,
     free: Vec<u32>,
     /// The gossip entries of all packets that have not been released.
     gossip_entries: usize,
@@ -152,7 +152,7 @@ impl BusPacketStore {
         let BusPacketStore {
             places,
             stored: _,
-            used,
+            used_places: used,
             free,
             gossip_entries,
             draft,
@@ -171,14 +171,14 @@ impl BusPacketStore {
     pub fn memory(&self) -> u64 {
         const SLOTS: usize = size_of::<[u64; 256]>();
         memory::of_list::<u32>(self.places.len())
-            + memory::of_list::<StoredPacket>(self.used)
+            + memory::of_list::<StoredPacket>(self.used_places)
             + memory::of_list::<GossipEntry>(self.gossip_entries)
             + (self.slots.len() * SLOTS) as u64
     }
 
     /// Interns a slot bitmap.
     pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotBitmapId {
-        let sum = set.sum();
+        let sum = set.checksum();
         let known = |kept: &InternedSlotBitmap| kept.sum == sum && kept.set == *set;
         let index = self.slots.iter().rposition(known).unwrap_or_else(|| {
             let (ranges, set) = (set.ranges().collect(), set.clone());
@@ -200,10 +200,10 @@ impl BusPacketStore {
     /// Stores a packet, and returns the message that refers to it. A heartbeat gets the gossip of
     /// the draft.
     pub(super) fn store(&mut self, kind: BusKind, packet: Packet) -> BusMessage {
-        let sum = self.sum(kind, &packet);
+        let sum = self.checksum(kind, &packet);
         let place = self.free.pop().unwrap_or_else(|| {
-            self.used += 1;
-            self.used as u32 - 1
+            self.used_places += 1;
+            self.used_places as u32 - 1
         });
         match self.stored.get_mut(place as usize) {
             Some(stored) => stored.packet = packet,
@@ -226,19 +226,19 @@ impl BusPacketStore {
         }
     }
 
-    fn stored(&self, id: BusPacketId) -> Option<&StoredPacket> {
+    fn stored_packet(&self, id: BusPacketId) -> Option<&StoredPacket> {
         self.stored.get(self.places[id.0 as usize] as usize)
     }
 
     /// Returns a packet, unless it has been released.
     pub(super) fn get(&self, id: BusPacketId) -> Option<&Packet> {
-        self.stored(id).map(|stored| &stored.packet)
+        self.stored_packet(id).map(|stored| &stored.packet)
     }
 
     /// Returns a packet's gossip section.
     #[inline]
     pub(super) fn gossip(&self, id: BusPacketId) -> &[GossipEntry] {
-        self.stored(id).map_or(&[], |stored| &stored.gossip)
+        self.stored_packet(id).map_or(&[], |stored| &stored.gossip)
     }
 
     /// Frees a heartbeat that its recipient has read. Other packets can have several recipients.
@@ -251,7 +251,7 @@ impl BusPacketStore {
     }
 
     /// Returns a checksum of the whole packet, which the trace hash includes.
-    fn sum(&self, kind: BusKind, packet: &Packet) -> u32 {
+    fn checksum(&self, kind: BusKind, packet: &Packet) -> u32 {
         let node = |node: NodeId| u64::from(node.0) + 1;
         let flags = u64::from(packet.nofailover)
             | u64::from(packet.paused) << 1

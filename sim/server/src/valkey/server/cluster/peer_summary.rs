@@ -6,7 +6,7 @@
 
 use super::Cluster;
 use super::node::{BusLinkState, ClusterNode, NodeFailureFlag};
-use super::ping::seconds;
+use super::ping::truncate_to_seconds;
 use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
@@ -36,7 +36,7 @@ pub(super) enum GossipEligibility {
 }
 
 /// Returns `time - earlier` in milliseconds, rounded down. The result can be negative.
-fn millis(time: Time, earlier: Duration) -> i32 {
+fn millis_between(time: Time, earlier: Duration) -> i32 {
     let nanos = (time.0 as i64).saturating_sub_unsigned(earlier.0);
     (nanos.div_euclid(1_000_000)).clamp(i32::MIN.into(), i32::MAX.into()) as i32
 }
@@ -57,13 +57,13 @@ impl CompactClusterNode {
         let is_idle = is_trusted && has_link && node.has_inbound_link && node.ping_sent.is_none();
         CompactClusterNode {
             silent_since: if is_idle {
-                millis(node.pong_received, node.silent_before)
+                millis_between(node.pong_received, node.silent_before)
             } else if node.is_unknown() && node.health == NodeFailureFlag::Reachable {
                 i32::MAX
             } else {
                 i32::MIN
             },
-            pong_received: seconds(node.pong_received),
+            pong_received: truncate_to_seconds(node.pong_received),
             health: node.health,
             gossip: if !is_trusted {
                 GossipEligibility::Skipped
@@ -72,7 +72,7 @@ impl CompactClusterNode {
             } else {
                 GossipEligibility::Disconnected
             },
-            is_unreported: !node.is_unknown() && node.reporters().next().is_none(),
+            is_unreported: !node.is_unknown() && node.failure_reporters().next().is_none(),
             is_current: true,
         }
     }
@@ -104,7 +104,7 @@ impl Cluster {
         now: Time,
         node_timeout: Duration,
     ) -> impl Iterator<Item = NodeId> {
-        let overdue = millis(now, Duration(node_timeout.0 / 2));
+        let overdue = millis_between(now, Duration(node_timeout.0 / 2));
         let (me, failing_over) = (self.me, self.manual.replica);
         let peers = (0..).map(NodeId).zip(&self.summaries);
         peers.filter_map(move |(peer, summary)| {

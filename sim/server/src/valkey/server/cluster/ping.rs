@@ -18,7 +18,7 @@ pub(super) enum PongRecipients {
 }
 
 /// Truncates a time to the whole seconds that gossip carries.
-pub(super) fn seconds(time: Time) -> u32 {
+pub(super) fn truncate_to_seconds(time: Time) -> u32 {
     (time.0 / 1_000_000_000) as u32
 }
 
@@ -33,11 +33,11 @@ fn gossip_entry(node: NodeId, about: CompactClusterNode) -> GossipEntry {
 
 impl Cluster {
     /// `clusterBuildMessageHdr`: a replica sends its primary's slots and epoch.
-    pub(super) fn packet(&mut self, body: PacketBody, turn: &mut EventLoopTurn<'_>) -> Packet {
+    pub(super) fn build_packet(&mut self, body: PacketBody, turn: &mut EventLoopTurn<'_>) -> Packet {
         let primary = self.my_primary();
         let slots = self.slots_id(primary, turn.packets);
         let forgotten = match body {
-            PacketBody::Gossip => self.forgotten(turn),
+            PacketBody::Gossip => self.blacklisted_nodes(turn),
             PacketBody::Nothing
             | PacketBody::Fail(_)
             | PacketBody::Update(..)
@@ -85,7 +85,7 @@ impl Cluster {
             self.node_mut(peer).meet_sent = turn.now;
         }
         self.draft_gossip(peer, turn);
-        let packet = self.packet(PacketBody::Gossip, turn);
+        let packet = self.build_packet(PacketBody::Gossip, turn);
         let message = turn.packets.store(kind, packet);
         self.send_message(peer, direction, message, turn);
     }
@@ -101,7 +101,7 @@ impl Cluster {
             GossipSelectionRule::InARow => self.gossip_in_a_row(peer, wanted, turn),
         }
         let mut left = self.pfail_nodes;
-        for id in self.others() {
+        for id in self.other_nodes() {
             if left == 0 {
                 break;
             }
@@ -160,7 +160,7 @@ impl Cluster {
         audience: PongRecipients,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        for peer in self.others() {
+        for peer in self.other_nodes() {
             let replicaof = self.node(peer).replicaof;
             let meant = match audience {
                 PongRecipients::All => true,
@@ -178,7 +178,7 @@ impl Cluster {
     /// Sends a packet without a payload.
     pub(super) fn send_bare(&mut self, peer: NodeId, kind: BusKind, turn: &mut EventLoopTurn<'_>) {
         if self.has_link(peer) {
-            let packet = self.packet(PacketBody::Nothing, turn);
+            let packet = self.build_packet(PacketBody::Nothing, turn);
             let message = turn.packets.store(kind, packet);
             self.send_message(peer, BusDirection::Out, message, turn);
         }
@@ -186,7 +186,7 @@ impl Cluster {
 
     /// `clusterSendFail`
     pub(super) fn send_fail(&mut self, about: NodeId, turn: &mut EventLoopTurn<'_>) {
-        let packet = self.packet(PacketBody::Fail(about), turn);
+        let packet = self.build_packet(PacketBody::Fail(about), turn);
         let message = turn.packets.store(BusKind::Fail, packet);
         self.broadcast(message, turn);
     }
@@ -203,7 +203,7 @@ impl Cluster {
         }
         let slots = turn.packets.keep_slots(&self.owners.claimed_by(about));
         let epoch = self.node(about).config_epoch;
-        let packet = self.packet(PacketBody::Update(about, epoch, slots), turn);
+        let packet = self.build_packet(PacketBody::Update(about, epoch, slots), turn);
         let message = turn.packets.store(BusKind::Update, packet);
         self.send_message(peer, BusDirection::Out, message, turn);
     }

@@ -25,11 +25,11 @@ impl Cluster {
         };
         // Peers that get the same header share a packet.
         let mut by_header = [None; 3];
-        for peer in self.others() {
+        for peer in self.other_nodes() {
             if self.knows(peer) && (!sharded || self.in_my_shard(peer)) {
                 let header = self.publish_header(peer, turn);
                 let stored = *by_header[header as usize].get_or_insert_with(|| {
-                    let packet = self.packet(PacketBody::Publish(channel, message, header), turn);
+                    let packet = self.build_packet(PacketBody::Publish(channel, message, header), turn);
                     turn.packets.store(kind, packet)
                 });
                 self.send_message(peer, BusDirection::Out, stored, turn);
@@ -63,7 +63,7 @@ impl Cluster {
     /// `removeAllNotOwnedShardChannelSubscriptions` (8.0.1, cluster_legacy.c:5457)
     pub(super) fn unsubscribe_from_other_shards(&mut self) {
         let primary = Some(self.my_primary());
-        let ranges: Vec<_> = self.owners.within(SlotRange::ALL).collect();
+        let ranges: Vec<_> = self.owners.ranges_within(SlotRange::ALL).collect();
         for (slots, _) in ranges.into_iter().filter(|(_, owner)| *owner != primary) {
             self.unsubscribe_from_slots(slots);
         }

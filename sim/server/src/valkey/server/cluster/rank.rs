@@ -56,7 +56,7 @@ impl ElectionDelayTerms {
     }
 
     /// Returns the base delay, which lets the FAIL spread.
-    pub(super) fn unit(self) -> Duration {
+    pub(super) fn base_delay(self) -> Duration {
         Duration::millis(self.unit)
     }
 
@@ -77,7 +77,7 @@ impl ElectionDelayTerms {
         }
     }
 
-    pub(super) fn of(self, rank: ReplicaRank) -> Duration {
+    pub(super) fn delay_for_rank(self, rank: ReplicaRank) -> Duration {
         Duration::millis(self.unit * (2 * rank.replicas + rank.primaries))
     }
 
@@ -90,7 +90,7 @@ impl ElectionDelayTerms {
 impl Cluster {
     /// Returns the node's rank among the candidates.
     pub(super) fn rank(&self, turn: &EventLoopTurn<'_>) -> ReplicaRank {
-        if turn.has(InjectedDefect::RankIgnored) {
+        if turn.has_defect(InjectedDefect::RankIgnored) {
             return ReplicaRank::BEST;
         }
         ReplicaRank {
@@ -104,10 +104,10 @@ impl Cluster {
     }
 
     /// Returns the other replicas of the same primary.
-    fn siblings(&self) -> impl Iterator<Item = NodeId> + '_ {
+    fn sibling_replicas(&self) -> impl Iterator<Item = NodeId> + '_ {
         let primary = self.myself().replicaof;
         let sibling = move |node: &NodeId| self.node(*node).replicaof == primary;
-        self.others().filter(sibling)
+        self.other_nodes().filter(sibling)
     }
 
     /// `clusterGetReplicaRank` counts the siblings with a higher offset (7.2.7, cluster.c:4103).
@@ -120,7 +120,7 @@ impl Cluster {
             let wins_tie = rules.ranks_by_id && node.offset == offset && *other < self.me;
             !node.nofailover && (node.offset > offset || wins_tie)
         };
-        self.siblings().filter(better).count() as u64
+        self.sibling_replicas().filter(better).count() as u64
     }
 
     /// `clusterGetFailedPrimaryRank` counts the recently failed primaries that have slots, a
@@ -134,7 +134,7 @@ impl Cluster {
             let node = self.node(*id);
             *id != self.me
                 && node.is_failed()
-                && node.votes()
+                && node.is_voting_primary()
                 && node.shard < shard
                 && (factor == 0 || now.since(node.failed_at) <= max_age)
         };
@@ -151,7 +151,7 @@ impl Cluster {
             && self.server_view.replica_offset != 0
             && self.myself().primary_failed
             && self
-                .siblings()
+                .sibling_replicas()
                 .all(|sibling| self.node(sibling).primary_failed)
     }
 }
@@ -170,7 +170,7 @@ mod tests {
             |rules: &ClusterRules, secs| ElectionDelayTerms::new(rules, Duration::secs(secs));
         let of = |rules, secs| {
             let wait = wait(rules, secs).expect("no crash");
-            [wait.unit(), wait.of(second), wait.without_data(0)].map(|part| part.0 / 1_000_000)
+            [wait.base_delay(), wait.delay_for_rank(second), wait.without_data(0)].map(|part| part.0 / 1_000_000)
         };
         assert_eq!(of(&ClusterRules::V8_1, 2), [500, 1_500, 0]);
         assert_eq!(of(&ClusterRules::V9_0, 2), [66, 198, 500]);

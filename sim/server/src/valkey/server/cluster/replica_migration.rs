@@ -15,9 +15,9 @@ const MIGRATION_DELAY: Duration = Duration::secs(5);
 pub(super) struct CachedReplicaCounts {
     is_current: bool,
     /// By node: `clusterCountNonFailingReplicas`.
-    working: Vec<u16>,
+    non_failing_replicas: Vec<u16>,
     /// `max_replicas`, among the primaries that have not failed.
-    most: u16,
+    max_replicas: u16,
     /// `orphaned_primaries` is not zero.
     has_orphans: bool,
 }
@@ -39,7 +39,7 @@ impl Cluster {
         }
         self.replica_counts.invalidate();
         if let Some(before) = before
-            && self.replicas(before).next().is_none()
+            && self.replicas_of(before).next().is_none()
         {
             self.node_mut(before).migrate_to = false;
         }
@@ -90,13 +90,13 @@ impl Cluster {
     }
 
     /// Returns the replicas of `primary`, in ID order.
-    fn replicas(&self, primary: NodeId) -> impl Iterator<Item = NodeId> {
+    fn replicas_of(&self, primary: NodeId) -> impl Iterator<Item = NodeId> {
         let all = (0..self.nodes.len() as u16).map(NodeId);
         all.filter(move |node| self.node(*node).replicaof == Some(primary))
     }
 
     fn count_replicas(&mut self) {
-        let working = &mut self.replica_counts.working;
+        let working = &mut self.replica_counts.non_failing_replicas;
         working.clear();
         working.resize(self.nodes.len(), 0);
         let replicas = self.nodes.iter().filter(|node| !node.is_failed());
@@ -104,7 +104,7 @@ impl Cluster {
             working[usize::from(primary.0)] += 1;
         }
         let (mut has_orphans, mut most) = (false, 0);
-        for id in self.others() {
+        for id in self.other_nodes() {
             let node = self.node(id);
             if node.is_primary() && !node.is_failed() {
                 has_orphans |= self.is_orphaned(id) && node.slots > 0;
@@ -112,12 +112,12 @@ impl Cluster {
             }
         }
         self.replica_counts.has_orphans = has_orphans;
-        self.replica_counts.most = most;
+        self.replica_counts.max_replicas = most;
         self.replica_counts.is_current = true;
     }
 
     fn working_replicas(&self, primary: NodeId) -> u16 {
-        self.replica_counts.working[usize::from(primary.0)]
+        self.replica_counts.non_failing_replicas[usize::from(primary.0)]
     }
 
     /// Returns whether a working primary is a migration target without working replicas.
@@ -146,12 +146,12 @@ impl Cluster {
         {
             return;
         }
-        let most = self.replica_counts.most;
+        let most = self.replica_counts.max_replicas;
         if !self.replica_counts.has_orphans || own < most || self.state != ClusterHealth::Ok {
             return;
         }
         let reachable = |node: &NodeId| self.node(*node).health == NodeFailureFlag::Reachable;
-        let left = self.replicas(my_primary).filter(reachable).count();
+        let left = self.replicas_of(my_primary).filter(reachable).count();
         if left <= turn.config.cluster_migration_barrier as usize {
             return;
         }

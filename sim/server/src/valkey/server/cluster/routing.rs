@@ -52,7 +52,7 @@ impl Server {
         let verdict = match routing {
             CommandRouting::Myself => return false,
             CommandRouting::Moved(_, node) | CommandRouting::Ask(_, node) => {
-                GateVerdict::Redirected(gate, turn.endpoint(node))
+                GateVerdict::Redirected(gate, turn.client_endpoint(node))
             }
             CommandRouting::Nobody(error) => GateVerdict::Rejected(gate, error),
         };
@@ -60,7 +60,7 @@ impl Server {
         self.trace_gate(slot, request.tag, kind, verdict, turn);
         self.reset_asking(slot, kind, verdict);
         self.flag_transaction(slot, kind);
-        if let Some(reply) = self.redirection(routing, turn) {
+        if let Some(reply) = self.redirect_reply(routing, turn) {
             self.reply(slot, request.tag, reply, turn);
         }
         true
@@ -102,7 +102,7 @@ impl Server {
                     }
                     keys.different |= key != first;
                 } else {
-                    let Some(owner) = cluster.owners.of(of) else {
+                    let Some(owner) = cluster.owners.owner_of(of) else {
                         return CommandRouting::Nobody(ErrorKind::ClusterDownUnbound);
                     };
                     found = Some((of, owner, key));
@@ -129,7 +129,7 @@ impl Server {
         let Some((hash_slot, owner, _)) = found else {
             return CommandRouting::Myself;
         };
-        let serves_when_down = sharded || turn.has(InjectedDefect::DownClusterServes);
+        let serves_when_down = sharded || turn.has_defect(InjectedDefect::DownClusterServes);
         if cluster.state != ClusterHealth::Ok && !serves_when_down {
             if !turn.config.cluster_allow_reads_when_down {
                 return CommandRouting::Nobody(ErrorKind::ClusterDown);
@@ -140,7 +140,7 @@ impl Server {
         }
         if let Some(target) = migrating
             && keys.missing
-            && !turn.has(InjectedDefect::AskUnsaid)
+            && !turn.has_defect(InjectedDefect::AskUnsaid)
         {
             return if keys.existing && turn.behaviour.redis.half_moved_waits {
                 CommandRouting::Nobody(ErrorKind::TryAgain)
@@ -156,12 +156,12 @@ impl Server {
             };
         }
         let replica = !cluster.myself().is_primary();
-        let served = sharded || (client.readonly && !turn.has(InjectedDefect::ReadersRedirected));
+        let served = sharded || (client.readonly && !turn.has_defect(InjectedDefect::ReadersRedirected));
         let reads_here =
             served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
         if owner == cluster.me || reads_here {
             CommandRouting::Myself
-        } else if turn.has(InjectedDefect::MovedToFirstOwner) {
+        } else if turn.has_defect(InjectedDefect::MovedToFirstOwner) {
             CommandRouting::Moved(hash_slot, cluster.node(owner).shard)
         } else {
             CommandRouting::Moved(hash_slot, owner)
@@ -169,9 +169,9 @@ impl Server {
     }
 
     /// Returns the reply of `clusterRedirectClient`, or `None` if this node serves the command.
-    fn redirection(&self, routing: CommandRouting, turn: &EventLoopTurn<'_>) -> Option<Reply> {
+    fn redirect_reply(&self, routing: CommandRouting, turn: &EventLoopTurn<'_>) -> Option<Reply> {
         let redirect = |kind, node| {
-            let redirect = Redirect::new(kind, turn.endpoint(node), self.replication_status());
+            let redirect = Redirect::new(kind, turn.client_endpoint(node), self.replication_status());
             Some(Reply::Redirect(redirect))
         };
         match routing {
@@ -189,7 +189,7 @@ impl Server {
             return CommandRouting::Nobody(ErrorKind::ClusterDown);
         }
         let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
-        let owner = cluster.owners.of(slot);
+        let owner = cluster.owners.owner_of(slot);
         if owner == Some(cluster.me) || cluster.importing_from(slot).is_some() {
             return CommandRouting::Myself;
         }
@@ -228,7 +228,7 @@ impl Server {
             | CommandRouting::Ask(..)
             | CommandRouting::Nobody(_)) => routing,
         };
-        if let Some(reply) = self.redirection(routing, turn) {
+        if let Some(reply) = self.redirect_reply(routing, turn) {
             self.unblock(slot, tag, reply, turn);
         }
     }

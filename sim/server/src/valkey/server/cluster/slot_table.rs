@@ -62,7 +62,7 @@ impl SlotTable {
     }
 
     /// Splits `slots` into ranges and returns each with its owner, in order.
-    pub(super) fn within(
+    pub(super) fn ranges_within(
         &self,
         slots: SlotRange,
     ) -> impl Iterator<Item = (SlotRange, Option<NodeId>)> {
@@ -103,7 +103,7 @@ impl SlotTable {
     /// Returns all assigned slots as maximal ranges with their owners, in order.
     pub(super) fn ranges(&self) -> Vec<(SlotRange, NodeId)> {
         let mut ranges: Vec<(SlotRange, NodeId)> = Vec::new();
-        for (slots, owner) in self.within(SlotRange::ALL) {
+        for (slots, owner) in self.ranges_within(SlotRange::ALL) {
             let Some(node) = owner else { continue };
             match ranges.last_mut() {
                 Some((before, same)) if *same == node && before.last.0 + 1 == slots.first.0 => {
@@ -116,19 +116,19 @@ impl SlotTable {
     }
 
     #[inline]
-    pub(super) fn owner(&self, slot: HashSlot) -> Option<SlotAssignment> {
+    pub(super) fn assignment_of(&self, slot: HashSlot) -> Option<SlotAssignment> {
         self.runs[self.index_of(slot)].owner
     }
 
     #[inline]
-    pub(super) fn of(&self, slot: HashSlot) -> Option<NodeId> {
-        self.owner(slot).map(|owner| owner.node)
+    pub(super) fn owner_of(&self, slot: HashSlot) -> Option<NodeId> {
+        self.assignment_of(slot).map(|owner| owner.node)
     }
 
     /// Returns the node that owns all of `slots`, if one does (`getClusterNodeBySlotRanges`).
     pub(super) fn of_all(&self, slots: SlotRange) -> Option<NodeId> {
-        let node = self.of(slots.first)?;
-        let mut parts = self.within(slots);
+        let node = self.owner_of(slots.first)?;
+        let mut parts = self.ranges_within(slots);
         parts.all(|(_, owner)| owner == Some(node)).then_some(node)
     }
 
@@ -139,7 +139,7 @@ impl SlotTable {
 
     /// Returns the slots of `node`, in order.
     pub(super) fn ranges_of(&self, node: NodeId) -> impl Iterator<Item = SlotRange> {
-        let parts = self.within(SlotRange::ALL);
+        let parts = self.ranges_within(SlotRange::ALL);
         let of_node = parts.filter(move |(_, owner)| *owner == Some(node));
         of_node.map(|(slots, _)| slots)
     }
@@ -160,7 +160,7 @@ impl SlotTable {
 impl Cluster {
     /// `clusterAddSlot`, for unassigned slots.
     pub(super) fn add_slots(&mut self, node: NodeId, slots: SlotRange) {
-        debug_assert!(self.owners.within(slots).all(|(_, owner)| owner.is_none()));
+        debug_assert!(self.owners.ranges_within(slots).all(|(_, owner)| owner.is_none()));
         self.owners
             .set(slots, Some(SlotAssignment { node, claims: true }));
         let about = self.node_mut(node);
@@ -175,7 +175,7 @@ impl Cluster {
 
     /// `clusterDelSlot`, for each of `slots` that is assigned.
     pub(super) fn del_slots(&mut self, slots: SlotRange) {
-        for (part, owner) in self.owners.within(slots) {
+        for (part, owner) in self.owners.ranges_within(slots) {
             if let Some(node) = owner {
                 let about = &mut self.nodes[usize::from(node.0)];
                 about.slots -= part.count();
@@ -233,12 +233,12 @@ impl Cluster {
 
     /// `migrating_slots_to`
     pub(super) fn migrating_to(&self, slot: HashSlot) -> Option<NodeId> {
-        partner(&self.migrating, slot)
+        migration_partner(&self.migrating, slot)
     }
 
     /// `importing_slots_from`
     pub(super) fn importing_from(&self, slot: HashSlot) -> Option<NodeId> {
-        partner(&self.importing, slot)
+        migration_partner(&self.importing, slot)
     }
 
     /// Returns the longest range from `first` that can be processed as a unit: its slots have one
@@ -262,12 +262,12 @@ impl Cluster {
         };
         let until = same_claim.min(not_moving);
         let same_owner = SlotRange { first, last: until };
-        let mut parts = self.owners.within(same_owner);
+        let mut parts = self.owners.ranges_within(same_owner);
         parts.next().map_or(same_owner, |(slots, _)| slots)
     }
 }
 
-fn partner(slots: &[(HashSlot, NodeId)], slot: HashSlot) -> Option<NodeId> {
+fn migration_partner(slots: &[(HashSlot, NodeId)], slot: HashSlot) -> Option<NodeId> {
     slots
         .iter()
         .find(|(moved, _)| *moved == slot)

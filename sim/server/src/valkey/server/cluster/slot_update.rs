@@ -58,14 +58,14 @@ impl Cluster {
                 continue;
             }
             claimed += range.count();
-            let owner = self.owners.owner(range.first);
+            let owner = self.owners.assignment_of(range.first);
             if let Some(SlotAssignment { node, claims }) = owner {
                 if node == sender {
                     self.set_claimed(range, sender, true);
                     continue;
                 }
                 let outbid = self.node(node).config_epoch < epoch;
-                if claims && !outbid && !turn.has(InjectedDefect::OlderClaimWins) {
+                if claims && !outbid && !turn.has_defect(InjectedDefect::OlderClaimWins) {
                     continue;
                 }
                 if node == self.me {
@@ -90,12 +90,12 @@ impl Cluster {
                 to: sender,
                 epoch,
                 count: moved,
-                claim: Some(self.claim()),
+                claim: Some(self.advertised_claim()),
             };
             self.trace(event, turn);
         }
         // A failover leaves slots in their shard.
-        if !self.migrated.is_empty() && !same_shard {
+        if !self.migrated_slots.is_empty() && !same_shard {
             self.trace_undone_migrations(sender, turn);
         }
         let empty_sibling = turn.behaviour.cluster.empty_shards_fail_over
@@ -165,7 +165,7 @@ impl Cluster {
             to,
             epoch,
             count,
-            claim: Some(self.claim()),
+            claim: Some(self.advertised_claim()),
         };
         self.trace(event, turn);
     }
@@ -180,7 +180,7 @@ impl Cluster {
         turn: &mut EventLoopTurn<'_>,
     ) {
         let slot = slots.first;
-        if self.owners.of(slot) == Some(sender) {
+        if self.owners.owner_of(slot) == Some(sender) {
             // The slots stay assigned to the sender until another node claims them.
             self.set_claimed(slots, sender, false);
         }
@@ -196,7 +196,7 @@ impl Cluster {
         if self.myself().is_primary() && self.importing_from(slot) == Some(sender) {
             // The source has given up the slot, so this node takes it.
             set_partner(&mut self.importing, slot, None);
-            if self.owners.of(slot) != Some(self.me) {
+            if self.owners.owner_of(slot) != Some(self.me) {
                 self.del_slots(slots);
                 self.add_slots(self.me, slots);
                 self.bump_config_epoch(turn);

@@ -78,7 +78,7 @@ impl Cluster {
             election: ReplicaElectionState::default(),
             manual: ManualFailover::default(),
             todo: ClusterTodoFlags::default(),
-            written: false,
+            sent_this_turn: false,
             awake: false,
             role_broadcast_pending: false,
             actions: Vec::new(),
@@ -89,25 +89,25 @@ impl Cluster {
             writable_from: None,
             disk: NodesConf::default(),
             jobs: Vec::new(),
-            migrated: Vec::new(),
+            migrated_slots: Vec::new(),
             blacklist: Vec::new(),
             scratch: Default::default(),
-            due: Vec::new(),
+            peers_to_visit: Vec::new(),
         };
-        cluster.form();
+        cluster.form_initial_cluster();
         cluster
     }
 
     /// Builds the state that `valkey-cli --cluster create` leaves. Every node knows all others and
     /// has a distinct epoch, primaries first (`CLUSTER SET-CONFIG-EPOCH` before they met).
-    pub(in crate::valkey::server) fn form(&mut self) {
+    pub(in crate::valkey::server) fn form_initial_cluster(&mut self) {
         let spec = self.spec.clone();
         self.clear_volatile_state();
         self.nodes.clear();
         self.nodes.reserve_exact(spec.replica_of.len());
         self.owners = SlotTable::default();
         for (index, replicaof) in spec.replica_of.iter().enumerate() {
-            let root = self.root(NodeId(index as u16));
+            let root = self.top_primary_of(NodeId(index as u16));
             let mut node = ClusterNode::new(root);
             node.replicaof = replicaof.map(|_| root);
             node.offset = INITIAL_OFFSET;
@@ -143,12 +143,12 @@ impl Cluster {
         self.last_vote_epoch = 0;
         self.migrating.clear();
         self.importing.clear();
-        self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
+        self.size = self.nodes.iter().filter(|node| node.is_voting_primary()).count() as u32;
         self.save_config();
     }
 
     /// Returns the primary at the top of a node's replication chain. Cluster mode flattens chains.
-    fn root(&self, mut node: NodeId) -> NodeId {
+    fn top_primary_of(&self, mut node: NodeId) -> NodeId {
         while let Some(primary) = self.spec.replica_of[usize::from(node.0)] {
             node = primary;
         }
@@ -164,7 +164,7 @@ impl Cluster {
             election,
             manual,
             todo,
-            written,
+            sent_this_turn: written,
             awake,
             role_broadcast_pending,
             actions,
@@ -174,7 +174,7 @@ impl Cluster {
             in_minority_at,
             writable_from,
             jobs,
-            migrated,
+            migrated_slots: migrated,
             blacklist,
             // `boot` loads these from `nodes.conf`, which `form` rewrites for each run.
             disk: _,
@@ -191,7 +191,7 @@ impl Cluster {
             size: _,
             // Overwritten before it is read.
             scratch: _,
-            due: _,
+            peers_to_visit: _,
         } = self;
         *election = ReplicaElectionState::default();
         *manual = ManualFailover::default();
@@ -242,7 +242,7 @@ impl Cluster {
                     ClusterHealth::Ok
                 };
                 self.writable_from = Some(now);
-                self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
+                self.size = self.nodes.iter().filter(|node| node.is_voting_primary()).count() as u32;
                 self.role_broadcast_pending = !self.myself().is_primary();
                 if in_turn {
                     self.randomize_ping_ages(turn);
@@ -275,7 +275,7 @@ impl Cluster {
         self.iteration = turn.chance.below("cron", 10, DefaultChoice::Always(0));
         let half = turn.config.cluster_node_timeout.0 / 2;
         let round = Duration::secs(self.nodes.len() as u64 - 1).0;
-        for peer in self.others() {
+        for peer in self.other_nodes() {
             let ago =
                 turn.chance
                     .below("silence", half.min(round).max(1), DefaultChoice::Always(0));
@@ -312,7 +312,7 @@ impl Cluster {
             node.ping_sent = line.pinged.then_some(now);
             node.pong_received = now;
         }
-        for (slots, owner) in self.owners.within(SlotRange::ALL) {
+        for (slots, owner) in self.owners.ranges_within(SlotRange::ALL) {
             if let Some(owner) = owner {
                 self.nodes[usize::from(owner.0)].slots += slots.count();
             }
@@ -357,7 +357,7 @@ impl Server {
         let mut foreign = SlotSet::default();
         for key in self.data.keys() {
             let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
-            let is_foreign = (cluster.owners.of(slot)).is_some_and(|owner| owner != cluster.me);
+            let is_foreign = (cluster.owners.owner_of(slot)).is_some_and(|owner| owner != cluster.me);
             if is_foreign && cluster.importing_from(slot).is_none() {
                 foreign.insert_all(slot.into());
             }

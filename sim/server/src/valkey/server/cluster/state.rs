@@ -31,7 +31,7 @@ impl Cluster {
         if turn.config.cluster_require_full_coverage && (!self.owners.cover_all() || unserved) {
             state = ClusterHealth::NotCovered;
         }
-        let voters = self.nodes.iter().filter(|node| node.votes());
+        let voters = self.nodes.iter().filter(|node| node.is_voting_primary());
         self.size = voters.clone().count() as u32;
         let reachable = voters
             .filter(|node| node.health == NodeFailureFlag::Reachable)

@@ -16,11 +16,11 @@ impl Cluster {
         request: &Packet,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        if !self.myself().votes() {
+        if !self.myself().is_voting_primary() {
             return;
         }
         let epoch = request.current_epoch;
-        if let Some(why) = self.refusal(sender, request, turn) {
+        if let Some(why) = self.reason_to_refuse(sender, request, turn) {
             let event = ClusterEvent::VoteRefused {
                 to: sender,
                 epoch,
@@ -56,7 +56,7 @@ impl Cluster {
             self.send_update(sender, owner, turn);
         }
         if rules.refusal_is_told && self.has_link(sender) {
-            let packet = self.packet(PacketBody::Refusal(request.current_epoch, why), turn);
+            let packet = self.build_packet(PacketBody::Refusal(request.current_epoch, why), turn);
             let message = turn.packets.store(BusKind::FailoverAuthNack, packet);
             self.send_message(sender, BusDirection::Out, message, turn);
         }
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// Returns the reason to refuse a vote, with the checks in Valkey's order.
-    fn refusal(
+    fn reason_to_refuse(
         &self,
         sender: NodeId,
         request: &Packet,
@@ -90,10 +90,10 @@ impl Cluster {
         if !rules.restarted_votes && self.has_just_started(turn) {
             return Some(VoteRefusal::JustStarted);
         }
-        if request.current_epoch < self.current_epoch && !turn.has(InjectedDefect::OldEpochVoted) {
+        if request.current_epoch < self.current_epoch && !turn.has_defect(InjectedDefect::OldEpochVoted) {
             return Some(VoteRefusal::OldEpoch);
         }
-        if self.last_vote_epoch == self.current_epoch && !turn.has(InjectedDefect::SecondVote) {
+        if self.last_vote_epoch == self.current_epoch && !turn.has_defect(InjectedDefect::SecondVote) {
             return Some(VoteRefusal::AlreadyVoted);
         }
         let Some(primary) = self.node(sender).replicaof else {

@@ -131,7 +131,7 @@ pub(super) struct ParsedBusMessage {
     pub(super) forced: bool,
 }
 
-fn field<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+fn read_field<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
     bytes.get(at..)?.first_chunk().copied()
 }
 
@@ -139,8 +139,8 @@ fn parse_gossip(entry: &[u8]) -> Option<BusGossipEntry> {
     const PFAIL_OR_FAIL: u16 = 0b1100;
     Some(BusGossipEntry {
         node: ClusterNodeName::parse(entry)?,
-        failing: u16::from_be_bytes(field(entry, offset::GOSSIP_FLAGS)?) & PFAIL_OR_FAIL != 0,
-        pong: u32::from_be_bytes(field(entry, offset::GOSSIP_PONG)?),
+        failing: u16::from_be_bytes(read_field(entry, offset::GOSSIP_FLAGS)?) & PFAIL_OR_FAIL != 0,
+        pong: u32::from_be_bytes(read_field(entry, offset::GOSSIP_PONG)?),
     })
 }
 
@@ -149,8 +149,8 @@ impl ParsedBusMessage {
     pub(super) fn parse(bytes: &[u8]) -> Option<ParsedBusMessage> {
         const NO_FAILOVER: u16 = 1 << 9;
         const LIGHT: u16 = 1 << 15;
-        let short = |at| field(bytes, at).map(u16::from_be_bytes);
-        let long = |at| field(bytes, at).map(u64::from_be_bytes);
+        let short = |at| read_field(bytes, at).map(u16::from_be_bytes);
+        let long = |at| read_field(bytes, at).map(u64::from_be_bytes);
         let data = bytes.get(HEADER_BYTES..)?;
         let body = match short(offset::KIND)? {
             0..=2 => {
@@ -202,7 +202,7 @@ impl BusFramer {
     /// Removes the next message if it is complete. The inner value is that of
     /// [`ParsedBusMessage::parse`].
     pub(super) fn next_message(&mut self) -> Option<Option<ParsedBusMessage>> {
-        let length = u32::from_be_bytes(field(&self.0, offset::LENGTH)?) as usize;
+        let length = u32::from_be_bytes(read_field(&self.0, offset::LENGTH)?) as usize;
         let message = ParsedBusMessage::parse(self.0.get(..length.max(8))?);
         self.0.drain(..length.max(8));
         Some(message)

@@ -58,7 +58,7 @@ impl CandidateState {
     }
 
     /// Handles a log line. Real clients and a primary that shuts down also request failovers.
-    pub(super) fn logged(&mut self, event: ClusterLogEvent<'_>) {
+    pub(super) fn on_log_event(&mut self, event: ClusterLogEvent<'_>) {
         if let ClusterLogEvent::ManualFailoverAccepted { how, .. } = event {
             match how {
                 ClusterFailover::Takeover => self.request(RequestedFailoverKind::Takeover),
@@ -183,7 +183,7 @@ impl ClusterNodeRules {
             _ if factor == 0 || context.untimed => None,
             None => Some("it had not replicated since its start".to_owned()),
             Some(at) => (context.is_past(at, limit))
-                .then(|| format!("its link had been down for {}", context.elapsed(at))),
+                .then(|| format!("its link had been down for {}", context.elapsed_since(at))),
         };
         if let Some(age) = age {
             let text = format!(
@@ -204,7 +204,7 @@ impl ClusterNodeRules {
             let text = format!(
                 "asked for votes in epoch {epoch} only {} after planning the election, although \
                  {other} had announced a higher offset.",
-                context.elapsed(planned)
+                context.elapsed_since(planned)
             );
             context.report(Cause::RankIgnored, text);
         }

@@ -15,7 +15,7 @@ use crate::hosted::checks::safety::context::RuleContext;
 #[derive(Debug, Default)]
 pub(super) struct EpochState {
     /// The highest current epoch from a known node.
-    heard: u64,
+    highest_heard_epoch: u64,
     /// The value of `heard` when the node last saved its file.
     heard_at_save: u64,
     /// The latest slots that each primary was said to have.
@@ -28,7 +28,7 @@ pub(super) struct EpochState {
 
 impl EpochState {
     pub(super) fn record_save(&mut self) {
-        self.heard_at_save = self.heard;
+        self.heard_at_save = self.highest_heard_epoch;
     }
 
     pub(super) fn advance_view(&mut self) {
@@ -41,7 +41,7 @@ impl ClusterNodeRules {
     pub(super) fn read_epochs(&mut self, message: &ParsedBusMessage, context: &mut RuleContext) {
         let is_known = self.view.nodes.contains_key(&message.sender);
         if is_known {
-            self.epochs.heard = self.epochs.heard.max(message.current_epoch);
+            self.epochs.highest_heard_epoch = self.epochs.highest_heard_epoch.max(message.current_epoch);
         }
         if let BusMessageBody::Update(owner, slots) = &message.body {
             self.read_claim(*owner, slots);
@@ -60,7 +60,7 @@ impl ClusterNodeRules {
         let earlier = self.epochs.claims.insert(owner, slots.clone());
         let saved = self.view.nodes.get(&owner).map(|node| &node.slots);
         for owned in earlier.iter().chain(saved).filter(|owned| *owned != slots) {
-            self.disclaimed.insert_difference(owned, slots);
+            self.disclaimed_slots.insert_difference(owned, slots);
         }
     }
 
@@ -146,7 +146,7 @@ impl ClusterNodeRules {
             for (winner, new) in self.saved.voters() {
                 if ![*loser, self.saved.me].contains(winner)
                     && new.epoch <= old.epoch
-                    && let Some(slot) = old.slots.first_shared(&new.slots, &self.disclaimed)
+                    && let Some(slot) = old.slots.first_shared(&new.slots, &self.disclaimed_slots)
                 {
                     let text = format!(
                         "moved slot {slot} from {loser} with config epoch {} to {winner} with \

@@ -91,7 +91,7 @@ impl ClusterNodeRules {
                 let text = format!(
                     "cleared the FAIL flag of the primary {name} after {}, before twice the node \
                      timeout had passed.",
-                    context.elapsed(marked)
+                    context.elapsed_since(marked)
                 );
                 context.report(Cause::FailClearedEarly, text);
             }

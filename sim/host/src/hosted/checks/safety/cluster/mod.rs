@@ -69,7 +69,7 @@ pub(super) struct ClusterNodeRules {
     config: Config,
     /// True before Valkey 8.0, where a primary without slots also reports failures.
     empty_primaries_report: bool,
-    started: Time,
+    started_at: Time,
     /// The number of event-loop iterations that have ended.
     iteration: u64,
     /// The iteration in which the node last read from the bus.
@@ -82,7 +82,7 @@ pub(super) struct ClusterNodeRules {
     connections: BTreeMap<FileId, BusConnectionState>,
     headers: BTreeMap<ClusterNodeName, LatestBusHeader>,
     /// The slots whose owner has stopped claiming them at some time. Any node may take those.
-    disclaimed: SlotBitmap,
+    disclaimed_slots: SlotBitmap,
     requests: Vec<ReadVoteRequest>,
     candidate: CandidateState,
     epochs: EpochState,
@@ -103,14 +103,14 @@ impl ClusterNodeRules {
         let mut rules = ClusterNodeRules {
             config: config.clone(),
             empty_primaries_report,
-            started: context.now,
+            started_at: context.now,
             iteration: 0,
             read_in: None,
             saved: Arc::clone(&view),
             promises,
             connections: BTreeMap::new(),
             headers: BTreeMap::new(),
-            disclaimed: SlotBitmap::EMPTY,
+            disclaimed_slots: SlotBitmap::EMPTY,
             requests: Vec::new(),
             candidate: CandidateState::default(),
             epochs: EpochState::default(),
@@ -166,7 +166,7 @@ impl ClusterNodeRules {
     }
 
     /// Handles bytes that the node has written to a bus connection.
-    pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+    pub(super) fn on_bytes_written(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.output.push(bytes);
         while let Some(message) = connection.output.next_message() {
@@ -192,12 +192,12 @@ impl ClusterNodeRules {
         self.connections.insert(socket, connection);
     }
 
-    pub(super) fn closed(&mut self, socket: FileId) {
+    pub(super) fn on_closed(&mut self, socket: FileId) {
         self.connections.remove(&socket);
     }
 
     /// Handles the file after the node has replaced it.
-    pub(super) fn saved(&mut self, file: &str) {
+    pub(super) fn on_file_saved(&mut self, file: &str) {
         if let Some(saved) = SavedClusterView::parse(file) {
             self.saved = Arc::new(saved);
             self.epochs.record_save();
@@ -205,7 +205,7 @@ impl ClusterNodeRules {
     }
 
     /// Handles an event in the log.
-    pub(super) fn logged(&mut self, event: NodeLogEvent<'_>, context: &mut RuleContext) {
+    pub(super) fn on_log_event(&mut self, event: NodeLogEvent<'_>, context: &mut RuleContext) {
         match event {
             NodeLogEvent::Replication(event) => {
                 // A link can come up and go down again between two statuses.
@@ -216,7 +216,7 @@ impl ClusterNodeRules {
                 }
             }
             NodeLogEvent::Cluster(event) => {
-                self.candidate.logged(event);
+                self.candidate.on_log_event(event);
                 if let ClusterLogEvent::ElectionPlanned {
                     rank,
                     offset: Some(offset),

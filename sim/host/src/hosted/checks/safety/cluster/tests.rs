@@ -137,12 +137,12 @@ impl TestClusterNode {
     }
 
     fn write(self, message: TestBusMessage) -> Self {
-        self.step(|rules, context| rules.wrote(BUS, &message.0, context))
+        self.step(|rules, context| rules.on_bytes_written(BUS, &message.0, context))
     }
 
     fn save(self, edits: &[(&str, &str)]) -> Self {
         let text = file(self.me, edits);
-        self.step(|rules, _| rules.saved(&text))
+        self.step(|rules, _| rules.on_file_saved(&text))
     }
 
     fn wait(self, millis: u64) -> Self {

@@ -97,7 +97,7 @@ impl ClusterNodeRules {
             request.message.current_epoch == epoch
                 && candidate.is_none_or(|candidate| candidate == request.message.sender)
         });
-        let objections: Vec<_> = answered.map(|request| self.objection(request)).collect();
+        let objections: Vec<_> = answered.map(|request| self.reason_to_refuse(request)).collect();
         if objections.is_empty() {
             let text =
                 format!("voted in epoch {epoch} for a node that had not asked in that epoch.");
@@ -110,7 +110,7 @@ impl ClusterNodeRules {
     }
 
     /// Returns why the node had to refuse a request, if it had to.
-    fn objection(&self, request: &ReadVoteRequest) -> Option<(Cause, String)> {
+    fn reason_to_refuse(&self, request: &ReadVoteRequest) -> Option<(Cause, String)> {
         let message = &request.message;
         let views = [
             &request.before,
@@ -132,7 +132,7 @@ impl ClusterNodeRules {
                 .voters()
                 .filter(|(_, node)| node.epoch > message.config_epoch);
             newer.find_map(|(name, node)| {
-                let slot = node.slots.first_shared(&message.slots, &self.disclaimed)?;
+                let slot = node.slots.first_shared(&message.slots, &self.disclaimed_slots)?;
                 Some((slot, *name, node.epoch))
             })
         });

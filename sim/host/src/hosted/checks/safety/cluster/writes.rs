@@ -127,7 +127,7 @@ impl ClusterNodeRules {
             let text = format!(
                 "acknowledged a write {} after it was in a minority. It must wait {delay} for news \
                  of a failover.",
-                context.elapsed(in_minority_at)
+                context.elapsed_since(in_minority_at)
             );
             context.report(Cause::WritableAfterRejoin, text);
         }
@@ -135,12 +135,12 @@ impl ClusterNodeRules {
 
     fn judge_start(&mut self, action: &str, context: &mut RuleContext) {
         if std::mem::take(&mut self.writes.is_starting)
-            && context.is_within(self.started, WRITABLE_DELAY)
+            && context.is_within(self.started_at, WRITABLE_DELAY)
         {
             let text = format!(
                 "{action} {} after it started as a primary. It must wait {WRITABLE_DELAY} for news \
                  of a failover.",
-                context.elapsed(self.started)
+                context.elapsed_since(self.started_at)
             );
             context.report(Cause::WritableAfterStart, text);
         }

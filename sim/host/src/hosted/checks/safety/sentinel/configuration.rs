@@ -15,9 +15,9 @@ use crate::hosted::checks::safety::context::RuleContext;
 #[derive(Debug, Default)]
 pub(super) struct ConfigurationState {
     /// The highest configuration epoch with which each primary was announced.
-    announced: BTreeMap<SocketAddrV4, u64>,
+    announced_epochs: BTreeMap<SocketAddrV4, u64>,
     /// The replica that the Sentinel has promoted in its current failover.
-    pub(super) promoted: Option<SocketAddrV4>,
+    pub(super) promoted_replica: Option<SocketAddrV4>,
     /// True if it has promoted that replica in this iteration.
     pub(super) has_just_promoted: bool,
     iteration: u64,
@@ -31,18 +31,18 @@ impl SentinelRules {
             return;
         }
         let state = &mut self.configuration;
-        let highest = state.announced.entry(hello.primary).or_default();
+        let highest = state.announced_epochs.entry(hello.primary).or_default();
         *highest = hello.config_epoch.max(*highest);
         // A Sentinel does not save a higher epoch for the primary that it already has.
         let own = state
-            .announced
+            .announced_epochs
             .get(&self.saved.primary)
             .copied()
             .unwrap_or(0);
         let own = own.max(self.saved.config_epoch);
         // Until its own failover ends, it compares announcements with the old primary.
         if hello.config_epoch > own
-            && state.promoted.is_none()
+            && state.promoted_replica.is_none()
             && !context.cannot_save
             && state.outdated_in.insert(state.iteration)
             && state.outdated_in.len() > IGNORED_ANNOUNCEMENTS
@@ -73,11 +73,11 @@ impl SentinelRules {
 
     /// Judges `+switch-master`.
     pub(super) fn judge_switch(&mut self, to: Option<SocketAddrV4>, context: &mut RuleContext) {
-        let promoted = self.configuration.promoted.take();
+        let promoted = self.configuration.promoted_replica.take();
         let Some(to) = to.filter(|_| to != promoted) else {
             return;
         };
-        let announced = self.configuration.announced.get(&to).copied().unwrap_or(0);
+        let announced = self.configuration.announced_epochs.get(&to).copied().unwrap_or(0);
         if announced <= self.view.config_epoch {
             let text = format!(
                 "had configuration epoch {} and switched to the primary {to}, for which it had read \
@@ -103,7 +103,7 @@ impl SentinelRules {
         }
         let elected_in = self.election.failover_epoch;
         if std::mem::take(&mut state.has_just_promoted)
-            && state.promoted == Some(new.primary)
+            && state.promoted_replica == Some(new.primary)
             && new.config_epoch < elected_in
         {
             let text = format!(

@@ -259,7 +259,7 @@ impl SentinelRules {
             let text = format!(
                 "started a failover in epoch {epoch} only {} after its last attempt or its vote for \
                  another Sentinel. It must wait {delay}.",
-                context.elapsed(at)
+                context.elapsed_since(at)
             );
             context.report(Cause::EarlyRetry, text);
         }

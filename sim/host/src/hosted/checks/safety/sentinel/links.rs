@@ -64,7 +64,7 @@ enum AwaitedSentinelReply {
 #[derive(Debug, Default)]
 pub(super) struct SentinelLinkDecoder {
     /// The address that the Sentinel has dialed, or `None` if it has accepted the connection.
-    pub(super) dialed: Option<SocketAddrV4>,
+    pub(super) dialed_address: Option<SocketAddrV4>,
     /// True once a reply has come.
     pub(super) is_established: bool,
     commands: RespDecoder,
@@ -73,9 +73,9 @@ pub(super) struct SentinelLinkDecoder {
 }
 
 impl SentinelLinkDecoder {
-    pub(super) fn dialing(to: SocketAddrV4) -> SentinelLinkDecoder {
+    pub(super) fn for_outgoing_link(to: SocketAddrV4) -> SentinelLinkDecoder {
         SentinelLinkDecoder {
-            dialed: Some(to),
+            dialed_address: Some(to),
             ..SentinelLinkDecoder::default()
         }
     }
@@ -87,10 +87,10 @@ impl SentinelLinkDecoder {
         written: bool,
     ) -> Result<Vec<SentinelLinkMessage>, String> {
         let mut messages = Vec::new();
-        if written == self.dialed.is_some() {
+        if written == self.dialed_address.is_some() {
             self.commands.push(bytes);
             while let Some(frame) = self.commands.next_frame()? {
-                messages.extend(self.command(&frame));
+                messages.extend(self.decode_command(&frame));
             }
         } else {
             self.is_established = true;
@@ -102,7 +102,7 @@ impl SentinelLinkDecoder {
         Ok(messages)
     }
 
-    fn command(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
+    fn decode_command(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
         let items = frame.items().unwrap_or_default();
         let words: Vec<String> = items.iter().filter_map(Resp::text).collect();
         let (awaited, message) = match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {

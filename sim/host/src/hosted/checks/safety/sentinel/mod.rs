@@ -77,11 +77,11 @@ impl SentinelRules {
         self.saved.primary
     }
 
-    pub(super) fn dialed(&mut self, socket: FileId, to: SocketAddrV4) {
-        self.links.insert(socket, SentinelLinkDecoder::dialing(to));
+    pub(super) fn on_dialed(&mut self, socket: FileId, to: SocketAddrV4) {
+        self.links.insert(socket, SentinelLinkDecoder::for_outgoing_link(to));
     }
 
-    pub(super) fn closed(&mut self, socket: FileId) {
+    pub(super) fn on_closed(&mut self, socket: FileId) {
         self.links.remove(&socket);
     }
 
@@ -94,7 +94,7 @@ impl SentinelRules {
         let link = self.links.entry(socket).or_default();
         let messages = link.decode(bytes, written);
         self.is_lost |= messages.is_err();
-        (link.dialed, messages.unwrap_or_default())
+        (link.dialed_address, messages.unwrap_or_default())
     }
 
     /// Handles bytes that the Sentinel has read from another server.
@@ -121,7 +121,7 @@ impl SentinelRules {
     }
 
     /// Handles bytes that the Sentinel has written to another server.
-    pub(super) fn wrote(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+    pub(super) fn on_bytes_written(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
         let (dialed, messages) = self.decode(socket, bytes, true);
         for message in messages {
             match (message, dialed) {
@@ -138,7 +138,7 @@ impl SentinelRules {
     }
 
     /// Handles the file after the Sentinel has replaced it.
-    pub(super) fn saved(&mut self, file: &str) {
+    pub(super) fn on_file_saved(&mut self, file: &str) {
         match SavedSentinelState::parse(file) {
             Some(saved) => self.saved = saved,
             None => self.is_lost = true,
@@ -156,7 +156,7 @@ impl SentinelRules {
     }
 
     /// Handles a log line.
-    pub(super) fn logged(&mut self, text: &str, context: &mut RuleContext) {
+    pub(super) fn on_log_line(&mut self, text: &str, context: &mut RuleContext) {
         let words: Vec<&str> = text.split(' ').collect();
         self.judge_election_event(&words, context);
         match words[..] {

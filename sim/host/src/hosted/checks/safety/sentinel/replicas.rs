@@ -38,7 +38,7 @@ struct ReportedInstanceInfo {
 
 impl ReportedInstanceInfo {
     /// Returns the key by which `compareReplicasForPromotion` (9.1.2, sentinel.c:5018) sorts.
-    fn preference(&self) -> (u64, Reverse<u64>, &str) {
+    fn promotion_sort_key(&self) -> (u64, Reverse<u64>, &str) {
         (self.priority, Reverse(self.offset), &self.run_id)
     }
 
@@ -61,17 +61,17 @@ pub(super) struct MonitoredInstanceState {
     infos: BTreeMap<SocketAddrV4, ReportedInstanceInfo>,
     pongs: BTreeMap<SocketAddrV4, Time>,
     /// The replicas in SDOWN.
-    down: BTreeSet<SocketAddrV4>,
+    sdown_replicas: BTreeSet<SocketAddrV4>,
     /// The replicas that it has selected in any failover.
-    selected: BTreeSet<SocketAddrV4>,
+    selected_replicas: BTreeSet<SocketAddrV4>,
     /// The replicas that it is pointing to the promoted one.
-    syncing: BTreeSet<SocketAddrV4>,
+    syncing_replicas: BTreeSet<SocketAddrV4>,
 }
 
 impl MonitoredInstanceState {
     pub(super) fn reset(&mut self) {
         *self = MonitoredInstanceState {
-            selected: std::mem::take(&mut self.selected),
+            selected_replicas: std::mem::take(&mut self.selected_replicas),
             ..MonitoredInstanceState::default()
         };
     }
@@ -121,11 +121,11 @@ impl SentinelRules {
     ) {
         match (event, kind) {
             ("+sdown", "master") => self.judge_sdown(node, context),
-            ("+sdown", "slave") => drop(self.instances.down.insert(node)),
-            ("-sdown", "slave") => drop(self.instances.down.remove(&node)),
+            ("+sdown", "slave") => drop(self.instances.sdown_replicas.insert(node)),
+            ("-sdown", "slave") => drop(self.instances.sdown_replicas.remove(&node)),
             ("+selected-slave", _) => {
                 self.judge_selection(node, context);
-                self.instances.selected.insert(node);
+                self.instances.selected_replicas.insert(node);
                 self.end_request();
             }
             ("+promoted-slave", _) => {
@@ -134,7 +134,7 @@ impl SentinelRules {
                         format!("took {node} as promoted before its INFO reported a primary.");
                     context.report(Cause::UnconfirmedPromotion, text);
                 }
-                self.configuration.promoted = Some(node);
+                self.configuration.promoted_replica = Some(node);
                 self.configuration.has_just_promoted = true;
             }
             ("+slave-reconf-sent" | "+slave-reconf-done" | "-slave-reconf-sent-timeout", _) => {
@@ -159,7 +159,7 @@ impl SentinelRules {
             let text = format!(
                 "marked the primary {primary} as SDOWN {} after a valid reply to PING. \
                  down-after-milliseconds is {}.",
-                context.elapsed(pong),
+                context.elapsed_since(pong),
                 self.saved.down_after
             );
             context.report(Cause::EarlySdown, text);
@@ -167,24 +167,24 @@ impl SentinelRules {
     }
 
     /// Returns why `sentinelSelectReplica` (9.1.2, sentinel.c:5047) must skip a replica, if it must.
-    fn disqualification(&self, node: SocketAddrV4, context: &RuleContext) -> Option<String> {
+    fn reason_to_skip(&self, node: SocketAddrV4, context: &RuleContext) -> Option<String> {
         let Some(info) = self.instances.infos.get(&node) else {
             return Some("it had never answered INFO".to_owned());
         };
         let outage = self.election.sdown_since;
         let validity = outage.map_or(INFO_VALIDITY, |_| REPLY_VALIDITY);
         let allowed = self.saved.down_after.times(10)
-            + outage.map_or(Duration::ZERO, |since| context.elapsed(since))
+            + outage.map_or(Duration::ZERO, |since| context.elapsed_since(since))
             + Duration::secs(1);
         let knows_outage = !self.election.has_silent_sdown && !context.untimed;
         if info.priority == 0 {
             Some("its priority was 0".to_owned())
-        } else if self.instances.down.contains(&node) {
+        } else if self.instances.sdown_replicas.contains(&node) {
             Some("it was in SDOWN".to_owned())
         } else if context.is_past(info.at, validity) {
             Some(format!(
                 "its last INFO was {} old",
-                context.elapsed(info.at)
+                context.elapsed_since(info.at)
             ))
         } else if knows_outage && info.link_down_time() > allowed {
             Some(format!(
@@ -204,12 +204,12 @@ impl SentinelRules {
         context: &RuleContext,
     ) -> bool {
         let links = self.links.values();
-        let links = links.filter(|link| link.dialed == Some(node) && link.is_established);
+        let links = links.filter(|link| link.dialed_address == Some(node) && link.is_established);
         let is_recent = |at: Time| context.is_within(at, REPLY_VALIDITY);
         self.saved.replicas.contains(&node)
             && node != self.saved.primary
             && links.count() == 2
-            && !self.instances.down.contains(&node)
+            && !self.instances.sdown_replicas.contains(&node)
             && info.priority != 0
             && is_recent(info.at)
             && self
@@ -221,7 +221,7 @@ impl SentinelRules {
     }
 
     fn judge_selection(&self, chosen: SocketAddrV4, context: &mut RuleContext) {
-        if let Some(why) = self.disqualification(chosen, context) {
+        if let Some(why) = self.reason_to_skip(chosen, context) {
             let text = format!("selected {chosen} for promotion, although {why}.");
             return context.report(Cause::IneligibleCandidate, text);
         }
@@ -229,8 +229,8 @@ impl SentinelRules {
         let candidates = infos
             .iter()
             .filter(|(node, info)| self.is_candidate(**node, info, context));
-        if let Some((best, info)) = candidates.min_by_key(|(_, info)| info.preference())
-            && info.preference() < infos[&chosen].preference()
+        if let Some((best, info)) = candidates.min_by_key(|(_, info)| info.promotion_sort_key())
+            && info.promotion_sort_key() < infos[&chosen].promotion_sort_key()
         {
             let text = format!(
                 "selected {chosen} ({}) for promotion instead of {best} ({}).",
@@ -243,7 +243,7 @@ impl SentinelRules {
 
     /// Judges a `REPLICAOF NO ONE` that the Sentinel sends.
     pub(super) fn judge_promotion_command(&self, node: SocketAddrV4, context: &mut RuleContext) {
-        if !self.instances.selected.contains(&node) {
+        if !self.instances.selected_replicas.contains(&node) {
             let text = format!("sent REPLICAOF NO ONE to {node}, which it had not selected.");
             context.report(Cause::WorseReplicaSelected, text);
         }
@@ -253,8 +253,8 @@ impl SentinelRules {
     fn judge_parallel_syncs(&mut self, event: &str, node: SocketAddrV4, context: &mut RuleContext) {
         let instances = &mut self.instances;
         if event == "+slave-reconf-sent" {
-            instances.syncing.insert(node);
-            let (count, limit) = (instances.syncing.len(), self.saved.parallel_syncs);
+            instances.syncing_replicas.insert(node);
+            let (count, limit) = (instances.syncing_replicas.len(), self.saved.parallel_syncs);
             if count > limit && !context.cannot_save {
                 let text =
                     format!("reconfigured {count} replicas at once. parallel-syncs is {limit}.");
@@ -263,7 +263,7 @@ impl SentinelRules {
         } else if event != "+slave-reconf-done"
             || instances.infos.get(&node).is_some_and(|info| info.link_up)
         {
-            instances.syncing.remove(&node);
+            instances.syncing_replicas.remove(&node);
         }
     }
 
@@ -281,7 +281,7 @@ impl SentinelRules {
         let why = if self.election.sdown_since.is_some() {
             "while it considered the primary down".to_owned()
         } else if context.is_within(info.changed_at, delay) && !info.in_failover {
-            let elapsed = context.elapsed(info.changed_at);
+            let elapsed = context.elapsed_since(info.changed_at);
             format!(
                 "{elapsed} after it saw that node change. It must wait {delay} for news of a failover"
             )

@@ -54,8 +54,8 @@ fn start(edits: &[(&str, &str)], promises: SentinelPromises) -> TestSentinel {
     for host in 1..10 {
         let to = SocketAddrV4::new([192, 0, 2, host].into(), 1);
         let subscription = FileId(100 + u32::from(host));
-        rules.dialed(FileId(host.into()), to);
-        rules.dialed(subscription, to);
+        rules.on_dialed(FileId(host.into()), to);
+        rules.on_dialed(subscription, to);
         rules.read(subscription, b"+OK\r\n", &mut context);
     }
     TestSentinel { rules, context }
@@ -73,7 +73,7 @@ impl TestSentinel {
     }
 
     fn log(self, line: &str) -> Self {
-        self.step(|rules, context| rules.logged(line, context))
+        self.step(|rules, context| rules.on_log_line(line, context))
     }
 
     fn event(self, event: &str, host: u8) -> Self {
@@ -82,7 +82,7 @@ impl TestSentinel {
     }
 
     fn save(self, edits: &[(&str, &str)]) -> Self {
-        self.step(|rules, _| rules.saved(&file(edits)))
+        self.step(|rules, _| rules.on_file_saved(&file(edits)))
     }
 
     fn wait(self, millis: u64) -> Self {
@@ -91,7 +91,7 @@ impl TestSentinel {
 
     fn call(self, host: u32, command: &[u8], reply: &str) -> Self {
         self.step(|rules, context| {
-            rules.wrote(FileId(host), command, context);
+            rules.on_bytes_written(FileId(host), command, context);
             rules.read(FileId(host), reply.as_bytes(), context);
         })
     }
@@ -114,7 +114,7 @@ impl TestSentinel {
     }
 
     fn reply(self, down: u8, leader: &str) -> Self {
-        self.step(|rules, context| rules.wrote(ACCEPTED, answer(down, leader).as_bytes(), context))
+        self.step(|rules, context| rules.on_bytes_written(ACCEPTED, answer(down, leader).as_bytes(), context))
     }
 
     fn vote(self, leader: &str, edits: &[(&str, &str)]) -> Self {

@@ -54,7 +54,7 @@ const PROPAGATION: Duration = Duration::millis(2_000);
 const OWN_BUFFER: u64 = 16 * 1_024;
 
 impl SlotExportJob {
-    pub(super) fn pauses(&self) -> bool {
+    pub(super) fn pauses_writes(&self) -> bool {
         self.paused_until.is_some()
     }
 
@@ -77,7 +77,7 @@ impl SlotExportJob {
         }
     }
 
-    pub(super) fn acknowledges(&self) -> bool {
+    pub(super) fn sends_acks(&self) -> bool {
         match self.state {
             ExportState::Connecting
             | ExportState::ReadAuthResponse
@@ -93,7 +93,7 @@ impl SlotExportJob {
     }
 
     pub(super) fn send(&self, subcommand: SyncSlotsSubcommand, turn: &mut EventLoopTurn<'_>) {
-        let message = Message::own(Command::ClusterSyncSlots(subcommand));
+        let message = Message::internal_request(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::LinkSend(self.link, message));
     }
 
@@ -152,7 +152,7 @@ impl Server {
         };
         let error = if let Some(error) = cluster.refuses_migration() {
             Some(error)
-        } else if (cluster.owners.within(slots)).any(|(_, owner)| owner.is_none()) {
+        } else if (cluster.owners.ranges_within(slots)).any(|(_, owner)| owner.is_none()) {
             Some(ErrorKind::MigrateSlotsUnserved)
         } else if cluster.owners.of_all(slots).is_none() {
             Some(ErrorKind::MigrateSlotsOfSeveral)
@@ -215,12 +215,12 @@ impl Server {
             match input {
                 Input::LinkConnected(_) if turn.config.primaryauth => {
                     export.state = ExportState::ReadAuthResponse;
-                    let auth = Message::own(Command::Auth);
+                    let auth = Message::internal_request(Command::Auth);
                     turn.effects.push(Effect::LinkSend(link, auth));
                     Ok(())
                 }
                 Input::LinkConnected(_) => {
-                    server.establish(job.slots, export, turn);
+                    server.establish_export(job.slots, export, turn);
                     Ok(())
                 }
                 Input::LinkMessage(_, message) => server.process_target_message(job, message, turn),
@@ -243,7 +243,7 @@ impl Server {
         });
     }
 
-    fn establish(
+    fn establish_export(
         &self,
         slots: SlotRange,
         export: &mut SlotExportJob,
@@ -270,7 +270,7 @@ impl Server {
                     return Err(MigrationStep::Fails(MigrationFailure::Refused));
                 }
                 if export.state == ExportState::ReadAuthResponse {
-                    self.establish(job.slots, export, turn);
+                    self.establish_export(job.slots, export, turn);
                 } else if export.state == ExportState::ReadEstablishResponse {
                     export.state = ExportState::WaitingToSnapshot;
                     export.send(SyncSlotsSubcommand::Ack, turn);
@@ -322,7 +322,7 @@ impl Server {
         if export.state != ExportState::WaitingToPause || unsent > OWN_BUFFER {
             return;
         }
-        let until = turn.now + manual_failover::timeout(turn).times(manual_failover::PAUSE_MULT);
+        let until = turn.now + manual_failover::manual_failover_timeout(turn).times(manual_failover::PAUSE_MULT);
         export.paused_until = Some(until);
         export.state = ExportState::FailoverPaused;
         export.flush(turn);

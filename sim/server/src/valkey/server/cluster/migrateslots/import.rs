@@ -27,12 +27,12 @@ pub(super) struct SlotImportJob {
 }
 
 impl SlotImportJob {
-    pub(super) fn acknowledges(&self) -> bool {
+    pub(super) fn sends_acks(&self) -> bool {
         self.state != SlotImportState::WaitAck
     }
 
     pub(super) fn send(&self, subcommand: SyncSlotsSubcommand, turn: &mut EventLoopTurn<'_>) {
-        let message = Message::own(Command::ClusterSyncSlots(subcommand));
+        let message = Message::internal_request(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::Send(self.conn, message));
     }
 }
@@ -185,7 +185,7 @@ impl Server {
         let over: Vec<SlotRange> = importing.filter(|slots| !runs(slots)).collect();
         for slots in over {
             let Some(cluster) = &self.cluster else { return };
-            let parts = cluster.owners.within(slots);
+            let parts = cluster.owners.ranges_within(slots);
             let foreign = parts.filter(|(_, owner)| *owner != Some(cluster.me));
             let foreign: SlotSet = foreign.map(|(slots, _)| slots).collect();
             self.delete_keys_in(&foreign, turn.now);
@@ -203,7 +203,7 @@ impl Cluster {
         taker: NodeId,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let mut migrated = std::mem::take(&mut self.migrated);
+        let mut migrated = std::mem::take(&mut self.migrated_slots);
         migrated.retain(|slots| {
             let is_lost = slots.iter().any(|slot| self.scratch.contains(slot));
             let gives = |job: &MigrationJob| {
@@ -215,7 +215,7 @@ impl Cluster {
             }
             !is_lost
         });
-        self.migrated = migrated;
+        self.migrated_slots = migrated;
     }
 
     /// `performSlotImportJobFailover`: the node bumps its epoch and takes the slots. The broadcast
@@ -224,7 +224,7 @@ impl Cluster {
     fn take_slots(&mut self, slots: SlotRange, turn: &mut EventLoopTurn<'_>) {
         self.bump_config_epoch(turn);
         self.give_slots(&[slots], self.me, turn);
-        self.migrated.push(slots);
+        self.migrated_slots.push(slots);
         self.update_state(turn);
         self.todo.save_config = true;
         if turn.behaviour.cluster.slots_told_at_once {

@@ -151,7 +151,7 @@ impl Server {
     fn unpause_after_exports(&mut self, turn: &mut EventLoopTurn<'_>) {
         let purpose = PausePurpose::DuringSlotMigration;
         let Some(cluster) = &self.cluster else { return };
-        let pauses = |job: &MigrationJob| matches!(&job.end, MigrationJobSide::Export(export) if export.pauses());
+        let pauses = |job: &MigrationJob| matches!(&job.end, MigrationJobSide::Export(export) if export.pauses_writes());
         if self.pause.is_for(turn.now, purpose) && !cluster.jobs.iter().any(pauses) {
             self.unpause(purpose, turn);
         }
@@ -295,10 +295,10 @@ impl MigrationJob {
     /// Sends an `ACK`, if the job's state allows one (`canSlotMigrationJobSendAck`).
     fn acknowledge(&self, turn: &mut EventLoopTurn<'_>) {
         match &self.end {
-            MigrationJobSide::Export(export) if export.acknowledges() => {
+            MigrationJobSide::Export(export) if export.sends_acks() => {
                 export.send(SyncSlotsSubcommand::Ack, turn)
             }
-            MigrationJobSide::Import(import) if import.acknowledges() => {
+            MigrationJobSide::Import(import) if import.sends_acks() => {
                 import.send(SyncSlotsSubcommand::Ack, turn)
             }
             MigrationJobSide::Export(_) | MigrationJobSide::Import(_) => {}
