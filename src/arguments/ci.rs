@@ -84,7 +84,9 @@ impl CiArguments {
     /// Returns `--summary`, or an error if another format was requested: a comparison has no
     /// verdict to put in one.
     pub fn summary_only(&self) -> Result<&CiSummaryArgument, Failure> {
-        let other = self.output_files().find(|(option, _)| *option != "--summary");
+        let other = self
+            .output_files()
+            .find(|(option, _)| *option != "--summary");
         let other = other.map(|(option, _)| option);
         match other.or(self.annotations.then_some("--annotations")) {
             None => Ok(&self.summary),

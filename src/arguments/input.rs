@@ -97,7 +97,7 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
 
 fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInput, Failure> {
     let unreadable = |error| Failure::usage(format!("cannot read {name}: {error}"));
-    let bytes = read(path, piped).map_err(unreadable)?;
+    let bytes = read_bytes(path, piped).map_err(unreadable)?;
     let text = decode_text(&bytes);
     let json = text.as_ref().map_or(&bytes[..], |text| text.as_bytes());
     if json != bytes {
@@ -119,7 +119,7 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
     })
 }
 
-fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
+fn read_bytes(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
     let source: Box<dyn Read> = if piped {
         Box::new(stdin::bytes().map_err(std::io::Error::other)?)
     } else {

@@ -125,7 +125,10 @@ impl From<&SweepReport> for FindingsOfReport {
                 && !report.causes.contains_key(name)
             {
                 let seed = report.finding_first.get(name).cloned().unwrap_or_default();
-                found.insert(signature_without_cause(check), FindingFrequency { runs, of, seed });
+                found.insert(
+                    signature_without_cause(check),
+                    FindingFrequency { runs, of, seed },
+                );
             }
         }
         FindingsOfReport::new(&report.scenario, &report.model, of, found)

@@ -185,7 +185,10 @@ impl Bisection<'_> {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
             let mut runs = BehaviourFindingRate::without_runs(behaviour);
             for seed in self.options.seeds.0.clone() {
-                runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.signature);
+                runs.add(
+                    &try_run(plan, behaviour, &mut runner, seed)?,
+                    self.signature,
+                );
             }
             Ok(runs)
         })

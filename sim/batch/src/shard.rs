@@ -22,7 +22,10 @@ impl Shard {
     pub fn new(number: u64, of: u64) -> Result<Shard, String> {
         match (number, of) {
             (_, 0) => Err("expected at least one shard".to_owned()),
-            (number, of) if (1..=of).contains(&number) => Ok(Shard { number, shard_count: of }),
+            (number, of) if (1..=of).contains(&number) => Ok(Shard {
+                number,
+                shard_count: of,
+            }),
             _ => Err(format!(
                 "there is no shard {number} of {of}: expected 1/{of} to {of}/{of}"
             )),
@@ -42,7 +45,8 @@ impl Shard {
             ));
         }
         let from = |parts: u64| {
-            let earlier_seeds = u128::from(count) * u128::from(parts) / u128::from(self.shard_count);
+            let earlier_seeds =
+                u128::from(count) * u128::from(parts) / u128::from(self.shard_count);
             whole.0.start + earlier_seeds as u64
         };
         Ok(Seeds(from(self.number - 1)..from(self.number)))

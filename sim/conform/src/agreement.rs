@@ -161,7 +161,10 @@ pub(crate) fn compared_aspect(
 }
 
 /// Returns an observation that was skipped, with the reason.
-pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> ComparedAspect {
+pub(crate) fn not_compared_reason(
+    what: impl Into<String>,
+    why: impl Into<String>,
+) -> ComparedAspect {
     ComparedAspect {
         what: what.into(),
         compared: 0,

@@ -272,7 +272,10 @@ impl RandomChooser {
     ) -> [u64; 2] {
         let raw = self.draw(stream);
         let halves = [raw >> 32, raw & u64::from(u32::MAX)];
-        let mut answers = [scale_to_range(halves[0] << 32, n[0]), scale_to_range(halves[1] << 32, n[1])];
+        let mut answers = [
+            scale_to_range(halves[0] << 32, n[0]),
+            scale_to_range(halves[1] << 32, n[1]),
+        ];
         if !matches!(self.mode, ReplayableRngMode::Seeded) {
             for ((answer, topic), n) in answers.iter_mut().zip(topics).zip(n) {
                 let spec = RandomChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));

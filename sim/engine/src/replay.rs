@@ -262,7 +262,9 @@ impl ScheduleReplayState {
         let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
         let number = match (has_any, spec.default) {
             // Most subjects are not in the schedule, so their draws need no counting.
-            (false, DefaultChoice::Always(value)) => return self.fallback_value(topic, drawn, value),
+            (false, DefaultChoice::Always(value)) => {
+                return self.fallback_value(topic, drawn, value);
+            }
             (true, _) | (false, DefaultChoice::InTurn) => {
                 let key = self.counts.next_key(subject, topic);
                 let given = self.given_choices.get_mut(&key).into_iter().flatten();

@@ -52,12 +52,12 @@ impl TransitionExecutor<'_> {
         self.start_segments();
         let mut effects = std::mem::take(&mut self.scratch.client_effects);
         for effect in effects.drain(..) {
-            self.client_effect(client, effect);
+            self.apply_client_effect(client, effect);
         }
         self.scratch.client_effects = effects;
     }
 
-    fn client_effect(&mut self, client: u8, effect: Effect) {
+    fn apply_client_effect(&mut self, client: u8, effect: Effect) {
         match effect {
             Effect::Dial(slot, address) => {
                 let host = HostId(self.state.nodes.len() as u32 + u32::from(client));
@@ -162,6 +162,8 @@ impl TransitionExecutor<'_> {
             }
         }
         self.client_inputs.retain(|(of, _)| *of != client);
-        self.state.failing_attempts.retain(|(_, of, _)| *of != client);
+        self.state
+            .failing_attempts
+            .retain(|(_, of, _)| *of != client);
     }
 }

@@ -95,7 +95,11 @@ impl ScenarioStateSpace {
     }
 
     /// Returns the state after a step.
-    pub(crate) fn state_after(&self, last: &ModelCheckerState, step: SearchStep) -> ModelCheckerState {
+    pub(crate) fn state_after(
+        &self,
+        last: &ModelCheckerState,
+        step: SearchStep,
+    ) -> ModelCheckerState {
         let mut state = last.clone();
         state.depth += 1;
         self.apply_transition(&mut state, |transition| transition.take(step));
@@ -103,7 +107,10 @@ impl ScenarioStateSpace {
     }
 
     /// Runs `act` and also returns the connection events that it caused.
-    pub(crate) fn with_recorded_events<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<ExploredNetworkEvent>) {
+    pub(crate) fn with_recorded_events<T>(
+        &self,
+        act: impl FnOnce() -> T,
+    ) -> (T, Vec<ExploredNetworkEvent>) {
         self.scratch().events = Some(Vec::new());
         let done = act();
         let events = self.scratch().events.take();

@@ -226,7 +226,11 @@ fn explored_clients(
 }
 
 /// Returns each group's specification, reduced to sequential commands on one key.
-fn group_specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) -> Vec<ClientSpec> {
+fn group_specs(
+    plan: &Plan,
+    behaviour: &'static Behaviour,
+    bounds: ExplorationBounds,
+) -> Vec<ClientSpec> {
     let mut plan = plan.clone();
     for group in &mut plan.groups {
         let workload = &mut group.workload;

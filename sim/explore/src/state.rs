@@ -126,13 +126,13 @@ impl ModelCheckerState {
             nodes,
             clients,
             wires,
-            failing_attempts: failing,
+            failing_attempts,
             snapshots,
             steps,
-            remaining_faults: left,
+            remaining_faults,
             until,
             several_since,
-            acknowledged_writes: acknowledged,
+            acknowledged_writes,
             broken,
             fingerprint,
         } = self;
@@ -146,18 +146,27 @@ impl ModelCheckerState {
             let ExploredClientState {
                 client: _,
                 begun,
-                is_removed: left,
+                is_removed: remaining_faults,
                 program,
                 next_write,
             } = snapshot;
-            (client, begun, left, program, next_write).hash(&mut hasher);
+            (client, begun, remaining_faults, program, next_write).hash(&mut hasher);
         }
         for wire in wires {
-            wire.state.hash_and_deduplicate(&mut interned.wires).hash(&mut hasher);
+            wire.state
+                .hash_and_deduplicate(&mut interned.wires)
+                .hash(&mut hasher);
         }
         let snapshots = snapshots.hash_and_deduplicate(&mut interned.snapshots);
-        (now, failing, snapshots, steps).hash(&mut hasher);
-        (left, until, several_since, acknowledged, broken).hash(&mut hasher);
+        (now, failing_attempts, snapshots, steps).hash(&mut hasher);
+        (
+            remaining_faults,
+            until,
+            several_since,
+            acknowledged_writes,
+            broken,
+        )
+            .hash(&mut hasher);
         *fingerprint = hasher.finish();
     }
 }

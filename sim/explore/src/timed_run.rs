@@ -101,7 +101,10 @@ fn limited_runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
 }
 
 /// Runs with `choices`. Returns `None` if the model panics.
-fn run_with_choices(runner: &mut ScenarioRunner, choices: &Schedule) -> Option<(RunReport, SentMessageLog)> {
+fn run_with_choices(
+    runner: &mut ScenarioRunner,
+    choices: &Schedule,
+) -> Option<(RunReport, SentMessageLog)> {
     let mut log = SentMessageLog::default();
     let report = catch_panic(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
@@ -338,7 +341,8 @@ impl<'t> TimedInterleaving<'t> {
         instants.dedup();
         let at = match arrival.payload {
             InFlightPayload::Message(message) => {
-                let mut matching = sent.filter(|sent| message_match_key(sent.message) == message_match_key(message));
+                let mut matching = sent
+                    .filter(|sent| message_match_key(sent.message) == message_match_key(message));
                 matching.nth(arrival.number)?.at
             }
             InFlightPayload::End(_) => {

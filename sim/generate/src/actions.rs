@@ -217,7 +217,9 @@ fn random_failover_command(servers: &GeneratedDeployment, draw: &mut Draw) -> (S
     match servers.kind {
         Topology::Cluster => {
             let how = draw.one_of(&["", " FORCE", " TAKEOVER"]);
-            let node = servers.random_replica(draw).unwrap_or(servers.first_primary());
+            let node = servers
+                .random_replica(draw)
+                .unwrap_or(servers.first_primary());
             (node.to_owned(), format!("CLUSTER FAILOVER{how}"))
         }
         Topology::Standalone | Topology::Sentinel => {
@@ -229,7 +231,9 @@ fn random_failover_command(servers: &GeneratedDeployment, draw: &mut Draw) -> (S
                 3 | 4 => format!("FAILOVER TO {target} 6379 TIMEOUT {timeout}"),
                 5 => format!("FAILOVER TO {target} 6379 FORCE TIMEOUT {timeout}"),
                 _ => {
-                    let node = servers.random_replica(draw).unwrap_or(servers.first_primary());
+                    let node = servers
+                        .random_replica(draw)
+                        .unwrap_or(servers.first_primary());
                     return (node.to_owned(), "REPLICAOF NO ONE".to_owned());
                 }
             };
@@ -239,7 +243,10 @@ fn random_failover_command(servers: &GeneratedDeployment, draw: &mut Draw) -> (S
 }
 
 /// Returns a node and the commands that an operator runs there.
-fn random_operator_commands(servers: &GeneratedDeployment, draw: &mut Draw) -> (String, Vec<String>) {
+fn random_operator_commands(
+    servers: &GeneratedDeployment,
+    draw: &mut Draw,
+) -> (String, Vec<String>) {
     if draw.once_in(4) {
         let (node, command) = random_failover_command(servers, draw);
         return (node, vec![command]);
@@ -298,7 +305,9 @@ fn random_command(servers: &GeneratedDeployment, draw: &mut Draw) -> String {
     let topology_command = topology_command(servers, node, draw);
     match draw.between(0, 15) {
         0..5 => topology_command,
-        15 if servers.backend == ScenarioBackend::Hosted => config::random_config_set(servers.kind, draw),
+        15 if servers.backend == ScenarioBackend::Hosted => {
+            config::random_config_set(servers.kind, draw)
+        }
         15 => config_set(draw),
         5 => format!("CLIENT PAUSE {ms} WRITE"),
         6 => format!("CLIENT PAUSE {ms}"),

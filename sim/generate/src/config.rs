@@ -102,8 +102,13 @@ mod tests {
 
     #[test]
     fn keywords_other_than_the_default_are_drawn_in_a_stable_order() {
-        let texts =
-            |parameter| Vec::from_iter(candidate_settings(parameter).into_iter().map(|it| it.text()));
+        let texts = |parameter| {
+            Vec::from_iter(
+                candidate_settings(parameter)
+                    .into_iter()
+                    .map(|it| it.text()),
+            )
+        };
         assert_eq!(texts(Parameter::Appendfsync), ["no", "always"]);
         assert_eq!(texts(Parameter::ReplDisklessLoad), ["swapdb"]);
     }

@@ -43,7 +43,7 @@ impl Draw {
         format!("{}ms", self.millis(least, most))
     }
 
-    /// Like [`Draw::span`], as a number of milliseconds.
+    /// Like [`Draw::duration_text`], as a number of milliseconds.
     pub(crate) fn millis(&mut self, least: u64, most: u64) -> u64 {
         let drawn = self.between(least, most);
         let round = drawn - drawn % 100;

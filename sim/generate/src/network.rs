@@ -64,7 +64,8 @@ fn random_latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
 
 fn path(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let (from, to) = random_path_ends(servers, draw);
-    let mut path = json!({"from": from, "to": to, "latency": random_latency(servers.backend, draw)});
+    let mut path =
+        json!({"from": from, "to": to, "latency": random_latency(servers.backend, draw)});
     if draw.once_in(3) {
         let latency = random_latency(servers.backend, draw);
         path["backward"] = match servers.backend {

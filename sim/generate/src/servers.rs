@@ -126,8 +126,9 @@ fn random_standalone_nodes(backend: ScenarioBackend, draw: &mut Draw) -> Vec<Gen
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
 fn random_cluster_nodes(backend: ScenarioBackend, draw: &mut Draw) -> Vec<GeneratedNode> {
-    let one =
-        |index, primary, draw: &mut Draw| random_node(backend, Topology::Cluster, index, primary, draw);
+    let one = |index, primary, draw: &mut Draw| {
+        random_node(backend, Topology::Cluster, index, primary, draw)
+    };
     let shards = match backend {
         ScenarioBackend::Model => draw.between(1, 4),
         ScenarioBackend::RealServers => draw.between(2, 4),
@@ -205,7 +206,10 @@ fn random_config(kind: Topology, draw: &mut Draw) -> Option<Value> {
             0 => ("hz", json!(draw.entry(&[1, 10, 100, 500]))),
             1 => ("repl-ping-replica-period", json!(draw.between(1, 3))),
             2 => ("repl-timeout", json!(draw.duration_text(100, 5_000))),
-            3 => ("repl-diskless-sync-delay", json!(draw.duration_text(0, 2_000))),
+            3 => (
+                "repl-diskless-sync-delay",
+                json!(draw.duration_text(0, 2_000)),
+            ),
             4 => ("repl-backlog-size", json!(draw.between(1, 20_000))),
             5 => ("replica-serve-stale-data", json!(draw.once_in(2))),
             6 => ("replica-read-only", json!(draw.once_in(2))),
@@ -223,9 +227,10 @@ fn random_config(kind: Topology, draw: &mut Draw) -> Option<Value> {
                 let kept = draw.one_of(&["none", "last-sync", "everything"]);
                 ("persistence", json!(kept))
             }
-            _ if kind == Topology::Cluster => {
-                ("cluster-node-timeout", json!(draw.duration_text(200, 2_000)))
-            }
+            _ if kind == Topology::Cluster => (
+                "cluster-node-timeout",
+                json!(draw.duration_text(200, 2_000)),
+            ),
             _ => ("requirepass", json!(draw.once_in(2))),
         };
         config.insert(name.to_owned(), value);

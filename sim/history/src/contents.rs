@@ -82,7 +82,10 @@ mod tests {
         let start = StoreContentsId::default();
         let mut left = table.with_changes(start, [(0, one), (1, one)].into());
         let mut right = table.with_changes(left, [(1, nil), (2, two)].into());
-        assert_eq!(table.with_changes(right, [(0, nil), (2, nil)].into()), start);
+        assert_eq!(
+            table.with_changes(right, [(0, nil), (2, nil)].into()),
+            start
+        );
         table.retain(&mut [&mut left, &mut right]);
         assert_eq!(table.base, [one, nil, nil]);
         let values = |id| [0, 1, 2].map(|key| table.get(id, key));

@@ -121,7 +121,7 @@ impl<'a> EdnReader<'a> {
             [b'#', b'#' | b'\'', ..] => self.read_token(|token| Some(parse_symbol(token))),
             [b'#', ..] => {
                 let tag = self.read_token(parse_tag)?;
-                Ok(Edn::tagged(tag, self.value(depth + 1)?))
+                Ok(Edn::tagged(tag, self.read_value(depth + 1)?))
             }
             [b'\\', ..] => self.read_token(parse_character).map(Edn::Char),
             _ => self.read_token(parse_literal),

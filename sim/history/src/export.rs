@@ -43,7 +43,11 @@ pub fn to_edn(operations: &[LabelledRegisterOperation]) -> String {
         returned == Time::NEVER
     });
     let records = boundaries.iter().map(|boundary| match *boundary {
-        InvokeOrReturnEvent { at, is_return: ends, index } if ends => (at, HistoryRecordType::Ok, index),
+        InvokeOrReturnEvent {
+            at,
+            is_return: ends,
+            index,
+        } if ends => (at, HistoryRecordType::Ok, index),
         InvokeOrReturnEvent { at, index, .. } => (at, HistoryRecordType::Invoke, index),
     });
     let records = records.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));

@@ -10,7 +10,7 @@ use crate::edn::EdnReader;
 use crate::error::ParseError;
 use crate::object::{HistoryDataType, is_keyed, split_pair};
 use crate::parse::parse_records;
-use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate, strip_tags};
+use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, strip_tags, truncate};
 use crate::values::{EdnValueInterner, ValueId};
 
 /// Options for [`History::read`].
@@ -169,7 +169,10 @@ impl HistoryBuilder {
         end: Option<(usize, &HistoryRecord)>,
     ) -> Result<(), ParseError> {
         let object = self.history.object;
-        if !object.supported_functions().contains(&begin.function.as_str()) {
+        if !object
+            .supported_functions()
+            .contains(&begin.function.as_str())
+        {
             return Err(self.unsupported_error(begin));
         }
         let kind = end.map_or(HistoryRecordType::Info, |(_, end)| end.kind);
@@ -257,7 +260,8 @@ impl HistoryBuilder {
                 return Err(ParseError::expected(begin.line, expected, &found));
             }
             "cas" => {
-                let [from, to] = split_pair(begin.line, &value, "a pair of the old and the new value")?;
+                let [from, to] =
+                    split_pair(begin.line, &value, "a pair of the old and the new value")?;
                 Some(KeyEffect::Swap(values.id(from), values.id(to)))
             }
             "acquire" => Some(KeyEffect::Swap(ValueId::NIL, values.id(Edn::key("held")))),

@@ -63,7 +63,7 @@ impl History {
         let mut violations = Vec::new();
         let mut undecided = None;
         for part in partition(self.keys.len(), &self.calls) {
-            let local = |at: &usize| self.local_call(&part, *at);
+            let local = |at: &usize| self.call_with_local_keys(&part, *at);
             let calls: Vec<KeyedOperation> = part.calls.iter().map(local).collect();
             let decided = match distinct_writes::to_operations(&calls, self.initial, &values) {
                 Some(operations) => distinct_writes::check(&operations, &values),
@@ -84,7 +84,7 @@ impl History {
     }
 
     /// Returns a call with its keys renumbered within its partition.
-    fn local_call(&self, part: &HistoryPartition, at: usize) -> KeyedOperation {
+    fn call_with_local_keys(&self, part: &HistoryPartition, at: usize) -> KeyedOperation {
         let call = &self.calls[at];
         let place = |key: &u32| part.keys.binary_search(key).map_or(0, |at| at as u32);
         let action = call.action.iter();
@@ -150,7 +150,9 @@ impl History {
             _ => names.map(abbreviate).collect(),
         };
         let written = |observed: ValueId| {
-            let begun = calls.iter().filter(|call| call.invoked_at < last.returned_at);
+            let begun = calls
+                .iter()
+                .filter(|call| call.invoked_at < last.returned_at);
             let mut effects = begun.flat_map(|call| &call.action);
             effects.any(|(_, effect)| match effect {
                 KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,

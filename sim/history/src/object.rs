@@ -54,7 +54,10 @@ impl HistoryDataType {
     pub(crate) fn infer(records: &[HistoryRecord]) -> Result<HistoryDataType, ParseError> {
         let mut fits = HistoryDataType::ALL.to_vec();
         for record in records {
-            let has = |kind: &HistoryDataType| kind.supported_functions().contains(&record.function.as_str());
+            let has = |kind: &HistoryDataType| {
+                kind.supported_functions()
+                    .contains(&record.function.as_str())
+            };
             if !fits.iter().any(has) {
                 let known = HistoryDataType::ALL.iter().any(has);
                 let expected = if known {

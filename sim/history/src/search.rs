@@ -132,10 +132,16 @@ pub(crate) struct InvokeOrReturnEvent {
 }
 
 /// Returns the invocations and completions of the given intervals, in time order.
-pub(crate) fn boundary_events(spans: impl Iterator<Item = (Time, Time)>) -> Vec<InvokeOrReturnEvent> {
+pub(crate) fn boundary_events(
+    spans: impl Iterator<Item = (Time, Time)>,
+) -> Vec<InvokeOrReturnEvent> {
     let mut boundaries: Vec<InvokeOrReturnEvent> = Vec::with_capacity(spans.size_hint().0 * 2);
     for (index, (invoked, returned)) in spans.enumerate() {
-        let boundary = |at, ends| InvokeOrReturnEvent { at, is_return: ends, index };
+        let boundary = |at, ends| InvokeOrReturnEvent {
+            at,
+            is_return: ends,
+            index,
+        };
         boundaries.push(boundary(invoked, false));
         if returned < Time::NEVER {
             boundaries.push(boundary(returned, true));

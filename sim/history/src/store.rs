@@ -69,7 +69,11 @@ impl<'a> KeyValueStoreSpec<'a> {
     }
 
     /// Returns the values after an action, or `None` if it is impossible.
-    fn contents_after(&mut self, holds: StoreContentsId, action: &KeyEffects) -> Option<StoreContentsId> {
+    fn contents_after(
+        &mut self,
+        holds: StoreContentsId,
+        action: &KeyEffects,
+    ) -> Option<StoreContentsId> {
         let mut changes = BTreeMap::new();
         for (key, effect) in action {
             let changed = changes.get(key).copied();

@@ -110,7 +110,9 @@ pub fn answer(
             .map(Reply::Encoding)
             .ok_or_else(unknown),
         Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
-        Resp::Array(items) => convert_array(command, items, replication, address).ok_or_else(unknown),
+        Resp::Array(items) => {
+            convert_array(command, items, replication, address).ok_or_else(unknown)
+        }
     }
 }
 

@@ -77,7 +77,7 @@ fn frame_to_resp(frame: OwnedFrame) -> Resp {
         OwnedFrame::Error(text) => Resp::Error(text),
         OwnedFrame::Integer(number) => Resp::Int(number),
         OwnedFrame::BulkString(bytes) => Resp::Bulk(bytes),
-        OwnedFrame::Array(frames) => Resp::Array(frames.into_iter().map(resp).collect()),
+        OwnedFrame::Array(frames) => Resp::Array(frames.into_iter().map(frame_to_resp).collect()),
         OwnedFrame::Null => Resp::Nil,
     }
 }

@@ -108,17 +108,17 @@ impl<M: Copy> Network<M> {
         let Network {
             connections,
             items,
-            used_slots: used,
+            used_slots,
             free,
             paths,
             timers: _,
             listening,
             silent,
-            open_count: open,
+            open_count,
             in_flight,
             parcels: _,
         } = self;
-        for connection in &mut connections[..*used as usize] {
+        for connection in &mut connections[..*used_slots as usize] {
             if connection.phase != TcpState::Free {
                 let path = paths.path_mut(connection.path);
                 (path.oldest_conn, path.newest_conn) = (NONE, NONE);
@@ -128,12 +128,12 @@ impl<M: Copy> Network<M> {
             connection.generation = 0;
         }
         items.clear();
-        *used = 0;
+        *used_slots = 0;
         free.clear();
         paths.heal();
         listening.fill(true);
         silent.fill(false);
-        *open = 0;
+        *open_count = 0;
         *in_flight = 0;
     }
 
@@ -557,7 +557,11 @@ impl<M: Copy> Network<M> {
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         }
         connection.pipes = Default::default();
-        let (path, previous, next) = (connection.path, connection.previous, connection.next_on_path);
+        let (path, previous, next) = (
+            connection.path,
+            connection.previous,
+            connection.next_on_path,
+        );
         if next == NONE {
             self.paths.path_mut(path).newest_conn = previous;
         } else {

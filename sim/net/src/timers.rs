@@ -140,7 +140,8 @@ mod tests {
     fn gaps_between_retransmissions_end_at_two_minutes() {
         let timers = TcpTimers::default();
         let latency = Duration::micros(500);
-        let gap = timers.nth_retransmission_time(latency, 20) - timers.nth_retransmission_time(latency, 19);
+        let gap = timers.nth_retransmission_time(latency, 20)
+            - timers.nth_retransmission_time(latency, 19);
         assert_eq!(gap, Duration::secs(120));
     }
 
@@ -183,6 +184,9 @@ mod tests {
         }
         assert_eq!(counts, [58_982, 5_898, 590, 66]);
         assert_eq!(consecutive_losses(0, Probability::NEVER), 0);
-        assert_eq!(consecutive_losses(5, Probability::per_million(1_000_000)), MAX_LOSSES);
+        assert_eq!(
+            consecutive_losses(5, Probability::per_million(1_000_000)),
+            MAX_LOSSES
+        );
     }
 }

@@ -29,9 +29,9 @@ pub struct ClusterFocus {
     fault_targets: BTreeSet<NodeId>,
     roles: Vec<Role>,
     /// A node of each of the first shards with an election, a migration or a change of role.
-    changed: Vec<NodeId>,
+    changed_shards: Vec<NodeId>,
     /// A node of each of the first shards with a fault or an operator command.
-    disturbed: Vec<NodeId>,
+    disturbed_shards: Vec<NodeId>,
 }
 
 impl ClusterFocus {
@@ -52,8 +52,8 @@ impl ClusterFocus {
             roles: (plan.nodes.iter())
                 .map(|node| role(node.replica_of.is_some()))
                 .collect(),
-            changed: Vec::new(),
-            disturbed: Vec::new(),
+            changed_shards: Vec::new(),
+            disturbed_shards: Vec::new(),
         })
     }
 
@@ -80,7 +80,7 @@ impl ClusterFocus {
         let findings = report.worst_first().into_iter();
         let mut found = findings.filter_map(|finding| finding.data.as_ref()?.node);
         let main = found.next();
-        let observed = [&self.changed[..], &self.disturbed].concat();
+        let observed = [&self.changed_shards[..], &self.disturbed_shards].concat();
         self.nodes.clear();
         for node in main.into_iter().chain(observed).chain(found) {
             self.add_shard(node);
@@ -172,9 +172,9 @@ impl ClusterFocus {
     fn involve(&mut self, node: NodeId, has_changed: bool) {
         let plan = &self.plan;
         let list = if has_changed {
-            &mut self.changed
+            &mut self.changed_shards
         } else {
-            &mut self.disturbed
+            &mut self.disturbed_shards
         };
         let is_new = |list: &[NodeId]| {
             (list.iter()).all(|other| plan.shard_of(*other) != plan.shard_of(node))

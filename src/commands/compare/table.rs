@@ -53,7 +53,11 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
 }
 
 /// Returns the paragraphs that only `--verbose` prints.
-fn verbose_paragraphs(out: &Output, report: &CompareReport, scenario: &ScenarioComparison) -> Vec<String> {
+fn verbose_paragraphs(
+    out: &Output,
+    report: &CompareReport,
+    scenario: &ScenarioComparison,
+) -> Vec<String> {
     let names = behaviour_names(scenario);
     let mut parts = vec![text_table(out, "", &names, &figures(scenario))];
     let flagged_by = flagged_by(scenario);

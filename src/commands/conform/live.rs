@@ -73,7 +73,7 @@ pub fn run(
         let items: Vec<LiveRandomScenarioJob<'_>> = items.collect();
         let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
-            catch(name, || item.run(arguments.out.as_deref()))?
+            catch(name, || item.run_job(arguments.out.as_deref()))?
         });
         return Ok(ConformResults {
             runs,
@@ -98,7 +98,9 @@ pub fn run(
     let repeats = RepeatedRunCollector::new(arguments.repeat, arguments.seed);
     let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
         let name = || format!("while running {}", item.plan.path);
-        catch(name, || item.run(arguments, timeout, &envelopes, &repeats))?
+        catch(name, || {
+            item.run_job(arguments, timeout, &envelopes, &repeats)
+        })?
     });
     let pairs = items.iter().filter(|item| item.n == 1);
     Ok(ConformResults {
@@ -158,7 +160,7 @@ fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
 }
 
 impl LiveRunJob<'_> {
-    fn run(
+    fn run_job(
         &self,
         arguments: &Arguments,
         timeout: Duration,

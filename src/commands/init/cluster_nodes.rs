@@ -37,8 +37,8 @@ pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ClusterNodesEntry>, I
     let (id, _) = lines.peek()?.1.trim_start().split_once(' ')?;
     let expected = "expected a line of CLUSTER NODES: ID, IP:PORT@BUS-PORT, flags, primary, two \
                     times, epoch, link state and slots from 0 to 16383";
-    let entries =
-        lines.map(|(line, text)| parse_entry(text).ok_or_else(|| InputLineError::new(*line, expected)));
+    let entries = lines
+        .map(|(line, text)| parse_entry(text).ok_or_else(|| InputLineError::new(*line, expected)));
     is_node_id(id).then(|| entries.collect())
 }
 

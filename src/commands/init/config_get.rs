@@ -57,7 +57,9 @@ fn numbered_item((line, text): InputLine<'_>) -> Result<(usize, String), InputLi
 }
 
 /// Pairs alternating names and values. The last value is missing if it is empty.
-fn pair_directives(items: &[(usize, impl AsRef<str>)]) -> Result<Vec<ConfigDirective>, InputLineError> {
+fn pair_directives(
+    items: &[(usize, impl AsRef<str>)],
+) -> Result<Vec<ConfigDirective>, InputLineError> {
     let directives = items.chunks(2).map(|pair| {
         let (line, name) = (pair[0].0, pair[0].1.as_ref());
         let value = pair.get(1).map_or("", |(_, value)| value.as_ref());

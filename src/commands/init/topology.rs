@@ -24,7 +24,10 @@ pub struct ImportedNode {
 
 /// Returns the complete settings of a node with the file `own`. A node without a file is taken to
 /// be configured like the other nodes.
-fn node_settings(deployment: &ImportedDeployment, own: Option<&ImportedSettings>) -> ImportedSettings {
+fn node_settings(
+    deployment: &ImportedDeployment,
+    own: Option<&ImportedSettings>,
+) -> ImportedSettings {
     let shared = deployment.primary.as_ref();
     let own = own.or(shared).or(deployment.replicas.first());
     let included = shared.filter(|_| own.is_some_and(|own| own.has_include));

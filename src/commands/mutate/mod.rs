@@ -34,7 +34,7 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let usual = Seeds(0..RegressionCheckOptions::SEEDS_PER_SCENARIO);
+    let default_seeds = Seeds(0..RegressionCheckOptions::SEEDS_PER_SCENARIO);
     let defects = match arguments.broken[..] {
         [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),
@@ -44,7 +44,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let options = MutateOptions {
         plans: plans(&arguments.scenarios, overrides, &[])?,
         behaviour: arguments.behaviour.find()?,
-        seeds: arguments.seeds.clone().map_or(usual, |range| range.seeds),
+        seeds: arguments
+            .seeds
+            .clone()
+            .map_or(default_seeds, |range| range.seeds),
         defects,
         threads: arguments.jobs.threads(),
     };

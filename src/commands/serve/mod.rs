@@ -57,7 +57,7 @@ pub struct Arguments {
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
     port: Option<u16>,
     /// Scenario seconds per real second; 0.1 is ten times slower
-    #[arg(long, allow_negative_numbers = true, value_name = "FACTOR", default_value_t = 1.0, value_parser = pace)]
+    #[arg(long, allow_negative_numbers = true, value_name = "FACTOR", default_value_t = 1.0, value_parser = parse_pace)]
     pace: f64,
     /// The client group whose start node, paths and faults real clients get [default: the first]
     #[arg(long, value_name = "NAME")]

@@ -30,7 +30,13 @@ pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
 /// Describes each client's traffic, and anything that limits the verdict.
 pub fn wire(report: &ServeReport) -> String {
     let mut text = "\n".to_owned();
-    text.extend(report.wire.clients.iter().map(|it| wrap(&describe_client(it), "  ")));
+    text.extend(
+        report
+            .wire
+            .clients
+            .iter()
+            .map(|it| wrap(&describe_client(it), "  ")),
+    );
     if !report.wire.unknown_commands.is_empty() {
         text += &wrapped_row("unknown", &counts(&report.wire.unknown_commands));
     }

@@ -119,12 +119,12 @@ impl<'a> FinishedSweep<'a> {
     }
 
     /// Returns the exit code, taking `--exit-zero-on-findings` into account.
-    pub fn exit(&self, since: &BaselineArguments) -> Exit {
+    pub fn exit(&self, baseline: &BaselineArguments) -> Exit {
         if self.report.verdicts.total() == 0 {
             return Exit::NothingRan;
         }
         let verdict = self.verdict();
-        if verdict == Verdict::Flagged && !since.fails(&self.followed) {
+        if verdict == Verdict::Flagged && !baseline.fails(&self.followed) {
             self.verdict_ignoring_findings().into()
         } else {
             verdict.into()

@@ -55,7 +55,7 @@ pub struct Arguments {
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
     #[command(flatten)]
-    since: BaselineArguments,
+    baseline: BaselineArguments,
     #[command(flatten)]
     swarm: SwarmArguments,
     #[command(flatten)]
@@ -80,7 +80,7 @@ fn sweep_and_print(
 ) -> Result<Exit, Failure> {
     let (seeds, part_of) = arguments.seeds.resolve()?;
     let (plan, behaviour) = load(arguments, ci_report)?;
-    let earlier = arguments.since.load(&plan.name)?;
+    let earlier = arguments.baseline.load(&plan.name)?;
     let options = SweepOptions {
         plan,
         behaviour,
@@ -100,7 +100,7 @@ fn sweep_and_print(
     };
     finished.print(ci_report, out)?;
     result.saved?;
-    Ok(finished.exit(&arguments.since))
+    Ok(finished.exit(&arguments.baseline))
 }
 
 /// Loads the scenario and the behaviour. An invalid scenario also becomes a CI case with its

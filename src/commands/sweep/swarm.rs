@@ -44,7 +44,7 @@ pub struct SwarmArguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
     let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
-    let earlier = arguments.since.load(&plan.name)?;
+    let earlier = arguments.baseline.load(&plan.name)?;
     let swarm = &arguments.swarm;
     if let Some(folder) = &swarm.keep {
         files::prepare_folder(folder)?;
@@ -81,7 +81,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     match failure {
         Some(failure) => Err(save_failure(failure, swarm.keep.as_deref(), &finished)),
-        None => printed.map(|()| finished.exit(&arguments.since)),
+        None => printed.map(|()| finished.exit(&arguments.baseline)),
     }
 }
 

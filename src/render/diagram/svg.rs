@@ -39,7 +39,7 @@ pub fn render(diagram: &SequenceDiagram) -> String {
     layout.draw_lifelines(diagram, &mut svg);
     // Drawn first, so that the rows that they cross stay legible.
     for place in 0..diagram.rows.len() {
-        layout.long_arrow(diagram, place, &mut svg);
+        layout.draw_long_arrow(diagram, place, &mut svg);
     }
     let mut last = None;
     for (place, row) in diagram.rows.iter().enumerate() {
@@ -50,7 +50,9 @@ pub fn render(diagram: &SequenceDiagram) -> String {
         }
         last = Some(row.at);
         match &row.what {
-            DiagramRowContent::Arrow(arrow) => layout.draw_arrow(&diagram.arrows[*arrow], top, &mut svg),
+            DiagramRowContent::Arrow(arrow) => {
+                layout.draw_arrow(&diagram.arrows[*arrow], top, &mut svg)
+            }
             DiagramRowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let label = format!("{} …", arrow.label);
@@ -69,7 +71,7 @@ pub fn render(diagram: &SequenceDiagram) -> String {
             DiagramRowContent::Fold(fold) => layout.draw_fold(fold, top, &mut svg),
         }
     }
-    layout.column_headers(diagram, &mut svg);
+    layout.draw_column_headers(diagram, &mut svg);
     layout.render_document(diagram, svg.0).into_text()
 }
 
@@ -243,7 +245,7 @@ impl SvgDiagramLayout {
     }
 
     /// Draws the column names and the nodes' initial roles.
-    fn column_headers(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
+    fn draw_column_headers(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let half = text_width(&column.name) / 2.0 + 8.0;
             let (x, y) = (at - half, self.top - 44.0);
@@ -262,7 +264,7 @@ impl SvgDiagramLayout {
     }
 
     /// Draws the line of an arrow that spans several rows, once per arrow.
-    fn long_arrow(&self, diagram: &SequenceDiagram, place: usize, svg: &mut SvgWriter) {
+    fn draw_long_arrow(&self, diagram: &SequenceDiagram, place: usize, svg: &mut SvgWriter) {
         let (index, begins) = match diagram.rows[place].what {
             DiagramRowContent::Departs(arrow) => (arrow, Some(place)),
             DiagramRowContent::Arrives(arrow) => (arrow, None),

@@ -184,7 +184,8 @@ fn render_filter_bar(report: &CheckReport) -> Markup {
 
 fn render_items(report: &CheckReport) -> Markup {
     // The sort is stable, so items with the same outcome keep their order.
-    let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| outcome_sort_key(item.outcome));
+    let items =
+        (report.items.iter().enumerate()).sorted_by_key(|(_, item)| outcome_sort_key(item.outcome));
     let items: Markup = items.map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }

@@ -132,7 +132,10 @@ fn describe_runs(report: &AuditReport) -> String {
     format!("{text}, {} finished", count(report.seeds.done, "seed"))
 }
 
-fn describe_command_coverage(coverage: &AuditCoverage, list: impl Fn(&[String]) -> String) -> String {
+fn describe_command_coverage(
+    coverage: &AuditCoverage,
+    list: impl Fn(&[String]) -> String,
+) -> String {
     let (total, unsent) = (coverage.write_commands, &coverage.unsent_commands);
     if total == 0 {
         return "only those of the scenarios' clients".to_owned();

@@ -63,7 +63,11 @@ fn rows_by_group(
         .collect()
 }
 
-fn latency_row(group: &ClientGroupReport, kind: &str, service: &LatencyAndOutageReport) -> [String; 8] {
+fn latency_row(
+    group: &ClientGroupReport,
+    kind: &str,
+    service: &LatencyAndOutageReport,
+) -> [String; 8] {
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),

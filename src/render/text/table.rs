@@ -78,7 +78,10 @@ impl AlignedTable {
 
     /// Renders the first column, followed by `columns`.
     pub fn render_columns(&self, columns: impl Iterator<Item = usize> + Clone) -> String {
-        let lines = self.rows.iter().map(|row| self.render_line(row, columns.clone()));
+        let lines = self
+            .rows
+            .iter()
+            .map(|row| self.render_line(row, columns.clone()));
         lines.map(|line| line + "\n").collect()
     }
 

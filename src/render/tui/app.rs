@@ -165,7 +165,9 @@ impl<'a> TuiApp<'a> {
             KeyAction::Bounce(direction) => {
                 match TraceBreakpoint::Bounce.next(self.recording, self.position(), direction) {
                     Some(position) => self.cursor.go(position),
-                    None => self.show_error(format!("no bounce {}", nothing_further_message(direction))),
+                    None => {
+                        self.show_error(format!("no bounce {}", nothing_further_message(direction)))
+                    }
                 }
             }
             KeyAction::Zoom(zoom) => self.set_zoom(zoom),
@@ -333,7 +335,10 @@ impl<'a> TuiApp<'a> {
             }
         }
         if self.position() == start {
-            self.show_error(format!("no story line {}", nothing_further_message(direction)));
+            self.show_error(format!(
+                "no story line {}",
+                nothing_further_message(direction)
+            ));
         }
     }
 
@@ -413,7 +418,10 @@ impl<'a> TuiApp<'a> {
             .breakpoints
             .next(self.recording, self.position(), direction)
         {
-            None => self.show_error(format!("no breakpoint is hit {}", nothing_further_message(direction))),
+            None => self.show_error(format!(
+                "no breakpoint is hit {}",
+                nothing_further_message(direction)
+            )),
             Some((position, breakpoint)) => {
                 self.cursor.go(position);
                 let words = breakpoint.words(self.recording.names);
@@ -435,7 +443,11 @@ impl<'a> TuiApp<'a> {
             .search(self.position(), direction, &self.needle)
         {
             Some(position) => self.cursor.go(position),
-            None => self.show_error(format!("no \"{}\" {}", self.needle, nothing_further_message(direction))),
+            None => self.show_error(format!(
+                "no \"{}\" {}",
+                self.needle,
+                nothing_further_message(direction)
+            )),
         }
     }
 

@@ -226,7 +226,8 @@ impl BreakpointList {
     ) -> Option<(CursorPosition, TraceBreakpoint)> {
         let hit = |index: CursorPosition| {
             let record = recording.record_at(index)?;
-            let hit = |breakpoint: &&TraceBreakpoint| breakpoint.is_hit_by(recording, index, record);
+            let hit =
+                |breakpoint: &&TraceBreakpoint| breakpoint.is_hit_by(recording, index, record);
             self.0.iter().find(hit).map(|found| (index, *found))
         };
         let end = recording.records().len();

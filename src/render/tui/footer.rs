@@ -56,7 +56,8 @@ fn render_hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
     let words = match question {
         PromptKind::Breakpoint => FORMS.to_owned(),
         PromptKind::Delete => {
-            return render_breakpoints(app).with(SemanticTextStyle::Faint, "; type a number, or all");
+            return render_breakpoints(app)
+                .with(SemanticTextStyle::Faint, "; type a number, or all");
         }
         PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
         PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),

@@ -182,9 +182,9 @@ impl OverviewTimeRange {
 
     /// Returns the time at which a column starts.
     fn start(self, column: usize, width: usize) -> Time {
-        let before = u128::from(self.length() + 1) * column as u128;
-        let before = before.div_ceil(width.max(1) as u128);
-        Time(self.from.nanos() + u64::try_from(before).unwrap_or(u64::MAX))
+        let offset_ns = u128::from(self.length() + 1) * column as u128;
+        let offset_ns = offset_ns.div_ceil(width.max(1) as u128);
+        Time(self.from.nanos() + u64::try_from(offset_ns).unwrap_or(u64::MAX))
     }
 }
 

@@ -108,7 +108,9 @@ impl RawTerminalScreen {
     /// Fails if the terminal cannot be written.
     pub fn draw(&mut self, draw: impl FnOnce(&mut ratatui::Frame<'_>)) -> Result<(), Failure> {
         let drawn = self.terminal.draw(draw);
-        drawn.map(drop).map_err(|error| terminal_failure("draw", &error))
+        drawn
+            .map(drop)
+            .map_err(|error| terminal_failure("draw", &error))
     }
 
     /// Waits up to [`POLL_INTERVAL`] for an input.

@@ -105,8 +105,8 @@ impl StyledText {
             for word in piece.split_inclusive(' ') {
                 let mut word = word;
                 loop {
-                    let first = lines.len() == 1;
-                    let start = if first { 0 } else { indent };
+                    let is_first_line = lines.len() == 1;
+                    let start = if is_first_line { 0 } else { indent };
                     let fits = used + display_width(word.trim_end()) <= width;
                     if !fits && used > start {
                         lines.push(vec![Span::raw(" ".repeat(indent))]);

@@ -46,7 +46,7 @@ fn draw_in_colour(app: &TuiApp<'_>, frame: &mut Frame<'_>) {
     }
     match app.overlay {
         Some(TuiOverlay::Help(down)) => draw_help(frame, area, down),
-        Some(TuiOverlay::Findings(chosen)) => findings_overlay(app, chosen, frame, area),
+        Some(TuiOverlay::Findings(chosen)) => draw_findings_overlay(app, chosen, frame, area),
         None => {
             let area = draw_overview(app, frame, area);
             draw_panes(app, frame, area);
@@ -88,7 +88,7 @@ fn draw_overview(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) -> Rect {
 }
 
 /// Draws the overlay for choosing a finding.
-fn findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>, area: Rect) {
+fn draw_findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>, area: Rect) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(2);
     let rows = findings::rows(app, Some(chosen), width);

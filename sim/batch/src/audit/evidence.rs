@@ -302,7 +302,9 @@ impl BuildPair {
             Some(theirs) => ours.is_worse(symptom, theirs),
             None => ours.may_be_worse(symptom),
         };
-        let until = ours.finding_with_symptom(symptom).map(|finding| Time(finding.at_ns));
+        let until = ours
+            .finding_with_symptom(symptom)
+            .map(|finding| Time(finding.at_ns));
         let log = own_log.excerpt(&other_log, until).map(|(at, host, text)| {
             let seconds = at.nanos() as f64 / 1e9;
             let (process, text) = (plan.names().host(*host), truncate(text, 200));

@@ -169,7 +169,8 @@ impl AuditCheckpointState {
                 let is_one_sided = it.comparison(worse, 0).disagree == 0;
                 it.is_guarantee && is_one_sided && !it.is_confirmed(worse)
             }),
-            known: self.findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
+            known: self
+                .findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
             expected: tally.expected.clone(),
             coverage: self.coverage(),
         }

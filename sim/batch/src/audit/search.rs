@@ -88,7 +88,10 @@ impl AuditContext<'_> {
             };
             let builds = BuildPair::new(self.options, *direction);
             if let Some(evidence) = builds.examine(suspect, symptom, scope, stop)? {
-                let mut known = self.lowest_seed_by_evidence.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut known = self
+                    .lowest_seed_by_evidence
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner);
                 let lowest = known.entry(key(evidence.confirmed)).or_insert(seed);
                 *lowest = seed.min(*lowest);
                 let is_regression = evidence.confirmed
@@ -105,7 +108,10 @@ impl AuditContext<'_> {
     }
 
     fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
-        let known = self.lowest_seed_by_evidence.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self
+            .lowest_seed_by_evidence
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         known.get(key).is_some_and(|lowest| *lowest < seed)
     }
 }
@@ -190,7 +196,8 @@ impl<'a> SetupSearch<'a> {
             self.tally.skipped.insert(self.setup.plan.name.clone());
             return;
         }
-        self.tally.add_run(self.setup.deployment_kind(), ours, error);
+        self.tally
+            .add_run(self.setup.deployment_kind(), ours, error);
         let differences: Vec<(AuditDirection, Symptom)> = match theirs {
             Some(theirs) => [
                 (AuditDirection::Worse, ours.worst_symptom(theirs)),
@@ -201,7 +208,10 @@ impl<'a> SetupSearch<'a> {
             .collect(),
             // A known hazard explains the other guarantees that its run breaks.
             None => {
-                let broken = || ours.finding_symptoms().filter(|symptom| symptom.is_guarantee());
+                let broken = || {
+                    ours.finding_symptoms()
+                        .filter(|symptom| symptom.is_guarantee())
+                };
                 let known = broken().find(|symptom| symptom.known_hazard().is_some());
                 let symptom = known.or(broken().next()).cloned();
                 Vec::from_iter(symptom.map(|symptom| (AuditDirection::Worse, symptom)))

@@ -93,7 +93,7 @@ pub(super) struct AuditTally {
     pub(super) first_error: Option<String>,
     /// The library scenarios that a build cannot run.
     pub(super) skipped: BTreeSet<String>,
-    /// The differences, by [`Symptom::key`].
+    /// The differences, by [`Symptom::checkpoint_key`].
     pub(super) symptoms: BTreeMap<String, SymptomTally>,
     /// The IDs of the watched lines that were reached.
     pub(super) reached_lines: BTreeSet<u32>,
@@ -112,7 +112,9 @@ impl AuditTally {
     pub(super) fn add_run(&mut self, deployment: &str, outcome: &RunOutcome, error: Option<&str>) {
         self.runs += 1;
         add_counts(&mut self.deployments, [(deployment.to_owned(), 1)]);
-        let expected = outcome.finding_symptoms().filter(|symptom| !symptom.is_guarantee());
+        let expected = outcome
+            .finding_symptoms()
+            .filter(|symptom| !symptom.is_guarantee());
         let checks: BTreeSet<CheckId> = expected.filter_map(Symptom::check).collect();
         let counts = checks.iter().map(|check| (check.name().to_owned(), 1));
         add_counts(&mut self.expected, counts);
@@ -155,7 +157,8 @@ impl AuditTally {
         symptom: &Symptom,
         evidence: AuditEvidence,
     ) {
-        self.symptom_tally_mut(symptom).add_evidence(direction, evidence);
+        self.symptom_tally_mut(symptom)
+            .add_evidence(direction, evidence);
     }
 
     /// Adds the results of later seeds.

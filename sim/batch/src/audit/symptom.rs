@@ -227,7 +227,10 @@ impl RunOutcome {
         if theirs.stopped.is_some() || (ours.stopped.is_some() && needs_whole_run) {
             return false;
         }
-        let (own, other_amount) = (compared_amount(symptom, ours), compared_amount(symptom, theirs));
+        let (own, other_amount) = (
+            compared_amount(symptom, ours),
+            compared_amount(symptom, theirs),
+        );
         match symptom {
             Symptom::BrokenGuarantee { .. }
             | Symptom::NoRecovery(_)
@@ -258,7 +261,10 @@ impl RunOutcome {
         let (Ok(ours), Some(Ok(theirs))) = (&self.report, other.map(|other| &other.report)) else {
             return self.error().unwrap_or_default().to_owned();
         };
-        let (own, other) = (compared_amount(symptom, ours), compared_amount(symptom, theirs));
+        let (own, other) = (
+            compared_amount(symptom, ours),
+            compared_amount(symptom, theirs),
+        );
         let outage = |commands| {
             let [own, other] = [own, other].map(|nanos| Duration::millis(nanos / 1_000_000));
             format!("{commands} were unavailable for {own} instead of {other}.")

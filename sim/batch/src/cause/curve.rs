@@ -98,14 +98,19 @@ impl ReproductionCurve {
 
     /// Returns the adjacent points, as `(index, count)`, whose shares differ significantly.
     fn significant_jumps(&self) -> impl Iterator<Item = ((usize, u64), (usize, u64))> {
-        let points = self.reproduction_counts.iter().map(|(index, alike)| (*index, *alike));
+        let points = self
+            .reproduction_counts
+            .iter()
+            .map(|(index, alike)| (*index, *alike));
         let pairs = points.clone().zip(points.skip(1));
         pairs.filter(|(one, other)| differ_significantly(one.1, other.1, self.futures))
     }
 
     /// Returns the midpoint of the steepest jump that can still be bisected.
     fn steepest_jump_midpoint(&self) -> Option<usize> {
-        let open = self.significant_jumps().filter(|(one, other)| other.0 - one.0 > 1);
+        let open = self
+            .significant_jumps()
+            .filter(|(one, other)| other.0 - one.0 > 1);
         let steepest = open.max_by_key(|(one, other)| (one.1.abs_diff(other.1), other.0 - one.0));
         steepest.map(|(one, other)| one.0.midpoint(other.0))
     }
@@ -129,7 +134,11 @@ impl ReproductionCurve {
                 choices: between(from, until).collect(),
             }
         });
-        let at_start = self.reproduction_counts.get(&0).copied().unwrap_or(self.seeds);
+        let at_start = self
+            .reproduction_counts
+            .get(&0)
+            .copied()
+            .unwrap_or(self.seeds);
         // Other seeds differ from continuations at time zero only in the choices made before the
         // run starts. Those about faults are the likeliest causes, so they go first.
         let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))

@@ -74,7 +74,7 @@ impl RegressionTask {
         }
         let outcome = regression.judge(&run);
         let mut expected = regression.expected();
-        if let Some(model) = entry.other_model()
+        if let Some(model) = entry.other_model_error()
             && outcome != CheckOutcome::Passed
         {
             expected.push_str(&format!(" in model version {model} (now {MODEL})"));

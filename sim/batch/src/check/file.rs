@@ -98,7 +98,7 @@ impl RegressionEntry {
     }
 
     /// Returns the model version of the trace hash, if there is a hash and it is from another one.
-    pub(crate) fn other_model(&self) -> Option<&str> {
+    pub(crate) fn other_model_error(&self) -> Option<&str> {
         let model = self.model.as_deref().unwrap_or("1");
         (model != MODEL && !self.trace_hash.is_empty()).then_some(model)
     }

@@ -23,14 +23,20 @@ impl FailoverHandOverTimer {
 
     /// Ends the hand-over of `node`, if it has one.
     pub(super) fn end_at_node(&mut self, node: NodeId, now: Time) {
-        for (_, since) in self.open_hand_overs.extract_if(.., |(owner, _)| *owner == node) {
+        for (_, since) in self
+            .open_hand_overs
+            .extract_if(.., |(owner, _)| *owner == node)
+        {
             self.longest = self.longest.max(now.since(since));
         }
     }
 
     /// Ends all hand-overs at `end` and returns the longest duration.
     pub(super) fn finish(self, end: Time) -> Duration {
-        let open = self.open_hand_overs.iter().map(|(_, since)| end.since(*since));
+        let open = self
+            .open_hand_overs
+            .iter()
+            .map(|(_, since)| end.since(*since));
         open.fold(self.longest, Duration::max)
     }
 }

@@ -263,7 +263,8 @@ impl Sink for MetricsSink {
             }
             Event::Client(_, ClientEvent::Hop { .. }) => self.series.on_redirect(now),
             Event::Client(_, ClientEvent::Ended { outcome, .. }) => {
-                self.series.on_command_ended(now, outcome == CommandOutcome::Served);
+                self.series
+                    .on_command_ended(now, outcome == CommandOutcome::Served);
                 self.on_history_record(record);
             }
             Event::Node(node, ServerEvent::Gate { peer, verdict, .. })
@@ -280,8 +281,8 @@ impl Sink for MetricsSink {
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
                 // A server may close it too, as `CLIENT KILL` does.
-                let ends =
-                    [(to, from), (from, to)].map(|(node, peer)| Some((self.node_of_host(node)?, peer)));
+                let ends = [(to, from), (from, to)]
+                    .map(|(node, peer)| Some((self.node_of_host(node)?, peer)));
                 if let Some(connection) = ends[0].or(ends[1]) {
                     self.postponed
                         .on_connection_closed(connection, now, &mut self.series);

@@ -31,7 +31,12 @@ impl PostponedCommandTracker {
 
     /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
     /// A command that is postponed again counts again.
-    pub(super) fn on_released(&mut self, node: NodeId, now: Time, series: &mut TimeSeriesAccumulator) {
+    pub(super) fn on_released(
+        &mut self,
+        node: NodeId,
+        now: Time,
+        series: &mut TimeSeriesAccumulator,
+    ) {
         self.end(now, series, |held| held.node == node);
     }
 

@@ -163,13 +163,16 @@ impl CompareCheckpointState {
 
     /// Returns the number of finished seeds of each scenario.
     fn seeds_done(&self) -> impl Iterator<Item = u64> {
-        self.scenarios.iter().map(|one| one.figures.finished_seed_count())
+        self.scenarios
+            .iter()
+            .map(|one| one.figures.finished_seed_count())
     }
 
     /// Drops the scenarios without a finished seed. Scenarios run one after the other, so an
     /// interrupted comparison may not have begun the last ones.
     pub fn drop_unstarted(&mut self) {
-        self.scenarios.retain(|one| one.figures.finished_seed_count() > 0);
+        self.scenarios
+            .retain(|one| one.figures.finished_seed_count() > 0);
     }
 
     /// Returns the number of finished runs.

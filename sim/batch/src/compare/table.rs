@@ -259,7 +259,10 @@ impl ComparisonTallies {
         plan: Option<&Plan>,
     ) -> ScenarioComparison {
         // Time series are comparable only if their bins are equally wide.
-        let widths = self.columns.iter().map(|column| column.series.bin_width_exponent());
+        let widths = self
+            .columns
+            .iter()
+            .map(|column| column.series.bin_width_exponent());
         let widest = widths.max().unwrap_or(0);
         let mut differences = self.differences_from_first().into_iter();
         let columns = behaviours.iter().zip(&self.columns).enumerate();

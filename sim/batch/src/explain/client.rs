@@ -103,7 +103,8 @@ impl ClientView<'_> {
             return None;
         };
         let why = || format!("{} answered {}", state.name(node), error.code());
-        (at >= able.since && able.nodes.contains(&node)).then(|| Obstacle::no_primary(why()))
+        (at >= able.since && able.nodes.contains(&node))
+            .then(|| Obstacle::describe_no_primary(why()))
     }
 
     /// Returns a primary other than the right one that a running Sentinel names.

@@ -62,7 +62,7 @@ impl DeploymentState<'_> {
             .map(|(id, _)| id)
             .collect();
         if replicas.is_empty() {
-            return Obstacle::no_primary("it had no running replica");
+            return Obstacle::describe_no_primary("it had no running replica");
         }
         if let Some(obstacle) = self.why_no_majority(primary) {
             return obstacle;
@@ -72,7 +72,7 @@ impl DeploymentState<'_> {
             config.cluster_replica_no_failover
         };
         if replicas.iter().all(is_opted_out) {
-            return Obstacle::no_primary("its replicas were not allowed to fail over")
+            return Obstacle::describe_no_primary("its replicas were not allowed to fail over")
                 .governed_by("cluster-replica-no-failover");
         }
         let progress = |id: &NodeId| match self.node(*id).election {
@@ -86,19 +86,19 @@ impl DeploymentState<'_> {
         let (node, name) = (self.node(replica), self.name(replica));
         match node.election {
             ElectionState::Idle if !node.failed_nodes.contains(&primary) => {
-                Obstacle::no_primary("the other primaries had not yet marked it as failed")
+                Obstacle::describe_no_primary("the other primaries had not yet marked it as failed")
                     .governed_by("cluster-node-timeout")
             }
             ElectionState::Idle => {
-                Obstacle::no_primary(format!("{name} had not started an election yet"))
+                Obstacle::describe_no_primary(format!("{name} had not started an election yet"))
             }
             ElectionState::Planned | ElectionState::Started(None) => {
-                Obstacle::no_primary(format!("{name} was standing for election"))
+                Obstacle::describe_no_primary(format!("{name} was standing for election"))
             }
             ElectionState::Started(Some((voter, why))) => {
                 let (voter, why) = (self.name(voter), why.describe());
                 let why = format!("{voter} had refused to vote for {name}, because {why}");
-                Obstacle::no_primary(why).governed_by("cluster-node-timeout")
+                Obstacle::describe_no_primary(why).governed_by("cluster-node-timeout")
             }
             ElectionState::Barred(why) => {
                 let setting = if why == CannotFailOver::Empty {
@@ -111,8 +111,10 @@ impl DeploymentState<'_> {
                 } else {
                     "had no recent data"
                 };
-                Obstacle::no_primary(format!("{name} could not fail over, because it {state}"))
-                    .governed_by(setting)
+                Obstacle::describe_no_primary(format!(
+                    "{name} could not fail over, because it {state}"
+                ))
+                .governed_by(setting)
             }
         }
     }
@@ -137,7 +139,7 @@ impl DeploymentState<'_> {
         } else {
             return None;
         };
-        Some(Obstacle::no_primary(why))
+        Some(Obstacle::describe_no_primary(why))
     }
 
     /// Says why a running node answers `CLUSTERDOWN`.
@@ -148,19 +150,21 @@ impl DeploymentState<'_> {
             .iter()
             .find_map(|it| Some((*it, self.unresponsive_reason(*it)?)));
         match (node.health, silent) {
-            (ClusterHealth::Starting | ClusterHealth::Ok, _) => Obstacle::no_primary(format!(
-                "{name} had just started, and waited for news of a failover"
-            )),
+            (ClusterHealth::Starting | ClusterHealth::Ok, _) => Obstacle::describe_no_primary(
+                format!("{name} had just started, and waited for news of a failover"),
+            ),
             (ClusterHealth::NotCovered, Some((other, silence))) => {
                 let cause = self.awaiting_failover(other, &silence).why;
-                Obstacle::no_primary(format!("{name} answered CLUSTERDOWN, because {cause}"))
-                    .governed_by("cluster-require-full-coverage")
+                Obstacle::describe_no_primary(format!(
+                    "{name} answered CLUSTERDOWN, because {cause}"
+                ))
+                .governed_by("cluster-require-full-coverage")
             }
-            (ClusterHealth::NotCovered, None) => Obstacle::no_primary(format!(
+            (ClusterHealth::NotCovered, None) => Obstacle::describe_no_primary(format!(
                 "{name} answered CLUSTERDOWN, because it knew no working owner of some slots"
             ))
             .governed_by("cluster-require-full-coverage"),
-            (ClusterHealth::InMinority, _) => Obstacle::no_primary(format!(
+            (ClusterHealth::InMinority, _) => Obstacle::describe_no_primary(format!(
                 "{name} answered CLUSTERDOWN, because it had lost a majority of the primaries"
             ))
             .governed_by("cluster-node-timeout"),

@@ -21,7 +21,7 @@ pub(super) struct OpenCommand {
     pub(super) kind: ReadOrWrite,
     pub(super) shard: NodeId,
     pub(super) wait_reason: WaitReason,
-    /// The time since which it has had this `waits`.
+    /// The time since which it has had this `wait_reason`.
     pub(super) waiting_since: Time,
     number: u32,
 }

@@ -163,7 +163,7 @@ impl Obstacle {
     }
 
     /// Creates an obstacle on the side of the servers.
-    pub(super) fn no_primary(why: impl Into<String>) -> Obstacle {
+    pub(super) fn describe_no_primary(why: impl Into<String>) -> Obstacle {
         Obstacle::new(OutagePhaseCause::NoPrimary, why)
     }
 

@@ -109,10 +109,10 @@ impl DeploymentState<'_> {
                 FailoverAttempt::Promoting(replica) if !self.is_running(replica) => {
                     let name = self.name(replica);
                     let why = format!("Sentinel waited for {name}, the replica that it had chosen");
-                    return Obstacle::no_primary(why).governed_by("failover-timeout");
+                    return Obstacle::describe_no_primary(why).governed_by("failover-timeout");
                 }
                 FailoverAttempt::Promoting(_) | FailoverAttempt::Selecting => {
-                    return Obstacle::no_primary("Sentinel was promoting a replica");
+                    return Obstacle::describe_no_primary("Sentinel was promoting a replica");
                 }
                 FailoverAttempt::Electing | FailoverAttempt::Aborted(..) => {}
             }
@@ -120,10 +120,10 @@ impl DeploymentState<'_> {
         if count < needed {
             let why = format!("only {count} of {all} Sentinels were running");
             return if count < quorum {
-                Obstacle::no_primary(format!("{why}, fewer than the quorum of {quorum}"))
+                Obstacle::describe_no_primary(format!("{why}, fewer than the quorum of {quorum}"))
                     .governed_by("quorum")
             } else {
-                Obstacle::no_primary(format!("{why}, too few to elect a leader"))
+                Obstacle::describe_no_primary(format!("{why}, too few to elect a leader"))
             };
         }
         let watching = || running().filter(|it| it.primary == Some(primary));
@@ -159,7 +159,7 @@ impl DeploymentState<'_> {
         };
         Obstacle {
             setting,
-            ..Obstacle::no_primary(why)
+            ..Obstacle::describe_no_primary(why)
         }
     }
 
@@ -181,15 +181,17 @@ impl DeploymentState<'_> {
                 .is_some_and(|(lost, down)| lost + plan.config.down_after.times(10) < down)
         };
         if running.is_empty() {
-            Obstacle::no_primary("no replica was running for Sentinel to promote")
+            Obstacle::describe_no_primary("no replica was running for Sentinel to promote")
         } else if running.iter().all(is_excluded) {
-            Obstacle::no_primary("every running replica had priority 0")
+            Obstacle::describe_no_primary("every running replica had priority 0")
                 .governed_by("replica-priority")
         } else if running.iter().all(|id| is_excluded(id) || is_outdated(id)) {
-            Obstacle::no_primary("its replicas had been disconnected for too long to be promoted")
-                .governed_by("down-after-milliseconds")
+            Obstacle::describe_no_primary(
+                "its replicas had been disconnected for too long to be promoted",
+            )
+            .governed_by("down-after-milliseconds")
         } else {
-            Obstacle::no_primary("Sentinel had found no replica that it could promote")
+            Obstacle::describe_no_primary("Sentinel had found no replica that it could promote")
         }
     }
 }

@@ -75,12 +75,12 @@ impl DeploymentState<'_> {
             let loading = format!("{name} was loading its dataset");
             return Some(match self.plan.sentinel {
                 Some(_) if node.primary.is_none() && !self.is_suspected(id) => {
-                    Obstacle::no_primary("Sentinel counts a loading primary as alive")
+                    Obstacle::describe_no_primary("Sentinel counts a loading primary as alive")
                         .governed_by("master-reboot-down-after-period")
                         .with_condition(&loading)
                 }
                 Some(_) if node.primary.is_none() => self.awaiting_failover(id, &loading),
-                Some(_) | None => Obstacle::no_primary(loading),
+                Some(_) | None => Obstacle::describe_no_primary(loading),
             });
         }
         if self.is_cut(requests.from, self.plan.node_host(id)) {
@@ -88,7 +88,7 @@ impl DeploymentState<'_> {
             let obstacle = if self.is_suspected(id) || self.is_cut_from_watchers(id) {
                 self.awaiting_failover(id, &cut)
             } else {
-                Obstacle::no_primary(format!("{cut}, which no other node replaced"))
+                Obstacle::describe_no_primary(format!("{cut}, which no other node replaced"))
             };
             let cause = OutagePhaseCause::Unreachable;
             return Some(Obstacle { cause, ..obstacle });
@@ -104,7 +104,8 @@ impl DeploymentState<'_> {
     fn write_obstacle_at(&self, id: NodeId) -> Option<Obstacle> {
         let (node, name) = (self.node(id), self.name(id));
         let successor = node.successor.map(|it| self.plan.names().listener(it));
-        let paused = |until: &str| Obstacle::no_primary(format!("{name} paused writes {until}"));
+        let paused =
+            |until: &str| Obstacle::describe_no_primary(format!("{name} paused writes {until}"));
         if node.failover == FailoverState::WaitForSync {
             let target = successor.as_deref().unwrap_or("a replica");
             Some(paused(&format!(
@@ -120,7 +121,7 @@ impl DeploymentState<'_> {
             Some(paused("for CLIENT PAUSE"))
         } else if node.write_gate == Some(Gate::MinReplicas) {
             let why = format!("{name} refused writes, because too few replicas were current");
-            Some(Obstacle::no_primary(why).governed_by("min-replicas-to-write"))
+            Some(Obstacle::describe_no_primary(why).governed_by("min-replicas-to-write"))
         } else {
             None
         }
@@ -129,7 +130,9 @@ impl DeploymentState<'_> {
     /// Returns whether a Sentinel or a cluster node considers a node down.
     fn is_suspected(&self, id: NodeId) -> bool {
         self.sentinels.iter().any(|it| it.sdown_nodes.contains(&id))
-            || self.nodes().any(|(_, node)| node.failed_nodes.contains(&id))
+            || self
+                .nodes()
+                .any(|(_, node)| node.failed_nodes.contains(&id))
     }
 
     /// Returns whether a node is cut off from a process that watches it.
@@ -143,16 +146,16 @@ impl DeploymentState<'_> {
     /// Says why no replica has replaced the primary `id`, which has this `condition`.
     pub(super) fn awaiting_failover(&self, id: NodeId, condition: &str) -> Obstacle {
         if self.node(id).primary.is_some() {
-            return Obstacle::no_primary(condition);
+            return Obstacle::describe_no_primary(condition);
         }
         let stage = if self.plan.cluster.is_some() {
             self.cluster_stage(id)
         } else if let Some(sentinels) = &self.plan.sentinel {
             self.sentinel_stage(sentinels, id)
         } else if self.plan.nodes.len() > 1 {
-            Obstacle::no_primary("no replica had been promoted")
+            Obstacle::describe_no_primary("no replica had been promoted")
         } else {
-            return Obstacle::no_primary(condition);
+            return Obstacle::describe_no_primary(condition);
         };
         stage.with_condition(condition)
     }
@@ -163,7 +166,7 @@ impl DeploymentState<'_> {
         let mut members = self.shard_members(shard);
         if let Some((id, node)) = members.find(|(_, it)| it.failover == FailoverState::InProgress) {
             let target = node.primary.map(|it| self.plan.names().listener(it));
-            return Obstacle::no_primary(format!(
+            return Obstacle::describe_no_primary(format!(
                 "{} had demoted itself for FAILOVER, and {} had not promoted itself yet",
                 self.name(id),
                 target.unwrap_or_default()
@@ -176,7 +179,9 @@ impl DeploymentState<'_> {
         };
         let members = self.shard_members(shard).map(|(id, _)| id);
         let cycle: Vec<NodeId> = members.filter(is_in_cycle).collect();
-        let last = self.shard_members(shard).max_by_key(|(_, node)| node.promoted_at);
+        let last = self
+            .shard_members(shard)
+            .max_by_key(|(_, node)| node.promoted_at);
         let why = match (&cycle[..], last) {
             ([only], _) => format!("{} replicated itself", self.name(*only)),
             ([_, ..], _) => format!("{} replicated each other", self.list(&cycle)),
@@ -187,6 +192,6 @@ impl DeploymentState<'_> {
             }
             ([], None) => "the shard had no nodes".to_owned(),
         };
-        Obstacle::no_primary(format!("{why}, so there was no primary"))
+        Obstacle::describe_no_primary(format!("{why}, so there was no primary"))
     }
 }

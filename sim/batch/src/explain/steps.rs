@@ -68,7 +68,10 @@ fn length_ns(finding: &Finding) -> u64 {
 ///
 /// # Errors
 /// If Rebound panics.
-pub(super) fn required_steps(case: &RunSpec, report: &RunReport) -> Result<Vec<RequiredSteps>, Error> {
+pub(super) fn required_steps(
+    case: &RunSpec,
+    report: &RunReport,
+) -> Result<Vec<RequiredSteps>, Error> {
     let count = case.plan.written["timeline"].as_array().map_or(0, Vec::len);
     // The requests of real clients do not fit another timeline.
     if case.plan.visit.is_some() || count != report.steps.len() {

@@ -143,7 +143,7 @@ impl Pool {
         }
     }
 
-    /// Like [`Pool::results`], for work that keeps no state between jobs.
+    /// Like [`Pool::run_all`], for work that keeps no state between jobs.
     pub(crate) fn map<J, T: Send>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
@@ -316,7 +316,7 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
 /// A buffer that delivers results in the requested order.
 struct ReorderBuffer<T, E> {
     order: ResultOrder,
-    /// The results of the jobs from `next` on, with gaps for those that have none yet.
+    /// The results of the jobs from `next_job` on, with gaps for those that have none yet.
     early: VecDeque<Option<T>>,
     /// The next job to deliver.
     next_job: usize,

@@ -45,7 +45,10 @@ pub(super) fn simpler_value_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let schedule = &*best.choices;
     let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
         match answer {
-            ChoiceValue::Time(time) => simpler_durations(*time).into_iter().map(ChoiceValue::Time).collect(),
+            ChoiceValue::Time(time) => simpler_durations(*time)
+                .into_iter()
+                .map(ChoiceValue::Time)
+                .collect(),
             ChoiceValue::Number(number) => {
                 let less = [1, 2, number / 2]
                     .into_iter()

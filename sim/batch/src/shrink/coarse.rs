@@ -130,7 +130,7 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let Some((mut affected, _)) = affected_client(search) else {
         return Vec::new();
     };
-    // `groups` needs a time to offer a single command. The loop below replaces it.
+    // `group_variants` needs a time to offer a single command. The loop below replaces it.
     affected.issued = Some(Time::ZERO);
     let Some((mut one, commands)) = affected.group_variants(scenario).into_iter().next() else {
         return Vec::new();
@@ -256,7 +256,7 @@ pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
 }
 
 /// Makes a group issue one kind of command instead of a random mix.
-pub(super) fn one_kind(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+pub(super) fn one_kind_workload(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     if !best.choices.choices.keys().any(|name| name.what == "kind") {
         return Vec::new();
     }
@@ -290,7 +290,7 @@ impl ClientNamedInFinding {
         group
     }
 
-    /// Returns variants of [`ClientNamedInFinding::group`], the simplest first: a client that issues only
+    /// Returns variants of [`ClientNamedInFinding::reduced_group`], the simplest first: a client that issues only
     /// the command at its original time, or that arrives then. Each comes with its number of
     /// commands, or 0 if that is unchanged.
     fn group_variants(&self, scenario: &Value) -> Vec<(Value, u32)> {

@@ -144,7 +144,8 @@ pub(super) fn lower_count_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     for path in places(&best.scenario) {
         let number = at(&best.scenario, &path).and_then(Value::as_u64);
         if let Some(number) = number.filter(|_| ends_in(&path, &COUNTS)) {
-            let smaller = smaller_numbers(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
+            let smaller =
+                smaller_numbers(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
         }
     }
@@ -160,7 +161,8 @@ pub(super) fn add_limit_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
             let clients = JsonPathSegment::Member("clients".to_owned());
             let path = vec![clients, JsonPathSegment::Element(index)];
-            let with_limit = |commands| ShrinkEdit::With(path.clone(), with_command_limit(group, commands));
+            let with_limit =
+                |commands| ShrinkEdit::With(path.clone(), with_command_limit(group, commands));
             edits.extend([1, 2, 5, 20, 100].map(with_limit));
         }
     }
@@ -252,11 +254,14 @@ const SHORTEST: Duration = Duration::micros(100);
 pub(super) fn simpler_durations(time: Duration) -> Vec<Duration> {
     let own = significant_digits(time);
     let parts = [10_000, 1_000, 100, 10, 4, 2];
-    let shorter = parts.map(|part| round_to_digits(Duration::nanos(time.as_nanos() / part), 1, false));
-    let rounder = (1..own).flat_map(|digits| [false, true].map(|up| round_to_digits(time, digits, up)));
+    let shorter =
+        parts.map(|part| round_to_digits(Duration::nanos(time.as_nanos() / part), 1, false));
+    let rounder =
+        (1..own).flat_map(|digits| [false, true].map(|up| round_to_digits(time, digits, up)));
     let mut simpler: Vec<Duration> = shorter.into_iter().chain(rounder).collect();
-    let is_simpler =
-        |other: &Duration| *other >= SHORTEST.min(time) && (significant_digits(*other), *other) < (own, time);
+    let is_simpler = |other: &Duration| {
+        *other >= SHORTEST.min(time) && (significant_digits(*other), *other) < (own, time)
+    };
     simpler.retain(is_simpler);
     simpler.dedup();
     simpler
@@ -294,7 +299,9 @@ fn map_times(
     new: impl Fn(Duration) -> Duration,
 ) -> Option<ShrinkEdit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
-        old.iter().map(|(_, time)| significant_digits(new(*time))).sum()
+        old.iter()
+            .map(|(_, time)| significant_digits(new(*time)))
+            .sum()
     };
     if all_digits(&new) > all_digits(&|time| time) {
         return None;

@@ -277,7 +277,7 @@ fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> 
     if search.best.choices.choices.is_empty() {
         return Ok(false);
     }
-    let mut kept = search.pass(coarse::one_kind)?
+    let mut kept = search.pass(coarse::one_kind_workload)?
         | search.pass(coarse::one_of_group)?
         | search.pass(choices::reset_by_kind_edits)?;
     let mut length = search.best.choices.choices.len() / 2;

@@ -28,7 +28,11 @@ const ORDER: [&str; 15] = [
 ];
 
 /// Returns the scenario for `run`, the minimised form of `case`.
-pub(super) fn minimised_scenario(run: &ShrinkCandidate, same: &FindingSignature, case: &RunSpec) -> Value {
+pub(super) fn minimised_scenario(
+    run: &ShrinkCandidate,
+    same: &FindingSignature,
+    case: &RunSpec,
+) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
     // A name may have 100 characters, and the suffix takes up to 26.
@@ -55,7 +59,9 @@ fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
-    let sentences = steps.chain(choices).map(|clause| to_sentence(&clause) + " ");
+    let sentences = steps
+        .chain(choices)
+        .map(|clause| to_sentence(&clause) + " ");
     format!("{}It shows {same}.", sentences.collect::<String>())
 }
 
@@ -150,7 +156,9 @@ pub fn text(scenario: &Value) -> String {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {
             (Some(items), _) if items.iter().any(Value::is_object) => {
-                let items = items.iter().map(|item| format!("    {}", format_on_one_line(item)));
+                let items = items
+                    .iter()
+                    .map(|item| format!("    {}", format_on_one_line(item)));
                 format!("[\n{}\n  ]", items.collect::<Vec<_>>().join(",\n"))
             }
             (_, Some(members)) if is_long(name, members.len()) => {
@@ -182,13 +190,17 @@ fn format_on_one_line(value: &Value) -> String {
             members.compact_sort_by_key(|(name, _)| !FIRST.contains(&name.as_str()));
             let members = members
                 .into_iter()
-                .map(|(name, value)| format!("{}: {}", json!(name), line(value)));
+                .map(|(name, value)| format!("{}: {}", json!(name), format_on_one_line(value)));
             format!("{{{}}}", members.collect::<Vec<_>>().join(", "))
         }
         Value::Array(items) => {
             format!(
                 "[{}]",
-                items.iter().map(line).collect::<Vec<_>>().join(", ")
+                items
+                    .iter()
+                    .map(format_on_one_line)
+                    .collect::<Vec<_>>()
+                    .join(", ")
             )
         }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.to_string(),

@@ -107,7 +107,12 @@ impl FaultSearchFailure {
         options: &FaultSearchOptions,
         fuzzer: &Fuzzer,
     ) -> FaultSearchFailure {
-        let scenario = annotate(fuzzer.trial_scenario(trial), "an error", trial.seed, options);
+        let scenario = annotate(
+            fuzzer.trial_scenario(trial),
+            "an error",
+            trial.seed,
+            options,
+        );
         FaultSearchFailure {
             error,
             run_seed: trial.seed,
@@ -129,7 +134,11 @@ const FEW_SETS: usize = 12;
 type FaultKindSet = BTreeSet<&'static str>;
 
 fn fault_kinds(trial: &FaultSearchTrial) -> FaultKindSet {
-    (trial.injections.iter().map(|injection| injection.feature.name())).collect()
+    (trial
+        .injections
+        .iter()
+        .map(|injection| injection.feature.name()))
+    .collect()
 }
 
 /// Returns whether the trigger set `set` makes `needs` redundant. The empty set explains only
@@ -181,7 +190,10 @@ impl FindingFaultSets {
         for set in self.sets.keys() {
             if makes_redundant(set, &fault_kinds(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
-                let mut names = rest.injections.iter().map(|injection| injection.feature.name());
+                let mut names = rest
+                    .injections
+                    .iter()
+                    .map(|injection| injection.feature.name());
                 let last = names.rfind(|name| set.contains(name))?;
                 rest.injections
                     .retain(|injection| injection.feature.name() != last);
@@ -215,7 +227,9 @@ impl FaultSearchFindings {
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];
         let mut reproduces = |trial: &FaultSearchTrial, same: &FindingSignature| {
-            let known = smaller.iter().position(|(one, _)| one.injections == trial.injections);
+            let known = smaller
+                .iter()
+                .position(|(one, _)| one.injections == trial.injections);
             if known.is_none() && stop.is_set() {
                 return false;
             }

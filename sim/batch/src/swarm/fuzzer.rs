@@ -128,15 +128,21 @@ impl Fuzzer {
             FaultSearchStrategy::Coverage if draw.once_in(8) => {
                 self.generator.blind(FaultTimingStrategy::Anywhere, draw)
             }
-            FaultSearchStrategy::Coverage => match self.corpus.follow_up_trial(&self.generator, draw) {
-                // An injection that waits for a trigger also hits under another seed.
-                Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
-                Some(trial) => return trial,
-                None => Vec::new(),
-            },
+            FaultSearchStrategy::Coverage => {
+                match self.corpus.follow_up_trial(&self.generator, draw) {
+                    // An injection that waits for a trigger also hits under another seed.
+                    Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
+                    Some(trial) => return trial,
+                    None => Vec::new(),
+                }
+            }
         };
         let entry = None;
-        FaultSearchTrial { injections: added, seed, entry }
+        FaultSearchTrial {
+            injections: added,
+            seed,
+            entry,
+        }
     }
 
     pub(crate) fn trial_scenario(&self, trial: &FaultSearchTrial) -> Value {
@@ -244,7 +250,8 @@ impl Fuzzer {
     pub(crate) fn add_run(&mut self, executed: &ExecutedFaultTrial) -> bool {
         let known = self.found_signatures.len() + self.lines.len();
         self.lines.extend(&executed.coverage.servers.lines);
-        self.found_signatures.extend(finding_signatures(&executed.report));
+        self.found_signatures
+            .extend(finding_signatures(&executed.report));
         let is_new = self.coverage.add(&executed.coverage.points)
             || self.found_signatures.len() + self.lines.len() > known;
         self.corpus

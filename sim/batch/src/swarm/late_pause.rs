@@ -85,7 +85,11 @@ impl<S: Sink> Sink for LatePauseDetector<'_, S> {
             for command in commands {
                 if let Command::ClientPause(_, ms) = *command {
                     let lasts = Duration::millis(u64::from(ms));
-                    self.pending.push(PendingPause { step, node, duration: lasts });
+                    self.pending.push(PendingPause {
+                        step,
+                        node,
+                        duration: lasts,
+                    });
                 }
             }
         }

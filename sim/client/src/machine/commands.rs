@@ -35,7 +35,7 @@ impl Client {
         spec.workload.commands.map_or(u64::MAX, left)
     }
 
-    /// Like [`issue`](Self::issue), but takes the commands from `next`.
+    /// Like [`issue_next`](Self::issue_next), but takes the commands from `next`.
     #[inline]
     pub(super) fn issue_from(
         &mut self,

@@ -133,7 +133,10 @@ impl Client {
             return self.close_breaker(spec, addr);
         }
         self.end_outage(addr);
-        if self.pending_switch.is_some_and(|moving| moving.slot == slot) {
+        if self
+            .pending_switch
+            .is_some_and(|moving| moving.slot == slot)
+        {
             self.complete_move(spec, ctx);
         }
         if std::mem::take(&mut self.conns.conn_mut(slot).probe) {
@@ -156,7 +159,10 @@ impl Client {
         let generation = self.conns.conn_mut(slot).generation;
         loop {
             let conn = self.conns.conn_mut(slot);
-            if conn.state != ConnState::Ready || conn.generation != generation || conn.in_transaction {
+            if conn.state != ConnState::Ready
+                || conn.generation != generation
+                || conn.in_transaction
+            {
                 return;
             }
             let Some(batch) = conn.waiting_batches.pop_front() else {
@@ -209,7 +215,10 @@ impl Client {
         if self.topology.is_some() && !is_optional {
             self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
         }
-        if self.pending_switch.is_some_and(|moving| moving.slot == slot) {
+        if self
+            .pending_switch
+            .is_some_and(|moving| moving.slot == slot)
+        {
             self.cancel_move(spec, ctx);
         }
         if probing {

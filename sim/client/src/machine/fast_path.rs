@@ -68,7 +68,12 @@ impl ClientFastPathState {
     }
 
     #[inline]
-    fn in_flight_command(&self, number: u32, generated: &GeneratedCommand, from: Addr) -> InFlightCommand {
+    fn in_flight_command(
+        &self,
+        number: u32,
+        generated: &GeneratedCommand,
+        from: Addr,
+    ) -> InFlightCommand {
         InFlightCommand::new(number, generated, WORKER, self.issue_at, from)
     }
 }

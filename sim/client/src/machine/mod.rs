@@ -244,8 +244,8 @@ impl Client {
             fast_path,
             known_epoch,
             draining,
-            issued_commands: issued,
-            renewal_commands: renewed,
+            issued_commands,
+            renewal_commands,
             subscriptions,
             open,
             in_flight,
@@ -255,7 +255,7 @@ impl Client {
             conns,
             outages,
             breakers,
-            pending_switch: moving,
+            pending_switch,
             probe,
             sentinels,
             topology,
@@ -270,8 +270,8 @@ impl Client {
         *fast_path = None;
         *known_epoch = None;
         *draining = false;
-        *issued = 0;
-        *renewed = 0;
+        *issued_commands = 0;
+        *renewal_commands = 0;
         subscriptions.clear();
         *open = 0;
         in_flight.clear();
@@ -281,7 +281,7 @@ impl Client {
         conns.clear();
         outages.clear();
         breakers.clear();
-        *moving = None;
+        *pending_switch = None;
         *probe = PrimaryLookupState::default();
         *sentinels = SentinelDiscovery::default();
         if let Some(topology) = topology {

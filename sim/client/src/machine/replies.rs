@@ -115,7 +115,7 @@ pub(super) fn is_readonly(kind: ErrorKind) -> bool {
 }
 
 /// Returns the policy's response to an error.
-fn action_on(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
+fn action_for_reply(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
     let policy = &spec.policy;
     if let Some(cluster) = &policy.cluster {
         if kind == ErrorKind::TryAgain {
@@ -193,7 +193,11 @@ impl Client {
     /// Handles the error that a server sends before it closes a connection beyond `maxclients`.
     /// The client takes it for the reply to its first command, if it has sent one.
     pub(super) fn on_refusal(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        if let Some(batch) = self.batches.awaiting_replies_on(self.conns.conn_mut(slot)).last() {
+        if let Some(batch) = self
+            .batches
+            .awaiting_replies_on(self.conns.conn_mut(slot))
+            .last()
+        {
             let error = Reply::Error(ErrorKind::MaxClients);
             self.on_command_reply(spec, ctx, slot, batch, error);
         }
@@ -229,7 +233,7 @@ impl Client {
         let outcome = match answer {
             LastReplyKind::None => return,
             LastReplyKind::Served => CommandOutcome::Served,
-            LastReplyKind::Failed(kind) if action_on(spec, kind) == ErrorAction::Surface => {
+            LastReplyKind::Failed(kind) if action_for_reply(spec, kind) == ErrorAction::Surface => {
                 CommandOutcome::Error(kind)
             }
             LastReplyKind::Failed(kind) => {
@@ -357,7 +361,7 @@ impl Client {
         let tries = entry.error_retries;
         let retry = next_retry(&spec.policy, entry, tries).filter(|_| is_retried && !late);
         entry.error_retries = tries.saturating_add(1);
-        match (action_on(spec, kind), retry) {
+        match (action_for_reply(spec, kind), retry) {
             (ErrorAction::Retry { attempts, backoff }, Some(retry)) if tries < attempts => {
                 let wait = backoff.wait(retry, "error-wait", ctx);
                 self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Retry);

@@ -94,7 +94,12 @@ impl Client {
     /// Sets a batch's address, and dispatches the parts of a pipeline that belong to other nodes.
     /// Returns false if the batch was parked until the first slot map arrives.
     #[inline]
-    pub(super) fn route_batch(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) -> bool {
+    pub(super) fn route_batch(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+    ) -> bool {
         let Some(topology) = &self.topology else {
             return true;
         };
@@ -300,7 +305,8 @@ impl Client {
             self.conns.release(slot);
             self.on_topology_conn_lost(spec, ctx, slot, asks, RefreshTrigger::LostConnection);
         } else if spec.policy.linger > Duration::ZERO {
-            self.conns.schedule_close(slot, ctx.now + spec.policy.linger);
+            self.conns
+                .schedule_close(slot, ctx.now + spec.policy.linger);
         }
         self.redispatch(spec, ctx, displaced);
     }

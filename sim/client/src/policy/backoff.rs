@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::all_fields_optional;
+use super::make_fields_optional;
 use crate::interface::Context;
 use rebound_engine::Duration;
 
@@ -12,7 +12,7 @@ use rebound_engine::Duration;
 /// `jitter`, it is the bound plus a uniformly random part of `jitter`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = all_fields_optional)]
+#[schemars(transform = make_fields_optional)]
 pub struct Backoff {
     /// The shortest wait.
     pub low: Duration,
@@ -121,7 +121,10 @@ impl Backoff {
     #[inline]
     pub fn bounds(&self, k: u32) -> (Duration, Duration) {
         let (shortest, longest) = self.draw_range(k);
-        (self.apply_cap_and_tick(shortest), self.apply_cap_and_tick(longest))
+        (
+            self.apply_cap_and_tick(shortest),
+            self.apply_cap_and_tick(longest),
+        )
     }
 
     /// Applies `cap` and `tick` to a drawn wait.

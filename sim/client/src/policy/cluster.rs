@@ -5,13 +5,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ErrorAction, all_fields_optional};
+use super::{ErrorAction, make_fields_optional};
 use rebound_engine::Duration;
 
 /// A library's behaviour in a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = all_fields_optional)]
+#[schemars(transform = make_fields_optional)]
 #[serde(rename = "ClusterPolicy")]
 pub struct ClusterClientPolicy {
     /// The node that a command is sent to first.

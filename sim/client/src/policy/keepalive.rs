@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// TCP keepalive, with which the kernel notices a dead peer on a silent connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = super::all_fields_optional)]
+#[schemars(transform = super::make_fields_optional)]
 #[non_exhaustive]
 pub struct KeepalivePolicy {
     /// The silence before the first probe (`TCP_KEEPIDLE`), in whole seconds.

@@ -181,7 +181,7 @@ impl Policy {
 
 /// Makes every field optional in the schema, because a scenario lists only the fields that differ
 /// from the preset.
-fn all_fields_optional(schema: &mut Schema) {
+fn make_fields_optional(schema: &mut Schema) {
     schema.remove("required");
 }
 

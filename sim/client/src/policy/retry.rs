@@ -23,7 +23,7 @@ pub enum RetryableCommands {
 /// errors. The backoff grows with their total. The limit of each kind still applies.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = super::all_fields_optional)]
+#[schemars(transform = super::make_fields_optional)]
 #[non_exhaustive]
 pub struct RetryBudget {
     /// The maximum number of retries.
@@ -38,7 +38,7 @@ pub struct RetryBudget {
 /// counts single attempts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = super::all_fields_optional)]
+#[schemars(transform = super::make_fields_optional)]
 #[non_exhaustive]
 #[serde(rename = "DialRound")]
 pub struct ConnectAttemptPolicy {
@@ -53,7 +53,7 @@ pub struct ConnectAttemptPolicy {
 /// attempts fails at once, and the library probes the node in the background until it can connect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = super::all_fields_optional)]
+#[schemars(transform = super::make_fields_optional)]
 #[non_exhaustive]
 #[serde(rename = "DialBreaker")]
 pub struct ConnectCircuitBreaker {

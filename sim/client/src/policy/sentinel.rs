@@ -8,7 +8,7 @@ use rebound_engine::Duration;
 /// A library's way of finding the primary through Sentinel. It queries one Sentinel at a time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = super::all_fields_optional)]
+#[schemars(transform = super::make_fields_optional)]
 #[serde(rename = "SentinelPolicy")]
 pub struct SentinelClientPolicy {
     /// The query that it sends.

@@ -1,7 +1,9 @@
 //! The redirect, retry and refresh settings of each modelled cluster client library. A parameter
-//! that the sources do not give has the value of [`neutral`].
+//! that the sources do not give has the value of [`neutral_policy`].
 
-use super::neutral::{NO_DIAL_TIMEOUT, shared_retry_budget, retries_and_redirects, retry, warm_policy};
+use super::neutral::{
+    NO_DIAL_TIMEOUT, retries_and_redirects, retry, shared_retry_budget, warm_policy,
+};
 use super::redirecting::{self, JEDIS_BACKOFF, JEDIS_ROUND, SLOW_BACKOFF, VALKEY_GO_RETRY};
 use super::standalone::{self, FRED_WAIT};
 use crate::policy::default_triggers;
@@ -49,7 +51,7 @@ pub(super) fn neutral_policy() -> Policy {
 }
 
 /// Returns a library's standalone policy, which supplies its timeouts and its handling of
-/// connections, as a cluster client that differs from [`neutral`] by `change`.
+/// connections, as a cluster client that differs from [`neutral_policy`] by `change`.
 pub(super) fn in_cluster(
     standalone_policy: Policy,
     change: impl FnOnce(&mut ClusterClientPolicy),
@@ -65,7 +67,7 @@ pub(super) fn in_cluster(
     }
 }
 
-/// Returns [`neutral`] with its cluster policy changed.
+/// Returns [`neutral_policy`] with its cluster policy changed.
 fn neutral_with(change: impl FnOnce(&mut ClusterClientPolicy)) -> Policy {
     with_cluster(neutral_policy(), change)
 }

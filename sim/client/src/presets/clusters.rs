@@ -2,9 +2,9 @@
 
 use super::ClientLibraryPreset;
 use super::cluster_policies::{
-    valkey_cli_policy, fred, glide, ioredis, jedis, lettuce, lettuce_6, libvalkey, neutral_policy, node_redis_cluster,
-    redis_py, redis_rs, redis_rs_async, redisson, stackexchange, valkey_go, valkey_py,
-    valkey_swift,
+    fred, glide, ioredis, jedis, lettuce, lettuce_6, libvalkey, neutral_policy, node_redis_cluster,
+    redis_py, redis_rs, redis_rs_async, redisson, stackexchange, valkey_cli_policy, valkey_go,
+    valkey_py, valkey_swift,
 };
 use super::standalone;
 

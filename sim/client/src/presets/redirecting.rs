@@ -1,7 +1,9 @@
 //! Settings that model the client libraries that declare `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
-use super::neutral::{NO_DIAL_TIMEOUT, shared_retry_budget, retries_and_redirects, retry, warm_policy};
+use super::neutral::{
+    NO_DIAL_TIMEOUT, retries_and_redirects, retry, shared_retry_budget, warm_policy,
+};
 use crate::policy::{
     Backoff, ConnectAttemptPolicy, ConnectBackoffScope, ErrorAction, KeepalivePolicy,
     PipelineResendScope, Policy, RedirectAction, RedirectConnectionMode, RedirectScope,

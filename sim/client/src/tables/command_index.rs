@@ -54,7 +54,9 @@ impl CommandToBatchIndex {
     /// If the command has already been removed.
     #[inline]
     pub(crate) fn end(&mut self, number: u32) {
-        let batch = self.position_of(number).map(|place| &mut self.batches[place]);
+        let batch = self
+            .position_of(number)
+            .map(|place| &mut self.batches[place]);
         let batch = batch.filter(|batch| **batch != ENDED);
         *batch.expect("a command ends once") = ENDED;
         while self.batches.front() == Some(&ENDED) {

@@ -159,14 +159,18 @@ impl ConnectionPoolIndex {
     fn enter(&mut self, slot: u32, conn: &PooledConn) {
         if let Some(ranking) = self.ranking_mut(conn.purpose()) {
             ranking.count += 1;
-            ranking.ranks.lower_bound_to(slot as usize, conn.selection_key());
+            ranking
+                .ranks
+                .lower_bound_to(slot as usize, conn.selection_key());
         }
     }
 
     fn withdraw(&mut self, slot: u32, conn: &PooledConn) {
         if let Some(ranking) = self.ranking_mut(conn.purpose()) {
             ranking.count -= 1;
-            ranking.ranks.set_bound(slot as usize, TournamentTree::ABSENT);
+            ranking
+                .ranks
+                .set_bound(slot as usize, TournamentTree::ABSENT);
         }
     }
 }
@@ -356,7 +360,10 @@ impl ConnPool {
     fn choose_by_ranking(&mut self, purpose: PoolKey, most: u32) -> Option<u32> {
         if self.index.0.ranking_mut(purpose).is_none() {
             let (mut count, mut ranks) = (0, TournamentTree::default());
-            for (slot, conn) in self.pooled_conns().filter(|(_, conn)| conn.purpose() == purpose) {
+            for (slot, conn) in self
+                .pooled_conns()
+                .filter(|(_, conn)| conn.purpose() == purpose)
+            {
                 count += 1;
                 ranks.lower_bound_to(slot as usize, conn.selection_key());
             }
@@ -367,7 +374,9 @@ impl ConnPool {
             });
         }
         let ranking = self.index.0.ranking_mut(purpose)?;
-        let slot = ranking.ranks.winner(|slot| self.table[slot].selection_key())?;
+        let slot = ranking
+            .ranks
+            .winner(|slot| self.table[slot].selection_key())?;
         (ranking.count >= most || self.table[slot].is_idle()).then_some(slot as u32)
     }
 
@@ -388,7 +397,9 @@ impl ConnPool {
         if let Some(ranking) = self.index.0.ranking_mut(conn.purpose())
             && !conn.abandoned
         {
-            ranking.ranks.lower_bound_to(slot as usize, conn.selection_key());
+            ranking
+                .ranks
+                .lower_bound_to(slot as usize, conn.selection_key());
         }
     }
 

@@ -35,11 +35,18 @@ impl SlotCache {
     }
 
     /// Replaces the map with a reply to `CLUSTER SLOTS`.
-    pub(crate) fn replace_map(&mut self, table: ClusterSlotsReplyId, topologies: &ClusterSlotsReplies) {
+    pub(crate) fn replace_map(
+        &mut self,
+        table: ClusterSlotsReplyId,
+        topologies: &ClusterSlotsReplies,
+    ) {
         if self.table != Some(table) {
             for range in topologies.get(table) {
                 self.add_known_node(range.primary);
-                range.replicas.iter().for_each(|addr| self.add_known_node(*addr));
+                range
+                    .replicas
+                    .iter()
+                    .for_each(|addr| self.add_known_node(*addr));
             }
         }
         self.table = Some(table);
@@ -221,7 +228,10 @@ mod tests {
             [Some(0), Some(1), Some(0), Some(3)]
         );
         // The replicas of a corrected slot are unknown, so reads go to its owner.
-        assert_eq!(cache.read_target(HashSlot(50), 1, &topologies), Some(Addr(3)));
+        assert_eq!(
+            cache.read_target(HashSlot(50), 1, &topologies),
+            Some(Addr(3))
+        );
         let id = topologies.intern(vec![range(0, 16_383, 5, &[])]);
         cache.replace_map(id, &topologies);
         assert_eq!(owners(&cache, &topologies), [Some(5); 4]);
@@ -234,7 +244,10 @@ mod tests {
             .filter_map(|turn| cache.read_target(HashSlot(5), turn, &topologies))
             .collect();
         assert_eq!(readers, [3, 5, 3, 5].map(Addr));
-        assert_eq!(cache.read_target(HashSlot(100), 9, &topologies), Some(Addr(1)));
+        assert_eq!(
+            cache.read_target(HashSlot(100), 9, &topologies),
+            Some(Addr(1))
+        );
         assert_eq!(cache.read_target(HashSlot(150), 9, &topologies), None);
     }
 
@@ -253,6 +266,9 @@ mod tests {
         );
         let mut alone = SlotCache::default();
         alone.clear(Addr(4));
-        assert_eq!((alone.nth_known_node(0), alone.next_known_node(Addr(4))), (Addr(4), Addr(4)));
+        assert_eq!(
+            (alone.nth_known_node(0), alone.next_known_node(Addr(4))),
+            (Addr(4), Addr(4))
+        );
     }
 }

@@ -322,7 +322,11 @@ fn nothing_is_issued_after_the_drain() {
         let mut rig = ClientRig::new(policy("warm").expect("known"), workload);
         rig.schedule(ms(100), None, Input::Drain);
         rig.run(ms(50), |_, command, _| served(command));
-        assert!(rig.client.issued_commands > 20, "{}", rig.client.issued_commands);
+        assert!(
+            rig.client.issued_commands > 20,
+            "{}",
+            rig.client.issued_commands
+        );
         rig.run(ms(1_000_000), |_, command, _| served(command));
         assert_eq!(rig.client.open_commands(), 0);
         assert!(rig.sends().last().expect("some").0 <= ms(101));

@@ -153,7 +153,9 @@ fn a_client_that_starts_at_a_sentinel_keeps_its_subscription() {
         sentinel.is_some_and(|policy| policy.on_switch.is_some())
     };
     for preset in PRESETS.iter().filter(subscribes) {
-        let (last, rig) = last_target(preset.name, |rig| rig.client.reset(rig.spec.sentinel_addr(1)));
+        let (last, rig) = last_target(preset.name, |rig| {
+            rig.client.reset(rig.spec.sentinel_addr(1))
+        });
         assert_eq!(
             (last, rig.count(CommandKind::Subscribe)),
             (NEW, 1),

@@ -322,7 +322,8 @@ impl Harness {
 
     /// Releases a held direction.
     pub fn release(&mut self, from: NodeId, to: NodeId, forward: bool) {
-        self.held_directions.retain(|held| *held != (from, to, forward));
+        self.held_directions
+            .retain(|held| *held != (from, to, forward));
         self.settle();
     }
 

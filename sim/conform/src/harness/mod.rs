@@ -70,7 +70,7 @@ pub struct Harness {
     bus: bus::HarnessClusterBus,
     /// Held directions, as (opener, accepter, forward).
     held_directions: Vec<(NodeId, NodeId, bool)>,
-    /// Latency of each direction that has one, keyed like `held`.
+    /// Latency of each direction that has one, keyed like `held_directions`.
     delays: BTreeMap<(NodeId, NodeId, bool), Duration>,
     refusing_nodes: Vec<NodeId>,
     /// Nodes whose incoming server connections are reset as soon as they are established.

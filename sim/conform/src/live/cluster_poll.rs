@@ -31,7 +31,10 @@ const FIELDS: [&str; 7] = [
 ];
 
 /// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
-pub(super) fn parse_cluster_nodes(context: &LiveRunState, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
+pub(super) fn parse_cluster_nodes(
+    context: &LiveRunState,
+    text: &str,
+) -> BTreeMap<String, ClusterNodesEntry> {
     let ids: BTreeMap<String, String> = context
         .ids()
         .map(|node| (cluster_id(node), node_letter(node)))

@@ -67,7 +67,8 @@ impl LostWriteDetector {
     pub fn served(&mut self, at: Time, writes: WriteRange) {
         let first = writes.first.0;
         let all = first..first + u32::from(writes.count);
-        self.acknowledged_at.extend(all.map(|write| (WriteId(write), at)));
+        self.acknowledged_at
+            .extend(all.map(|write| (WriteId(write), at)));
     }
 
     /// Returns whether a node whose key holds `value` has certainly lost `set`.

@@ -28,7 +28,7 @@ const RECONNECT_DELAY: Duration = Duration::from_millis(5);
 struct PendingOperatorCommand {
     command: Command,
     /// The time of sending.
-    at: Time,
+    sent_at: Time,
     /// The commands that it executes: itself, a transaction's commands for `EXEC`, or none.
     runs: Vec<Command>,
     /// Set on the last command of an [`OperatorPipeline`].
@@ -159,7 +159,7 @@ impl LiveOperatorClient {
             }
             self.open_commands.push_back(PendingOperatorCommand {
                 command,
-                at: context.now(),
+                sent_at: context.now(),
                 runs,
                 answered: None,
             });
@@ -230,15 +230,15 @@ impl LiveOperatorClient {
         let (timeline, node) = (&self.timeline, self.node);
         for command in succeeded_commands(asked, reply) {
             if let Command::Failover { .. } = command {
-                timeline.failover(node, FailoverState::WaitForSync, asked.at);
+                timeline.failover(node, FailoverState::WaitForSync, asked.sent_at);
             } else if *command == Command::FailoverAbort {
-                timeline.failover(node, FailoverState::NoFailover, asked.at);
+                timeline.failover(node, FailoverState::NoFailover, asked.sent_at);
             } else if let Command::ReplicaOf(primary) = command {
                 let role = match primary {
                     Some(_) => Role::Replica,
                     None => Role::Primary,
                 };
-                timeline.role(node, role, asked.at);
+                timeline.role(node, role, asked.sent_at);
             }
         }
         let own = timeline.context.node(node);
@@ -295,7 +295,7 @@ mod tests {
         let each = exchange.iter().map(|(command, reply)| {
             let asked = PendingOperatorCommand {
                 command: *command,
-                at: Time::ZERO,
+                sent_at: Time::ZERO,
                 runs: transaction.send(*command),
                 answered: None,
             };

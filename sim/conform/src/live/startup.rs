@@ -154,7 +154,11 @@ fn info_field<'a>(reply: &'a str, name: &str) -> Option<&'a str> {
 /// Returns whether all replicas in a primary's `INFO` are online and have acknowledged `wanted`,
 /// the primary's offset when they were first all online. The current offset is no use: it is never
 /// acknowledged if each `PING` leaves just before the previous ACK arrives.
-fn all_replicas_acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option<bool> {
+fn all_replicas_acknowledged(
+    info: &str,
+    replicas: usize,
+    wanted: &mut Option<u64>,
+) -> Option<bool> {
     let written = info_field(info, "master_repl_offset")?.parse().ok()?;
     let offsets: Option<Vec<u64>> = (0..replicas)
         .map(|number| {

@@ -215,7 +215,9 @@ impl LiveTimelineExecutor {
             to: host,
         };
         context.record(at, event);
-        self.stopped_nodes.borrow_mut().retain(|stopped| *stopped != node);
+        self.stopped_nodes
+            .borrow_mut()
+            .retain(|stopped| *stopped != node);
     }
 
     /// Runs `undo` after `lasts`.

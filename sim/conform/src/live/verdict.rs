@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::drive::LiveRunResult;
 use super::error::LiveError;
-use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
+use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use crate::observe::findings::{LiveFindings, check_live_support};
 use crate::recording::to_millis;
 use crate::virtual_time::ComparedRunMetrics;

@@ -101,7 +101,10 @@ impl<F: Ord, V> ModelValuesByFact<F, V> {
 
     /// Returns the facts that every run has, with their values.
     pub(super) fn facts_of_every_run(&self) -> impl Iterator<Item = (&F, &[V])> {
-        let facts = self.facts.iter().filter(|(fact, _)| self.every_run_has(fact));
+        let facts = self
+            .facts
+            .iter()
+            .filter(|(fact, _)| self.every_run_has(fact));
         facts.map(|(fact, values)| (fact, values.as_slice()))
     }
 }

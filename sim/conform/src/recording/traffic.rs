@@ -56,7 +56,10 @@ pub(crate) fn recorded_handshakes(
     let mut links: BTreeMap<u32, (Time, String, String)> = BTreeMap::new();
     for line in servers.proxy_lines(recording, to) {
         if let RecordedEvent::PxAccept { link, .. } = &line.event {
-            links.insert(*link, (time_from_millis(line.t), String::new(), String::new()));
+            links.insert(
+                *link,
+                (time_from_millis(line.t), String::new(), String::new()),
+            );
         }
     }
     for chunk in proxy_chunks(recording, servers, to) {

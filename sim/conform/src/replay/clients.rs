@@ -10,7 +10,9 @@ use super::command_parser::RecordedCommandParser;
 use super::replies;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, time_from_millis, length};
+use crate::recording::{
+    RecordedEvent, RecordedRedirect, RecordingFileLine, length, time_from_millis,
+};
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -213,9 +215,11 @@ impl RecordedClientTraffic {
                 RecordedEvent::Connect { node, .. } => {
                     let node = servers.require(node, index)?;
                     open.insert(who, clients.probes.len());
-                    clients
-                        .probes
-                        .push(RecordedRawClient::new(who, node, time_from_millis(line.t)));
+                    clients.probes.push(RecordedRawClient::new(
+                        who,
+                        node,
+                        time_from_millis(line.t),
+                    ));
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
@@ -227,7 +231,12 @@ impl RecordedClientTraffic {
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].read_line(event, time_from_millis(line.t), servers, reader);
+                        clients.probes[*probe].read_line(
+                            event,
+                            time_from_millis(line.t),
+                            servers,
+                            reader,
+                        );
                     }
                 }
             }

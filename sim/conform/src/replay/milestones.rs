@@ -137,7 +137,8 @@ impl FailoverMilestoneTracker {
                     FailoverState::WaitForSync => FailoverMilestoneKind::Requested,
                     FailoverState::InProgress => FailoverMilestoneKind::InProgress,
                 };
-                self.passed_milestones.push(FailoverMilestone { at, node, what });
+                self.passed_milestones
+                    .push(FailoverMilestone { at, node, what });
             }
             ServerEvent::Role { role, .. } => {
                 let state = self.node_state_mut(node);
@@ -152,7 +153,8 @@ impl FailoverMilestoneTracker {
                     }
                     (_, Role::Primary | Role::Replica) => return,
                 };
-                self.passed_milestones.push(FailoverMilestone { at, node, what });
+                self.passed_milestones
+                    .push(FailoverMilestone { at, node, what });
             }
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }

@@ -13,8 +13,10 @@ use super::calibration::{InferredProxyDelay, ProxyResetModeChange, SigstopInterv
 use super::command_parser::RecordedCommandParser;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::traffic::{recorded_handshakes, connection_openers};
-use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis, length};
+use crate::recording::traffic::{connection_openers, recorded_handshakes};
+use crate::recording::{
+    ProxyDirection, RecordedEvent, RecordingFileLine, length, time_from_millis,
+};
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -267,9 +269,12 @@ impl ReplayScript {
                 let withheld = message.filter(|_| why == "cutbefore");
                 let hold = withheld.map(|held| ScriptAction::Hold(node, vec![held.direction]));
                 self.wait_for_message(message, recording, hold);
-                let from = connection_openers(recording, servers, node).get(link).copied();
+                let from = connection_openers(recording, servers, node)
+                    .get(link)
+                    .copied();
                 let mut actions = vec![ScriptAction::Cut { node, from }];
-                actions.extend(withheld.map(|held| ScriptAction::Release(node, vec![held.direction])));
+                actions
+                    .extend(withheld.map(|held| ScriptAction::Release(node, vec![held.direction])));
                 actions
             }
             RecordedEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],

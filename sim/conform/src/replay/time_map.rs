@@ -69,15 +69,20 @@ mod tests {
 
     #[test]
     fn the_map_is_linear_between_knots_and_has_slope_one_beyond() {
-        let time_map =
-            RecordedToModelTimeMap::from_knots(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
+        let time_map = RecordedToModelTimeMap::from_knots(vec![
+            (Time(100), Time(200)),
+            (Time(200), Time(250)),
+        ]);
         let modelled = |at| time_map.to_model_time(Time(at)).0;
         assert_eq!(modelled(90), 190);
         assert_eq!(modelled(100), 200);
         assert_eq!(modelled(150), 225);
         assert_eq!(modelled(200), 250);
         assert_eq!(modelled(230), 280);
-        assert_eq!(RecordedToModelTimeMap::default().to_model_time(Time(7)), Time(7));
+        assert_eq!(
+            RecordedToModelTimeMap::default().to_model_time(Time(7)),
+            Time(7)
+        );
         assert_eq!(time_map.recorded_segment(Time(150)), 1);
         assert_eq!(time_map.modelled_segment(Time(250)), 2);
     }

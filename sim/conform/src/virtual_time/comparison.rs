@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, RunMetricKey};
-use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect, sanitize};
+use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at, sanitize};
 use crate::observe::statistics::kuiper::MeasurementWithBounds;
 use crate::observe::statistics::{exceedance, holm_threshold, min_median_max};
 

@@ -94,7 +94,9 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     fn count_event(&mut self, at: Time, topic: MetricSubsystem, subject: &str, kind: &str) {
         if let Some(at) = self.measured_time(at) {
-            self.metrics.writer_for(topic, subject).count_event(kind, at);
+            self.metrics
+                .writer_for(topic, subject)
+                .count_event(kind, at);
         }
     }
 
@@ -110,7 +112,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         format!("{node} > {peer}")
     }
 
-    fn change_state(
+    fn on_state_change(
         &mut self,
         at: Time,
         node: NodeId,
@@ -137,11 +139,11 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     fn count_held_events(&mut self) {
         for (at, node, event) in std::mem::take(&mut self.held_events) {
-            self.server_event(at, node, event);
+            self.on_server_event(at, node, event);
         }
     }
 
-    fn server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
+    fn on_server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
         let name = self.plan.node_name(node);
         if let ServerEvent::Role {
             role,
@@ -150,11 +152,11 @@ impl<'a> RunMetricsTraceSink<'a> {
             ..
         } = event
         {
-            self.change_state(at, node, |state| {
+            self.on_state_change(at, node, |state| {
                 (state.role, state.primary) = (Some((role, link)), primary);
             });
             for event in self.loading.remove(&node).unwrap_or_default().into_values() {
-                self.cluster_event(at, node, event);
+                self.on_cluster_event(at, node, event);
             }
         } else if let ServerEvent::Process(
             ProcessEvent::Loads { .. } | ProcessEvent::LoadsFromSocket { .. },
@@ -162,7 +164,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         {
             self.loading.entry(node).or_default();
         } else if let ServerEvent::Failover { state, how, .. } = event {
-            self.change_state(at, node, |node| node.failover = state);
+            self.on_state_change(at, node, |node| node.failover = state);
             if let Some(kind) = describe_failover_end(how) {
                 self.count_event(at, MetricSubsystem::State, name, kind);
             }
@@ -177,13 +179,13 @@ impl<'a> RunMetricsTraceSink<'a> {
                 &describe_resync(how),
             );
         } else if let ServerEvent::Operator { command, reply, .. } = event {
-            self.operator_reply(at, node, command, reply);
+            self.on_operator_reply(at, node, command, reply);
         } else if let ServerEvent::Cluster(event) = event {
-            self.cluster_event(at, node, event);
+            self.on_cluster_event(at, node, event);
         }
     }
 
-    fn operator_reply(&mut self, at: Time, node: NodeId, command: CommandKind, reply: Reply) {
+    fn on_operator_reply(&mut self, at: Time, node: NodeId, command: CommandKind, reply: Reply) {
         let text = match incomparable_type(command, reply) {
             Some(kind) => kind.to_owned(),
             None => reply.summary(|_| "to a node".to_owned()),
@@ -197,7 +199,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         );
     }
 
-    fn cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
+    fn on_cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
         if let ClusterEvent::Failed { peer } | ClusterEvent::Reachable { peer } = event
             && let Some(changes) = self.loading.get_mut(&node)
         {
@@ -228,7 +230,7 @@ impl<'a> RunMetricsTraceSink<'a> {
                     let mut any = self.metrics.writer_for(MetricSubsystem::Cluster, ANY_NODE);
                     any.record_first_duration(&format!("{kind}, first delay"), delay);
                 }
-                return self.cluster_milestone(at, node, None, &kind);
+                return self.record_cluster_milestone(at, node, None, &kind);
             }
             ClusterEvent::ElectionStarted { .. } => (None, "starts an election"),
             ClusterEvent::ElectionWon { .. } => (None, "wins an election"),
@@ -243,11 +245,17 @@ impl<'a> RunMetricsTraceSink<'a> {
             } => (None, "a manual failover times out"),
             _ => return,
         };
-        self.cluster_milestone(at, node, peer, kind);
+        self.record_cluster_milestone(at, node, peer, kind);
     }
 
     /// Records an event for its node, and for the whole cluster, where it varies less.
-    fn cluster_milestone(&mut self, at: Time, node: NodeId, peer: Option<NodeId>, kind: &str) {
+    fn record_cluster_milestone(
+        &mut self,
+        at: Time,
+        node: NodeId,
+        peer: Option<NodeId>,
+        kind: &str,
+    ) {
         let subject = match peer.filter(|peer| *peer != node) {
             Some(peer) => self.pair_name(node, peer),
             None => self.plan.node_name(node).to_owned(),
@@ -257,7 +265,7 @@ impl<'a> RunMetricsTraceSink<'a> {
     }
 
     /// Records an event for all Sentinels together, because their leader is random.
-    fn sentinel_event(&mut self, at: Time, what: SentinelEvent, about: InstanceId) {
+    fn on_sentinel_event(&mut self, at: Time, what: SentinelEvent, about: InstanceId) {
         if !what.is_observable() {
             return;
         }
@@ -271,7 +279,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         self.count_event(at, MetricSubsystem::Sentinel, &subject, what.name());
     }
 
-    fn client_event(&mut self, client: ClientId, event: ClientEvent) {
+    fn on_client_event(&mut self, client: ClientId, event: ClientEvent) {
         let (kind, outcome, node) = if let ClientEvent::Hop { kind, from, .. } = event {
             (kind, "redirected", Some(from))
         } else if let ClientEvent::Ended {
@@ -297,14 +305,14 @@ impl<'a> RunMetricsTraceSink<'a> {
         let end = self.plan.limits.load_until;
         for (index, states) in self.states.iter().enumerate() {
             let name = &self.plan.nodes[index].name;
-            let last = self.nodes[index];
-            let primary = last.primary.filter(|_| last.role.is_some());
+            let final_state = self.nodes[index];
+            let primary = final_state.primary.filter(|_| final_state.role.is_some());
             if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
                 let mut link = self.metrics.writer_for(MetricSubsystem::State, &subject);
                 link.set_flag("replicates it at the end");
             }
             let mut node = self.metrics.writer_for(MetricSubsystem::State, name);
-            node.set_flag(&format!("ends as {}", last.name()));
+            node.set_flag(&format!("ends as {}", final_state.name()));
             for (visit, (since, state)) in states.iter().enumerate() {
                 let next = states.get(visit + 1);
                 let lasts = next.map_or(end, |(at, _)| *at).since(*since);
@@ -328,7 +336,9 @@ impl<'a> RunMetricsTraceSink<'a> {
             clients.add(&kind, ComparedMetricUnit::Commands, count);
         }
         for group in &report.groups {
-            let mut clients = self.metrics.writer_for(MetricSubsystem::Clients, &group.group);
+            let mut clients = self
+                .metrics
+                .writer_for(MetricSubsystem::Clients, &group.group);
             for (kind, service) in [("reads", group.reads), ("writes", group.writes)] {
                 if service.latency.count > 0 || service.longest_outage_ns > 0 {
                     let longest = Duration(service.longest_outage_ns);
@@ -337,7 +347,9 @@ impl<'a> RunMetricsTraceSink<'a> {
             }
         }
         if !report.groups.is_empty() {
-            let mut all = self.metrics.writer_for(MetricSubsystem::Clients, "all clients");
+            let mut all = self
+                .metrics
+                .writer_for(MetricSubsystem::Clients, "all clients");
             let longest = report.hops.max_chain;
             all.add(
                 "longest redirect chain",
@@ -377,7 +389,9 @@ impl<'a> RunMetricsTraceSink<'a> {
             let subject = format!("timeline[{}]", step.index);
             let outcome = serde_json::to_value(step.outcome).unwrap_or_default();
             let kind = format!("outcome {}", outcome.as_str().unwrap_or_default());
-            self.metrics.writer_for(MetricSubsystem::Step, &subject).set_flag(&kind);
+            self.metrics
+                .writer_for(MetricSubsystem::Step, &subject)
+                .set_flag(&kind);
         }
         self.metrics
     }
@@ -422,13 +436,17 @@ fn describe_outcome(outcome: CommandOutcome) -> &'static str {
 impl Sink for RunMetricsTraceSink<'_> {
     fn record(&mut self, record: &Record) {
         let at = record.at;
-        if self.held_events.first().is_some_and(|(held_at, ..)| *held_at < at) {
+        if self
+            .held_events
+            .first()
+            .is_some_and(|(held_at, ..)| *held_at < at)
+        {
             self.count_held_events();
         }
         match record.event {
             Event::Node(node, event) => self.held_events.push((at, node, event)),
-            Event::Client(client, event) => self.client_event(client, event),
-            Event::Sentinel { what, about, .. } => self.sentinel_event(at, what, about),
+            Event::Client(client, event) => self.on_client_event(client, event),
+            Event::Sentinel { what, about, .. } => self.on_sentinel_event(at, what, about),
             Event::Fault {
                 kind: FaultKind::Crash,
                 from,
@@ -436,7 +454,7 @@ impl Sink for RunMetricsTraceSink<'_> {
             } => {
                 if let Some(node) = self.plan.node_at(from) {
                     self.held_events.retain(|(_, by, _)| *by != node);
-                    self.change_state(at, node, |state| *state = ObservedNodeState::default());
+                    self.on_state_change(at, node, |state| *state = ObservedNodeState::default());
                     self.fail_marks.retain(|(by, _)| *by != node);
                     self.cluster_down_nodes.remove(&node);
                     self.loading.remove(&node);

@@ -50,7 +50,10 @@ impl ModelVsRealPlan {
             sentinel.config.release = SentinelRelease::of_server(version);
         }
         let plan = Arc::new(plan);
-        Ok(ModelVsRealPlan { plan, begins_at: begins })
+        Ok(ModelVsRealPlan {
+            plan,
+            begins_at: begins,
+        })
     }
 
     /// Returns the adjusted plan.

@@ -8,20 +8,20 @@ use super::{NamedScript, SetupDeployment};
 use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
-    ("manual-failover", manual_failover),
+    ("manual-failover", add_manual_failover),
     ("crash", crash),
     ("partition", add_partition),
-    ("slot-migration", slot_migration),
-    ("two-elections", two_elections),
-    ("stale-replica", stale_replica),
-    ("key-migration", key_migration),
-    ("forced-failover", forced_failover),
-    ("replica-migration", replica_migration),
+    ("slot-migration", add_slot_migration),
+    ("two-elections", add_two_elections),
+    ("stale-replica", add_stale_replica),
+    ("key-migration", add_key_migration),
+    ("forced-failover", add_forced_failover),
+    ("replica-migration", add_replica_migration),
     ("shutdown", shutdown),
     ("membership", add_membership_changes),
     ("administration", add_admin_commands),
-    ("new-address", new_address),
-    ("abandoned-migration", abandoned_migration),
+    ("new-address", add_address_change),
+    ("abandoned-migration", add_abandoned_migration),
 ];
 
 /// The slot of the hash tag `{b}`, which shard `a` owns.
@@ -60,7 +60,7 @@ pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
     }
 }
 
-fn manual_failover(script: &mut SetupScript<'_>) {
+fn add_manual_failover(script: &mut SetupScript<'_>) {
     script.run("a2", "CLUSTER FAILOVER");
     script.wait(1_500, 3_000);
     let next = script.draw.one_of(&["a", "a3", "b2"]);
@@ -82,9 +82,9 @@ fn add_partition(script: &mut SetupScript<'_>) {
 }
 
 /// Slots move with their keys, and then the new owner fails over.
-fn slot_migration(script: &mut SetupScript<'_>) {
+fn add_slot_migration(script: &mut SetupScript<'_>) {
     if script.release < (9, 0) {
-        return key_migration(script);
+        return add_key_migration(script);
     }
     script.run("a", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b");
     script.wait(0, 3_000);
@@ -93,7 +93,7 @@ fn slot_migration(script: &mut SetupScript<'_>) {
 }
 
 /// Two shards need the same voters, and one of those restarts meanwhile.
-fn two_elections(script: &mut SetupScript<'_>) {
+fn add_two_elections(script: &mut SetupScript<'_>) {
     script.run("b2", "CLUSTER FAILOVER");
     script.wait(0, 300);
     script.kill("a", 4_000, 5_000);
@@ -103,7 +103,7 @@ fn two_elections(script: &mut SetupScript<'_>) {
 }
 
 /// One replica has missed writes when its primary dies.
-fn stale_replica(script: &mut SetupScript<'_>) {
+fn add_stale_replica(script: &mut SetupScript<'_>) {
     let stale = script.draw.one_of(&["a2", "a3"]);
     if script.draw.once_in(2) {
         script.set("cluster-replica-validity-factor", json!(1));
@@ -118,7 +118,7 @@ fn stale_replica(script: &mut SetupScript<'_>) {
 }
 
 /// A slot moves key by key, as with `valkey-cli --cluster reshard`.
-fn key_migration(script: &mut SetupScript<'_>) {
+fn add_key_migration(script: &mut SetupScript<'_>) {
     // `MIGRATE` would need the password.
     script.set("requirepass", json!(false));
     script.set("primaryauth", json!(false));
@@ -140,7 +140,7 @@ fn key_migration(script: &mut SetupScript<'_>) {
     script.run("b2", "CLUSTER FAILOVER");
 }
 
-fn forced_failover(script: &mut SetupScript<'_>) {
+fn add_forced_failover(script: &mut SetupScript<'_>) {
     let lasts = script.draw.duration_text(300, 2_500);
     script.add_action(json!({"pause": {"node": "a", "lasts": lasts}}));
     script.wait(10, 200);
@@ -152,7 +152,7 @@ fn forced_failover(script: &mut SetupScript<'_>) {
 }
 
 /// Shard `b` loses its replica, so one of shard `a` moves there after five seconds.
-fn replica_migration(script: &mut SetupScript<'_>) {
+fn add_replica_migration(script: &mut SetupScript<'_>) {
     script.add_action(json!({"crash": {"node": "b2"}}));
 }
 
@@ -220,14 +220,14 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
 }
 
 /// A primary returns at another address, before or after it has been replaced.
-fn new_address(script: &mut SetupScript<'_>) {
+fn add_address_change(script: &mut SetupScript<'_>) {
     script.add_action(json!({"crash": {"node": "a"}}));
     script.wait(200, 4_000);
     script.add_action(json!({"restart": {"node": "a", "address": "a-new"}}));
 }
 
 /// A slot stays open while the replicas of both shards resynchronize and one of them takes over.
-fn abandoned_migration(script: &mut SetupScript<'_>) {
+fn add_abandoned_migration(script: &mut SetupScript<'_>) {
     script.run("b", &format!("CLUSTER SETSLOT {SLOT} IMPORTING a"));
     script.wait(200, 400);
     script.run("a", &format!("CLUSTER SETSLOT {SLOT} MIGRATING b"));

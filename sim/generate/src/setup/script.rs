@@ -78,7 +78,9 @@ impl<'a> SetupScript<'a> {
     /// Drops the packets between two sets of hosts, for a time between `least` and `most`.
     pub(super) fn add_partition(&mut self, one: &[&str], other: &[&str], least: u64, most: u64) {
         let lasts = self.draw.duration_text(least, most);
-        self.add_action(json!({"cut": {"from": one, "to": other, "both_ways": true, "lasts": lasts}}));
+        self.add_action(
+            json!({"cut": {"from": one, "to": other, "both_ways": true, "lasts": lasts}}),
+        );
     }
 
     /// Resets the replication link of `replica`.

@@ -9,11 +9,11 @@ use crate::draw::Draw;
 pub(super) const SCRIPTS: &[NamedScript] = &[
     ("crash", crash),
     ("partition", add_partition),
-    ("requested-failover", requested_failover),
-    ("voter-restart", voter_restart),
+    ("requested-failover", add_requested_failover),
+    ("voter-restart", add_voter_restart),
     ("minority", add_minority_partition),
-    ("two-outages", two_outages),
-    ("stale-replica", stale_replica),
+    ("two-outages", add_two_outages),
+    ("stale-replica", add_stale_replica),
     ("reconfiguration", add_reconfiguration),
     ("administration", add_admin_commands),
     ("reset", reset),
@@ -55,7 +55,7 @@ fn add_partition(script: &mut SetupScript<'_>) {
     script.add_partition(&["a", "sentinel/0"], &majority, 4_000, 7_000);
 }
 
-fn requested_failover(script: &mut SetupScript<'_>) {
+fn add_requested_failover(script: &mut SetupScript<'_>) {
     for _ in 0..2 {
         let coordinates = script.release >= (9, 0) && !script.draw.once_in(3);
         let how = if coordinates {
@@ -68,7 +68,7 @@ fn requested_failover(script: &mut SetupScript<'_>) {
     }
 }
 
-fn voter_restart(script: &mut SetupScript<'_>) {
+fn add_voter_restart(script: &mut SetupScript<'_>) {
     script.kill("a", 5_000, 7_000);
     let voter = format!("sentinel/{}", script.draw.between(0, 2));
     let when = json!({"node": voter, "logs": "+vote-for-leader"});
@@ -88,7 +88,7 @@ fn add_minority_partition(script: &mut SetupScript<'_>) {
 }
 
 /// An outage that is about as long as `down-after-milliseconds`, and then a second one.
-fn two_outages(script: &mut SetupScript<'_>) {
+fn add_two_outages(script: &mut SetupScript<'_>) {
     let lasts = script.draw.duration_text(1_200, 2_800);
     script.add_action(json!({"pause": {"node": "a", "lasts": lasts}}));
     script.wait(4_000, 5_000);
@@ -97,7 +97,7 @@ fn two_outages(script: &mut SetupScript<'_>) {
 }
 
 /// One replica has missed writes, or is down, when its primary dies.
-fn stale_replica(script: &mut SetupScript<'_>) {
+fn add_stale_replica(script: &mut SetupScript<'_>) {
     let stale = script.draw.one_of(&["b", "c"]);
     if script.draw.once_in(3) {
         script.kill(stale, 2_000, 6_000);

@@ -8,16 +8,16 @@ use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
     ("failover", add_failover),
-    ("broken-links", broken_links),
-    ("split-brain", split_brain),
-    ("power-loss", power_loss),
-    ("full-resync", full_resync),
-    ("slow-failover", slow_failover),
-    ("rolling-restart", rolling_restart),
+    ("broken-links", add_broken_links),
+    ("split-brain", add_split_brain),
+    ("power-loss", add_power_loss),
+    ("full-resync", add_full_resync),
+    ("slow-failover", add_slow_failover),
+    ("rolling-restart", add_rolling_restart),
     ("crash", crash),
     ("switch-over", switch_over),
-    ("isolated-primary", isolated_primary),
-    ("torn-writes", torn_writes),
+    ("isolated-primary", add_isolated_primary),
+    ("torn-writes", add_torn_writes),
 ];
 
 pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
@@ -45,7 +45,7 @@ fn add_failover(script: &mut SetupScript<'_>) {
     script.run("b", "FAILOVER TO a 6379");
 }
 
-fn broken_links(script: &mut SetupScript<'_>) {
+fn add_broken_links(script: &mut SetupScript<'_>) {
     for _ in 0..8 {
         let replica = script.draw.one_of(&["b", "c"]);
         script.reset_link(replica, "nodes");
@@ -54,7 +54,7 @@ fn broken_links(script: &mut SetupScript<'_>) {
 }
 
 /// Both primaries take writes before one follows the other.
-fn split_brain(script: &mut SetupScript<'_>) {
+fn add_split_brain(script: &mut SetupScript<'_>) {
     script.run("b", "REPLICAOF NO ONE");
     script.wait(50, 600);
     let (loser, winner) = *script.draw.entry(&[("a", "b"), ("a", "b"), ("b", "a")]);
@@ -66,7 +66,7 @@ fn split_brain(script: &mut SetupScript<'_>) {
     script.run("c", &format!("REPLICAOF {winner} 6379"));
 }
 
-fn power_loss(script: &mut SetupScript<'_>) {
+fn add_power_loss(script: &mut SetupScript<'_>) {
     script.reset_setting("appendonly");
     script.set("persistence", json!("everything"));
     script.send("a", json!(["BGREWRITEAOF"]));
@@ -77,7 +77,7 @@ fn power_loss(script: &mut SetupScript<'_>) {
 }
 
 /// A replica falls out of the backlog, and another one restarts.
-fn full_resync(script: &mut SetupScript<'_>) {
+fn add_full_resync(script: &mut SetupScript<'_>) {
     script.set("repl-backlog-size", json!("16kb"));
     script.add_action(json!({"refuse": {"node": "a", "lasts": "1500ms"}}));
     script.reset_link("b", "a");
@@ -88,7 +88,7 @@ fn full_resync(script: &mut SetupScript<'_>) {
 }
 
 /// The target stalls, so the primary's write pause is long.
-fn slow_failover(script: &mut SetupScript<'_>) {
+fn add_slow_failover(script: &mut SetupScript<'_>) {
     let lasts = script.draw.duration_text(400, 1_500);
     script.add_action(json!({"pause": {"node": "b", "lasts": lasts}}));
     script.wait(50, 200);
@@ -105,7 +105,7 @@ fn slow_failover(script: &mut SetupScript<'_>) {
     script.run(node, "CLIENT PAUSE 600 WRITE");
 }
 
-fn rolling_restart(script: &mut SetupScript<'_>) {
+fn add_rolling_restart(script: &mut SetupScript<'_>) {
     for node in ["c", "b", "a"] {
         script.add_action(json!({"terminate": {"node": node}}));
         script.restart_once_stopped(node);
@@ -136,7 +136,7 @@ fn switch_over(script: &mut SetupScript<'_>) {
 }
 
 /// The primary must refuse writes once it has not heard from its replicas for too long.
-fn isolated_primary(script: &mut SetupScript<'_>) {
+fn add_isolated_primary(script: &mut SetupScript<'_>) {
     script.set("min-replicas-to-write", json!(1));
     script.set("min-replicas-max-lag", json!("1s"));
     script.set("repl-timeout", json!("60s"));
@@ -144,7 +144,7 @@ fn isolated_primary(script: &mut SetupScript<'_>) {
 }
 
 /// The primary loses power again and again, so each start loads a file that the last one repaired.
-fn torn_writes(script: &mut SetupScript<'_>) {
+fn add_torn_writes(script: &mut SetupScript<'_>) {
     script.set("appendonly", json!(true));
     script.reset_setting("persistence");
     script.set_unmodelled("auto-aof-rewrite-percentage", "0");

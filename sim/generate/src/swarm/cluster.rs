@@ -33,7 +33,10 @@ impl FaultTargetContext<'_> {
         let command = match draw.between(0, 4 + u64::from(self.real_servers)) {
             0 => format!("CLUSTER MEET {}", self.address(self.counterpart)),
             1 | 2 => {
-                let primary = self.scene.pick_node(is_primary, draw).unwrap_or(self.counterpart);
+                let primary = self
+                    .scene
+                    .pick_node(is_primary, draw)
+                    .unwrap_or(self.counterpart);
                 format!("CLUSTER REPLICATE {}", self.name(primary))
             }
             3 | 4 if self.real_servers => return self.forget_replica(draw),
@@ -67,7 +70,10 @@ impl FaultTargetContext<'_> {
     /// the other, so a fault of only one connection lets newer packets overtake older ones.
     pub(super) fn bus_fault(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let is_peer = |node| node != self.node;
-        let any = self.scene.pick_node(is_peer, draw).unwrap_or(self.counterpart);
+        let any = self
+            .scene
+            .pick_node(is_peer, draw)
+            .unwrap_or(self.counterpart);
         let mut ends = [self.node, *draw.entry(&[self.counterpart, any])];
         // Most faults affect the packets that the node sends.
         if draw.once_in(4) {

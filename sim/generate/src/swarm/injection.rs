@@ -82,7 +82,10 @@ impl InjectedAction {
 
     pub(super) fn with_duration(self, nanos: u64) -> InjectedAction {
         let lasts = Some(nanos);
-        InjectedAction { duration_ns: lasts, ..self }
+        InjectedAction {
+            duration_ns: lasts,
+            ..self
+        }
     }
 }
 

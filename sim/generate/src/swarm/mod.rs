@@ -255,7 +255,12 @@ impl FaultInjectionGenerator {
             (added.iter()).partition(|one| one.feature == SwarmFaultKind::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
             let room = MAX_ITEMS.saturating_sub(timeline.len());
-            timeline.extend(others.iter().flat_map(|one| one.timeline_items(end(one))).take(room));
+            timeline.extend(
+                others
+                    .iter()
+                    .flat_map(|one| one.timeline_items(end(one)))
+                    .take(room),
+            );
         }
         let groups = clients.iter().flat_map(|one| one.client_groups(end(one)));
         self.add_groups(&mut scenario, groups);

@@ -63,7 +63,11 @@ impl StableRoleInterval {
     }
 
     /// Returns the target node and its counterpart. They are equal only if there is a single node.
-    pub(super) fn pick_target_and_peer(&self, side: FaultTargetSelector, draw: &mut Draw) -> (NodeId, NodeId) {
+    pub(super) fn pick_target_and_peer(
+        &self,
+        side: FaultTargetSelector,
+        draw: &mut Draw,
+    ) -> (NodeId, NodeId) {
         // Uninvolved nodes are targeted occasionally, too.
         let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
         let first = first.unwrap_or_else(|| self.pick_node(|_| true, draw).unwrap_or(NodeId(0)));
@@ -71,7 +75,9 @@ impl StableRoleInterval {
             |node| self.primary_of(node) == Some(first) || self.primary_of(first) == Some(node);
         let ignores_links = draw.once_in(4);
         let second = (second.filter(|node| *node != first))
-            .or_else(|| self.pick_node(|node| node != first && !ignores_links && linked(node), draw))
+            .or_else(|| {
+                self.pick_node(|node| node != first && !ignores_links && linked(node), draw)
+            })
             .or_else(|| self.pick_node(|node| node != first, draw))
             .unwrap_or(first);
         match side {
@@ -81,7 +87,11 @@ impl StableRoleInterval {
     }
 
     /// Returns a primary and one of its replicas, including `near` if possible.
-    pub(super) fn pick_primary_and_replica(&self, near: NodeId, draw: &mut Draw) -> Option<(NodeId, NodeId)> {
+    pub(super) fn pick_primary_and_replica(
+        &self,
+        near: NodeId,
+        draw: &mut Draw,
+    ) -> Option<(NodeId, NodeId)> {
         let is_near = |node| {
             self.root_primary(node)
                 .is_some_and(|primary| [node, primary].contains(&near))
@@ -93,7 +103,11 @@ impl StableRoleInterval {
     }
 
     /// Returns a random node that `fits`.
-    pub(super) fn pick_node(&self, fits: impl Fn(NodeId) -> bool, draw: &mut Draw) -> Option<NodeId> {
+    pub(super) fn pick_node(
+        &self,
+        fits: impl Fn(NodeId) -> bool,
+        draw: &mut Draw,
+    ) -> Option<NodeId> {
         let nodes: Vec<NodeId> = self.nodes().filter(|node| fits(*node)).collect();
         (!nodes.is_empty()).then(|| *draw.entry(&nodes))
     }

@@ -42,7 +42,11 @@ pub(super) struct FaultTargetContext<'a> {
 
 impl FaultTargetContext<'_> {
     /// Returns the actions of one injection.
-    pub(super) fn injection_actions(&self, feature: SwarmFaultKind, draw: &mut Draw) -> Vec<InjectedAction> {
+    pub(super) fn injection_actions(
+        &self,
+        feature: SwarmFaultKind,
+        draw: &mut Draw,
+    ) -> Vec<InjectedAction> {
         let here = |command: &str| vec![self.run(self.node, command)];
         match feature {
             SwarmFaultKind::Fault(kind) => vec![self.fault_action(kind, draw)],
@@ -51,11 +55,14 @@ impl FaultTargetContext<'_> {
             SwarmFaultKind::Failover => vec![self.failover_action(false, draw)],
             SwarmFaultKind::Force => vec![self.failover_action(true, draw)],
             SwarmFaultKind::Abort => {
-                let old = self.scene.about[0].unwrap_or_else(|| self.pick_primary_and_replica(draw).0);
+                let old =
+                    self.scene.about[0].unwrap_or_else(|| self.pick_primary_and_replica(draw).0);
                 vec![self.run(old, "FAILOVER ABORT")]
             }
             SwarmFaultKind::ReplicaOf if draw.once_in(3) => here("REPLICAOF NO ONE"),
-            SwarmFaultKind::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.counterpart))),
+            SwarmFaultKind::ReplicaOf => {
+                here(&format!("REPLICAOF {}", self.address(self.counterpart)))
+            }
             SwarmFaultKind::SwitchOver => self.switch_over(draw),
             SwarmFaultKind::Takeover => self.takeover_actions(draw),
             SwarmFaultKind::Resharding => self.resharding_actions(draw),
@@ -100,7 +107,10 @@ impl FaultTargetContext<'_> {
                 vec![InjectedAction::new(json!({"sentinel": {"failover": how}}))]
             }
             SwarmFaultKind::SentinelReset => {
-                vec![commands_action(&self.random_sentinel(draw), &["SENTINEL RESET *"])]
+                vec![commands_action(
+                    &self.random_sentinel(draw),
+                    &["SENTINEL RESET *"],
+                )]
             }
             SwarmFaultKind::KillAtWrite => vec![self.kill_at_write(draw)],
             SwarmFaultKind::FullDisk => {
@@ -142,7 +152,10 @@ impl FaultTargetContext<'_> {
         let mut steps = vec![InjectedAction::new(slow).with_duration(lasts)];
         if draw.once_in(2) {
             let down = InjectedAction::new(json!({"host_down": {"node": process}}));
-            steps.push(down.delayed_by(lasts / 4 * 3).with_duration(long_duration(draw)));
+            steps.push(
+                down.delayed_by(lasts / 4 * 3)
+                    .with_duration(long_duration(draw)),
+            );
         }
         steps
     }

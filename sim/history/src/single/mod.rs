@@ -145,8 +145,8 @@ fn is_linearizable_within(
     max_steps: u32,
 ) -> Result<bool, SearchLimitReached> {
     let spans = history.iter().map(|one| (one.invoked, one.returned));
-    let violation =
-        LinearizationSearch::new(RegisterSpec::new(history), max_steps).run(&boundary_events(spans))?;
+    let violation = LinearizationSearch::new(RegisterSpec::new(history), max_steps)
+        .run(&boundary_events(spans))?;
     Ok(violation.is_none())
 }
 

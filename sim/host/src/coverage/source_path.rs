@@ -16,7 +16,7 @@ fn common_suffix(one: &str, other: &str) -> usize {
 pub(super) struct SourcePath {
     pub(super) text: String,
     /// The number of trailing components that must match.
-    significant: usize,
+    significant_components: usize,
 }
 
 impl SourcePath {
@@ -24,7 +24,7 @@ impl SourcePath {
     pub(super) fn from_suffix(text: &str) -> SourcePath {
         SourcePath {
             text: text.to_owned(),
-            significant: components_from_end(text).count(),
+            significant_components: components_from_end(text).count(),
         }
     }
 
@@ -37,7 +37,9 @@ impl SourcePath {
         // the root of one of the two trees.
         let is_below_root = old.is_none_or(|old| common_suffix(old, new) != 1);
         let mut path = SourcePath::from_suffix(new);
-        path.significant = path.significant.min(1 + usize::from(is_below_root));
+        path.significant_components = path
+            .significant_components
+            .min(1 + usize::from(is_below_root));
         path
     }
 
@@ -54,7 +56,7 @@ impl SourcePath {
             let common = common_suffix(&self.text, source);
             let depth = components_from_end(source).count();
             // `-fdebug-prefix-map` can leave fewer directories than the diff has.
-            let is_match = common >= self.significant.min(depth).max(1);
+            let is_match = common >= self.significant_components.min(depth).max(1);
             let is_vendored = components_from_end(source).any(|part| part == "deps");
             is_match.then(|| (Reverse(common), is_vendored, !has_code(index), depth, index))
         });

@@ -63,7 +63,8 @@ impl WatchedFile {
             })
             .collect();
         file.changed = true;
-        (file.lines).retain(|line, _| change.added_lines.contains(line) || neighbours.contains(line));
+        (file.lines)
+            .retain(|line, _| change.added_lines.contains(line) || neighbours.contains(line));
         file
     }
 }
@@ -151,6 +152,7 @@ impl WatchedLines {
         if selection.changed.is_some() {
             require_source(&changes, "the files in the diff")?;
         }
+        // A diff may also touch tests and documents, but each named file must be a source.
         for file in whole_files.chunks(1) {
             require_source(file, "the files to watch")?;
         }

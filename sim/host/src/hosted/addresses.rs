@@ -74,7 +74,10 @@ pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
 }
 
 /// Returns what listens at `to`, and whether it is a cluster bus port.
-pub(super) fn resolve_destination(plan: &Plan, to: SocketAddrV4) -> Option<(ConnectDestination, bool)> {
+pub(super) fn resolve_destination(
+    plan: &Plan,
+    to: SocketAddrV4,
+) -> Option<(ConnectDestination, bool)> {
     let addr = addr_of(plan, *to.ip())?;
     let (node, port) = (plan.addresses.node(addr), plan.addresses.entry(addr).port);
     if to.port() == bus_port(port) && plan.cluster.is_some() {

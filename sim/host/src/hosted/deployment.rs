@@ -111,7 +111,7 @@ impl RealServerDeployment {
     /// Adds what the workload and the checks have collected during the run to the final states.
     pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
         self.exercise.hand_over_writes(finals);
-        self.checks.hand_over(finals);
+        self.checks.hand_over_results(finals);
     }
 
     /// Kills the processes, saves their logs and removes their directory.
@@ -193,7 +193,7 @@ impl RealServerDeployment {
                 .for_each(EmulatedKernel::terminate),
             Input::JumpClock(nanos) => {
                 server.jump_clock(clock, nanos);
-                self.checks.clock_jumped(index, nanos);
+                self.checks.on_clock_jump(index, nanos);
             }
             Input::PowerLoss => {
                 let lost = server.lose_power(clock, context)?;
@@ -244,7 +244,9 @@ impl RealServerDeployment {
                     .connect_failed(&mut self.servers, FileId(socket.0), why)
             }
             Input::Received(socket, message) => self.deliver(FileId(socket.0), message, context),
-            Input::Closed(socket, how) => Relay::notify_closed(&mut self.servers, FileId(socket.0), how),
+            Input::Closed(socket, how) => {
+                Relay::notify_closed(&mut self.servers, FileId(socket.0), how)
+            }
             // `Input` is non-exhaustive.
             _ => {
                 return Err(ServerError::new(format!(
@@ -266,7 +268,7 @@ impl RealServerDeployment {
     }
 
     fn run_operator_command(&mut self, index: usize, command: OperatorCommand) {
-        self.checks.operator_sends(index, &command);
+        self.checks.on_operator_command(index, &command);
         if let Some(kernel) = self.servers[index].kernel_mut() {
             self.operators[index].send(command, &mut self.observers[index], &mut kernel.files);
         }

@@ -218,7 +218,12 @@ impl EmulatedKernel {
 
     /// Reads a `struct timespec` as a deadline. `absolute` is `None` for a duration, and otherwise
     /// says whether the time is on the wall clock.
-    fn read_deadline(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> io::Result<u64> {
+    fn read_deadline(
+        &mut self,
+        pid: u32,
+        timespec: u64,
+        absolute: Option<bool>,
+    ) -> io::Result<u64> {
         if timespec == 0 {
             return Ok(NEVER);
         }

@@ -210,7 +210,7 @@ impl EmulatedKernel {
         let hello = kernel.await_call(None)?;
         let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
             let status = process::exit_of(kernel.spawned_pid).unwrap_or(ProcessExit::Unknown);
-            return Err(process::not_hosted(status, options.directory));
+            return Err(process::not_hosted_error(status, options.directory));
         };
         let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
         kernel.processes.insert(server_pid, server);

@@ -45,7 +45,7 @@ pub(super) fn kill_group(child: Pid) {
 }
 
 /// Describes a program that ended without loading the preloaded library.
-pub(super) fn not_hosted(status: ProcessExit, directory: &Path) -> EmulatedKernelError {
+pub(super) fn not_hosted_error(status: ProcessExit, directory: &Path) -> EmulatedKernelError {
     let mut bytes = Vec::new();
     if let Ok(file) = File::open(directory.join(EARLY_OUTPUT)) {
         // The output only adds detail to the error.

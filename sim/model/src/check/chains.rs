@@ -51,7 +51,7 @@ pub(super) struct RedirectChains {
     max_hops: u32,
     /// Indexed by client, and sorted by command number.
     pub(super) open_chains: Vec<VecDeque<RedirectChain>>,
-    /// The total number of hops in `open`.
+    /// The total number of hops in `open_chains`.
     redirects: usize,
     /// The chain of the command that ended last, or `None` if that command was not redirected.
     last_ended: Option<RedirectChain>,
@@ -177,7 +177,8 @@ impl RedirectChains {
     }
 
     fn forget_ended(&mut self) {
-        self.spare.extend(self.last_ended.take().map(|chain| chain.hops));
+        self.spare
+            .extend(self.last_ended.take().map(|chain| chain.hops));
     }
 
     /// Flags the clients whose chains are still open and too long at the end of the run.
@@ -211,6 +212,9 @@ impl RedirectChains {
 
     /// Returns the number of clients with a command that exceeded `max_hops`.
     pub(super) fn flagged(&self) -> u64 {
-        self.flagged_clients.iter().filter(|flagged| **flagged).count() as u64
+        self.flagged_clients
+            .iter()
+            .filter(|flagged| **flagged)
+            .count() as u64
     }
 }

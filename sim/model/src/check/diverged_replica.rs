@@ -81,7 +81,9 @@ impl Check for DivergedReplicaCheck {
                 first.key
             );
             let found = RawFinding::of_nodes(Cause::DifferentData, at, why);
-            findings.add(found.cause, || found.about_node(node).during(Time::ZERO, at));
+            findings.add(found.cause, || {
+                found.about_node(node).during(Time::ZERO, at)
+            });
         }
     }
 }
@@ -98,7 +100,8 @@ mod tests {
 
     fn judged(timeline: &str, differences: Vec<KeyDifference>) -> Vec<String> {
         let mut checks = Checks::new(&shards(timeline), |check| check == CheckId::DivergedReplica);
-        checks.inspected_state_mut(NodeId(3)).data = Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
+        checks.inspected_state_mut(NodeId(3)).data =
+            Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
         findings_at(checks, Time(1))
     }
 

@@ -41,7 +41,9 @@ impl ShardElections<'_> {
     }
 
     fn events(&self) -> impl Iterator<Item = &(Time, NodeId, ClusterEvent)> {
-        self.state.role_log.elections_between(self.since, self.until)
+        self.state
+            .role_log
+            .elections_between(self.since, self.until)
     }
 
     /// Describes the election attempts of one replica.

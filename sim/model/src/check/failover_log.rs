@@ -162,7 +162,8 @@ impl FailoverLog {
                 if what == SentinelEvent::SwitchPrimary {
                     self.monitored_primary = Some(node);
                 }
-                let is_relevant = (what == SentinelEvent::Down && self.monitored_primary == Some(node))
+                let is_relevant = (what == SentinelEvent::Down
+                    && self.monitored_primary == Some(node))
                     || what.aborts_failover()
                     || matches!(
                         what,

@@ -168,18 +168,18 @@ impl LostMessageCheck {
 
     fn on_subscribed(&mut self, now: Time, subscription: (ClientId, u32), command: u32, at: Addr) {
         let (client, channel) = subscription;
-        let subscriber =
-            self.active_subscriptions
-                .entry(subscription)
-                .or_insert_with(|| TrackedSubscription {
-                    client,
-                    channel,
-                    command,
-                    since: now,
-                    until: None,
-                    servers: Vec::new(),
-                    received_messages: Vec::new(),
-                });
+        let subscriber = self
+            .active_subscriptions
+            .entry(subscription)
+            .or_insert_with(|| TrackedSubscription {
+                client,
+                channel,
+                command,
+                since: now,
+                until: None,
+                servers: Vec::new(),
+                received_messages: Vec::new(),
+            });
         subscriber.servers.push((now, Some(at)));
     }
 

@@ -209,7 +209,7 @@ impl LostWriteCheck {
             at,
             command,
             writes,
-            acknowledged_by: by,
+            acknowledged_by,
         } = *acknowledged;
         let what = match writes.count {
             1 => "It".to_owned(),
@@ -218,7 +218,7 @@ impl LostWriteCheck {
         // A reply can be delayed until after the node has discarded the write.
         let why = format!(
             "{what} was acknowledged by {}, whose reply reached the client at {at}.{}",
-            self.plan.names().listener(by),
+            self.plan.names().listener(acknowledged_by),
             provenance.describe()
         );
         let (since, until) = provenance.period();

@@ -262,7 +262,10 @@ impl Findings {
     /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
     /// counts stay.
     fn take(&mut self) -> Vec<RawFinding> {
-        let kept = self.by_cause.iter_mut().map(|by_cause| &mut by_cause.kept_findings);
+        let kept = self
+            .by_cause
+            .iter_mut()
+            .map(|by_cause| &mut by_cause.kept_findings);
         let mut kept: Vec<RawFinding> = kept.flat_map(std::mem::take).collect();
         kept.sort_by_key(|found| (found.cause.check(), found.cause, found.at));
         kept

@@ -30,7 +30,7 @@ pub(super) struct NoPrimaryCheck {
     allowed_duration: Duration,
     /// Indexed by shard (the numbers have gaps): the start of its current outage.
     since: Vec<Option<Time>>,
-    /// The outages that lasted longer than `allowed`.
+    /// The outages that lasted longer than `allowed_duration`.
     outages: Vec<PrimaryOutage>,
 }
 

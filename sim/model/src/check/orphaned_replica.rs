@@ -124,7 +124,9 @@ impl OrphanedReplicaCheck {
         let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());
         let dead_since = match upstream {
             _ if vacated.is_some() => vacated.map(|(_, at)| at),
-            Some(node) if state.primaries.status_of(node) == NodeRoleOrDown::Gone => last_change(node),
+            Some(node) if state.primaries.status_of(node) == NodeRoleOrDown::Gone => {
+                last_change(node)
+            }
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };

@@ -90,7 +90,7 @@ pub struct PrimaryTracker {
     has_slots: Vec<bool>,
 
     serving_nodes: Vec<NodeId>,
-    /// The nodes of the `changed` shard that accept writes.
+    /// The nodes of `changed_shard` that accept writes.
     writable_nodes: Vec<NodeId>,
     /// The shard whose primaries the last event changed.
     changed_shard: Option<Shard>,
@@ -144,7 +144,13 @@ impl PrimaryTracker {
                 }
                 NodeRoleOrDown::Gone => TrackedNode::NOTHING,
             };
-            (node, TrackedNode { status: standing, ..before })
+            (
+                node,
+                TrackedNode {
+                    status: standing,
+                    ..before
+                },
+            )
         } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
             if takes_slots(node, what) {
                 self.has_slots[self.shards.shard_of(node)] = true;

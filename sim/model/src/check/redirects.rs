@@ -81,7 +81,10 @@ impl<'a> RedirectChainAnalysis<'a> {
             Some(slot) => self.in_cluster(slot, pairs.next()),
             None => pairs
                 .find_map(|(one, other)| self.diagnose_pair(one, other))
-                .or_else(|| self.longest_repeated_series().map(RedirectLoopDiagnosis::Repeated))
+                .or_else(|| {
+                    self.longest_repeated_series()
+                        .map(RedirectLoopDiagnosis::Repeated)
+                })
                 .unwrap_or_else(|| self.diagnose_role_changes()),
         }
     }
@@ -123,8 +126,10 @@ impl<'a> RedirectChainAnalysis<'a> {
             ),
             RedirectLoopDiagnosis::Repeated(hops) => self.describe_repeated(hops),
             RedirectLoopDiagnosis::RoleChanges(entries) => {
-                let described: Vec<String> =
-                    entries.iter().map(|entry| self.describe_role_change(entry)).collect();
+                let described: Vec<String> = entries
+                    .iter()
+                    .map(|entry| self.describe_role_change(entry))
+                    .collect();
                 format!("Meanwhile {}.", join_with_and(&described))
             }
             RedirectLoopDiagnosis::ReplicaChain => {
@@ -254,8 +259,12 @@ impl<'a> RedirectChainAnalysis<'a> {
     fn diagnose_role_changes(&self) -> RedirectLoopDiagnosis<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued_at.unwrap_or(first);
-        let changes: Vec<RoleLogEntry> =
-            self.state.role_log.changes_between(since, last).copied().collect();
+        let changes: Vec<RoleLogEntry> = self
+            .state
+            .role_log
+            .changes_between(since, last)
+            .copied()
+            .collect();
         if changes.is_empty() {
             RedirectLoopDiagnosis::ReplicaChain
         } else {
@@ -327,7 +336,11 @@ impl<'a> RedirectChainAnalysis<'a> {
             since: Time::ZERO,
             epoch: None,
         }];
-        for (at, node, what) in self.state.role_log.elections_between(Time::ZERO, Time::NEVER) {
+        for (at, node, what) in self
+            .state
+            .role_log
+            .elections_between(Time::ZERO, Time::NEVER)
+        {
             if let ClusterEvent::SlotsMoved { epoch, .. } = what
                 && shards.shard_before(*at, *node) == shards.shard_before(Time::ZERO, first)
             {

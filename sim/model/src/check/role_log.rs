@@ -61,13 +61,20 @@ impl RoleLog {
     }
 
     /// Returns the role changes of `node`, oldest first.
-    pub(super) fn changes_of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &RoleLogEntry> {
+    pub(super) fn changes_of(
+        &self,
+        node: NodeId,
+    ) -> impl DoubleEndedIterator<Item = &RoleLogEntry> {
         self.entries.iter().filter(move |entry| entry.node == node)
     }
 
     /// Returns the changes after `since`, up to and including `until`. The initial roles are thus
     /// excluded.
-    pub(super) fn changes_between(&self, since: Time, until: Time) -> impl Iterator<Item = &RoleLogEntry> {
+    pub(super) fn changes_between(
+        &self,
+        since: Time,
+        until: Time,
+    ) -> impl Iterator<Item = &RoleLogEntry> {
         let all = self.entries.iter();
         all.filter(move |entry| since < entry.at && entry.at <= until)
     }

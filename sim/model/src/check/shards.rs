@@ -35,7 +35,11 @@ impl ShardMembership {
     }
 
     /// Applies a `ShardJoined` event, and returns the node and the shard that it left.
-    pub(super) fn apply_shard_joined(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
+    pub(super) fn apply_shard_joined(
+        &mut self,
+        at: Time,
+        event: &Event,
+    ) -> Option<(NodeId, Shard)> {
         let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by })) =
             *event
         else {
@@ -56,7 +60,9 @@ impl ShardMembership {
     pub(super) fn shard_before(&self, at: Time, node: NodeId) -> Shard {
         let mut joined = self.shard_changes.iter().rev();
         let last = joined.find(|joined| joined.node == node && joined.at < at);
-        last.map_or(self.initial_shards[usize::from(node.0)], |joined| joined.shard)
+        last.map_or(self.initial_shards[usize::from(node.0)], |joined| {
+            joined.shard
+        })
     }
 
     /// Returns the nodes of `shard` just before `at`.

@@ -147,20 +147,27 @@ impl TwoPrimariesCheck {
     }
 
     fn judge(&self, now: Time, overlap: &PrimaryOverlap, until: &str, findings: &mut Findings) {
-        let PrimaryOverlap { since, all_primaries: all, .. } = overlap;
+        let PrimaryOverlap {
+            since,
+            all_primaries,
+            ..
+        } = overlap;
         let lasted = now.since(*since);
         if lasted <= self.allowed_duration {
             return;
         }
         let writes = |node: &&NodeId| self.acknowledged_writes[usize::from(node.0)] > 0;
-        let cause = match all.iter().filter(writes).count() {
+        let cause = match all_primaries.iter().filter(writes).count() {
             0 => Cause::NoneWritten,
             1 => Cause::OneWritten,
             _ => Cause::SeveralWritten,
         };
         findings.add(cause, || {
-            let names: Vec<&str> = all.iter().map(|node| self.plan.node_name(*node)).collect();
-            let how = if overlap.max_simultaneous == all.len() {
+            let names: Vec<&str> = all_primaries
+                .iter()
+                .map(|node| self.plan.node_name(*node))
+                .collect();
+            let how = if overlap.max_simultaneous == all_primaries.len() {
                 "were primaries at the same time".to_owned()
             } else {
                 format!("were primaries, {} at a time,", overlap.max_simultaneous)
@@ -168,10 +175,10 @@ impl TwoPrimariesCheck {
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",
                 join_nodes(&names),
-                self.describe_writes(all)
+                self.describe_writes(all_primaries)
             );
             RawFinding::of_nodes(cause, *since, why)
-                .about_node(overlap.newcomer.unwrap_or(all[0]))
+                .about_node(overlap.newcomer.unwrap_or(all_primaries[0]))
                 .during(*since, now)
         });
     }

@@ -57,8 +57,8 @@ impl Check for UndoneMigrationCheck {
             });
         } else if step == MigrationStep::Undone
             && !self.is_moved_by_hand(slots, peer)
-            && let Some(taken) =
-                (self.migrations.iter().rev()).find(|taken| taken.node == node && taken.slots == slots)
+            && let Some(taken) = (self.migrations.iter().rev())
+                .find(|taken| taken.node == node && taken.slots == slots)
         {
             let own = shards.shard_of(taken.from) == shards.shard_of(peer);
             let cause = if own {

@@ -177,7 +177,11 @@ impl LostWriteAnalysis<'_> {
     }
 
     /// Returns the fact for a final primary that never had the write.
-    fn promotion_fact(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFateOnNode<'_>)> {
+    fn promotion_fact(
+        &self,
+        id: NodeId,
+        node: &NodeAtEnd<'_>,
+    ) -> Option<(Time, WriteFateOnNode<'_>)> {
         let had = node.dropped.iter().any(|dropped| dropped.has(self.write));
         if had || !node.is_primary || !node.is_alive {
             return None;
@@ -195,7 +199,8 @@ impl LostWriteAnalysis<'_> {
 
     /// Returns whether the acknowledging node died before the promotion.
     fn died_before(&self, promoted: Time) -> bool {
-        self.acknowledger_that_became(RoleTransition::Dead, promoted).is_some()
+        self.acknowledger_that_became(RoleTransition::Dead, promoted)
+            .is_some()
     }
 
     /// Returns the acknowledging node if it entered `became` between the write and the promotion.

@@ -52,7 +52,7 @@ pub trait ServerLauncher: OpaqueServerBinaries {
     ) -> Box<dyn RealServerProcesses>;
 }
 
-/// The concrete type by which [`launcher`] recognizes binaries that can be started.
+/// The concrete type by which [`launcher_for`] recognizes binaries that can be started.
 #[derive(Debug)]
 struct LaunchableBinaries(Box<dyn ServerLauncher>);
 

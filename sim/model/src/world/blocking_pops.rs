@@ -10,7 +10,7 @@ use rebound_server::valkey::NodeId;
 #[derive(Copy, Clone, Debug)]
 pub(super) struct BlockingPop {
     /// The node on which it is blocked, or was blocked last.
-    at: Option<HostId>,
+    blocked_on: Option<HostId>,
     /// The list's key.
     pub key: u32,
     /// The time since which it is known to be blocked on no node.
@@ -32,7 +32,7 @@ impl BlockingPops {
     pub(super) fn on_issued(&mut self, number: u32, key: u32, now: Time) {
         let pop = BlockingPop {
             key,
-            at: None,
+            blocked_on: None,
             unserved_since: Some(now),
             is_disrupted: false,
         };
@@ -44,7 +44,7 @@ impl BlockingPops {
         let (before, host) = (self.take(number)?, HostId(node.0.into()));
         let pop = BlockingPop {
             key: before.key,
-            at: Some(host),
+            blocked_on: Some(host),
             unserved_since: None,
             is_disrupted: false,
         };
@@ -64,7 +64,8 @@ impl BlockingPops {
     /// Records the loss of `node`, or of a connection to it. Its pops count as unserved until they
     /// block again.
     pub(super) fn on_node_lost(&mut self, node: HostId, now: Time) {
-        while let Some(&(_, number)) = self.waiting_pops.range((node, 0)..=(node, u32::MAX)).next() {
+        while let Some(&(_, number)) = self.waiting_pops.range((node, 0)..=(node, u32::MAX)).next()
+        {
             self.waiting_pops.remove(&(node, number));
             self.on_disrupted(number, now);
         }
@@ -73,7 +74,7 @@ impl BlockingPops {
     /// Removes a pop and returns its state.
     pub(super) fn take(&mut self, number: u32) -> Option<BlockingPop> {
         let pop = self.open_pops.remove(&number)?;
-        if let Some(host) = pop.at {
+        if let Some(host) = pop.blocked_on {
             self.waiting_pops.remove(&(host, number));
         }
         Some(pop)

@@ -12,7 +12,7 @@ pub(super) struct EventBudgetBucket {
     /// The larger of the events and the work at the last update.
     spent: u64,
     /// The allowance up to the last update.
-    allowance: u64,
+    allowed_events: u64,
     /// The bucket's level.
     excess: u64,
 }
@@ -22,7 +22,7 @@ impl EventBudgetBucket {
         EventBudgetBucket {
             allowance,
             spent: 0,
-            allowance: 0,
+            allowed_events: 0,
             excess: 0,
         }
     }
@@ -35,8 +35,9 @@ impl EventBudgetBucket {
     /// Accounts for the run up to `now`. Both counts are totals since its start.
     fn update(&mut self, now: Time, spent: u64, commands: u64) {
         let allowed = self.allowance.until(now, commands);
-        self.excess = (self.excess + (spent - self.spent)).saturating_sub(allowed - self.allowance);
-        (self.spent, self.allowance) = (spent, allowed);
+        self.excess =
+            (self.excess + (spent - self.spent)).saturating_sub(allowed - self.allowed_events);
+        (self.spent, self.allowed_events) = (spent, allowed);
     }
 
     fn exceeded_limit(&self) -> Option<(u64, u64)> {
@@ -134,7 +135,10 @@ mod tests {
             budget.update(now, ordinary + 50_000_000, commands);
             assert_eq!(budget.exceeded_limit(), None);
             budget.update(now, ordinary + 50_000_001, commands);
-            assert_eq!(budget.exceeded_limit(), Some((50_000_000, ordinary + 50_000_001)));
+            assert_eq!(
+                budget.exceeded_limit(),
+                Some((50_000_000, ordinary + 50_000_001))
+            );
         }
     }
 

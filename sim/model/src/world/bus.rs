@@ -16,7 +16,7 @@ use rebound_server::valkey::{
 /// A node's cluster bus connections.
 pub(super) struct BusLinks {
     /// The outbound links, indexed by peer.
-    out: Vec<Option<ConnId>>,
+    outbound_links: Vec<Option<ConnId>>,
     /// The inbound links, indexed by peer.
     inbound_links: Vec<Option<ConnId>>,
     /// The random stream of the node's cluster logic.
@@ -26,27 +26,27 @@ pub(super) struct BusLinks {
 impl BusLinks {
     pub(super) fn new(nodes: usize, stream: StreamId) -> BusLinks {
         BusLinks {
-            out: vec![None; nodes],
+            outbound_links: vec![None; nodes],
             inbound_links: vec![None; nodes],
             stream,
         }
     }
 
     pub(super) fn forget(&mut self) {
-        self.out.fill(None);
+        self.outbound_links.fill(None);
         self.inbound_links.fill(None);
     }
 
     pub(super) fn link(&self, peer: NodeId, way: BusDirection) -> Option<ConnId> {
         match way {
-            BusDirection::Out => self.out[usize::from(peer.0)],
+            BusDirection::Out => self.outbound_links[usize::from(peer.0)],
             BusDirection::In => self.inbound_links[usize::from(peer.0)],
         }
     }
 
     fn link_mut(&mut self, peer: NodeId, way: BusDirection) -> &mut Option<ConnId> {
         let conns = match way {
-            BusDirection::Out => &mut self.out,
+            BusDirection::Out => &mut self.outbound_links,
             BusDirection::In => &mut self.inbound_links,
         };
         &mut conns[usize::from(peer.0)]
@@ -67,7 +67,10 @@ impl<'a> NodeRandomSource<'a> {
     ) -> NodeRandomSource<'a> {
         NodeRandomSource {
             chooser,
-            stream: node.bus.as_ref().map_or(node.run_ids, |bus| bus.stream),
+            stream: node
+                .bus
+                .as_ref()
+                .map_or(node.run_id_stream, |bus| bus.stream),
         }
     }
 }
@@ -149,7 +152,7 @@ impl SocketOwner for BusPort {
 
     #[inline(always)]
     fn poll(self, run: &mut ActiveRun<'_>, sched: &mut Scheduler) {
-        run.node_ready(self.0, sched);
+        run.run_or_schedule_turn(self.0, sched);
     }
 }
 
@@ -174,7 +177,7 @@ impl ActiveRun<'_> {
 
     /// Opens a bus connection. Only the accepting end sets `TCP_NODELAY` (`clusterAcceptHandler`;
     /// `anetTcpGenericConnect` does not, up to 9.1).
-    pub(super) fn bus_dials(&mut self, id: NodeId, peer: NodeId, at: Time, sched: &mut Scheduler) {
+    pub(super) fn dial_bus(&mut self, id: NodeId, peer: NodeId, at: Time, sched: &mut Scheduler) {
         let from = self.state.plan.bus_host(id);
         let to = self.state.plan.bus_host(peer);
         let conn = self.state.net.connect(sched, at, from, to, 0);
@@ -185,7 +188,7 @@ impl ActiveRun<'_> {
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
-    pub(super) fn bus_sends(
+    pub(super) fn send_on_bus(
         &mut self,
         id: NodeId,
         (peer, way): (NodeId, BusDirection),
@@ -193,21 +196,27 @@ impl ActiveRun<'_> {
         at: Time,
         sched: &mut Scheduler,
     ) {
-        let Some(conn) = self.bus_links_mut(id).and_then(|bus| *bus.link_mut(peer, way)) else {
+        let Some(conn) = self
+            .bus_links_mut(id)
+            .and_then(|bus| *bus.link_mut(peer, way))
+        else {
             return;
         };
         let message = Message::Bus(message);
         self.transmit(at, (conn, side_of(way)), message, sched);
     }
 
-    pub(super) fn bus_closes(
+    pub(super) fn close_bus_link(
         &mut self,
         id: NodeId,
         (peer, way): (NodeId, BusDirection),
         at: Time,
         sched: &mut Scheduler,
     ) {
-        if let Some(conn) = self.bus_links_mut(id).and_then(|bus| bus.link_mut(peer, way).take()) {
+        if let Some(conn) = self
+            .bus_links_mut(id)
+            .and_then(|bus| bus.link_mut(peer, way).take())
+        {
             self.state.net.close(sched, at, conn, side_of(way));
         }
     }
@@ -224,7 +233,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
-        let Some(bus) = self.bus_links_mut(id) else { return };
+        let Some(bus) = self.bus_links_mut(id) else {
+            return;
+        };
         let link = bus.link_mut(peer, way);
         let replaced = if *link == Some(conn) {
             None

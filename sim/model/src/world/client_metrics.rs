@@ -32,7 +32,7 @@ pub(super) struct ClientMetrics {
     plan: Arc<Plan>,
     groups: Vec<ClientGroupTally>,
     /// Indexed by group: the highest latency of a healthy system.
-    prompt: Vec<Duration>,
+    healthy_latencies: Vec<Duration>,
     pub(super) clients: Vec<ClientOutages>,
     /// Parallel to `clients`.
     summaries: Vec<ClientGroupAndHealth>,
@@ -75,7 +75,7 @@ impl ClientMetrics {
         ClientMetrics {
             plan: Arc::clone(plan),
             groups: plan.groups.iter().map(tally).collect(),
-            prompt: (0..plan.groups.len())
+            healthy_latencies: (0..plan.groups.len())
                 .map(|group| plan.longest_round_trip(group).times(ROUND_TRIPS))
                 .collect(),
             clients: (0..plan.clients())
@@ -108,7 +108,7 @@ impl ClientMetrics {
     }
 
     /// Returns each client's longest outage of `kind` in nanoseconds, once the run has ended.
-    pub(super) fn longest_outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
+    pub(super) fn longest_outage_nanos(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
     }
@@ -118,13 +118,13 @@ impl ClientMetrics {
         let clients = (0..).map(ClientId).zip(&self.clients);
         clients.flat_map(|(id, client)| {
             let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
-            kinds.filter_map(move |(kind, outages)| outages.describe(id, kind))
+            kinds.filter_map(move |(kind, outages)| outages.longest_outage(id, kind))
         })
     }
 
     #[inline(always)]
-    pub(super) fn observe_client(&mut self, now: Time, client: ClientId, note: &ClientEvent) {
-        match *note {
+    pub(super) fn observe_client(&mut self, now: Time, client: ClientId, event: &ClientEvent) {
+        match *event {
             ClientEvent::Issued {
                 command,
                 kind,
@@ -143,14 +143,16 @@ impl ClientMetrics {
             } => {
                 if outcome != CommandOutcome::Served
                     || hops > 0
-                    || !self.served_promptly(client, kind, took)
+                    || !self.count_if_served_promptly(client, kind, took)
                 {
                     self.on_command_ended(now, client, (command, kind, key), outcome, (hops, took));
                 }
             }
             ClientEvent::Hop { command, kind, .. } | ClientEvent::Ignored { command, kind, .. } => {
                 if kind.is_blocking_pop() {
-                    self.clients[client.0 as usize].pops.on_disrupted(command, now);
+                    self.clients[client.0 as usize]
+                        .pops
+                        .on_disrupted(command, now);
                 }
             }
             ClientEvent::Element { .. }
@@ -160,20 +162,20 @@ impl ClientMetrics {
     }
 
     #[inline(always)]
-    pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &ServerEvent) {
+    pub(super) fn observe_node(&mut self, now: Time, node: NodeId, event: &ServerEvent) {
         let ServerEvent::Gate {
             peer,
             number: Some(number),
             command,
             verdict,
             ..
-        } = *note
+        } = *event
         else {
             return;
         };
         match verdict {
             GateVerdict::Passed if command.is_blocking_pop() => {
-                self.pop_waits(now, peer, number, node);
+                self.on_pop_executed(now, peer, number, node);
             }
             GateVerdict::Postponed(_) => self.on_postponed(now, peer, (number, command)),
             GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
@@ -181,8 +183,8 @@ impl ClientMetrics {
     }
 
     #[inline(always)]
-    pub(super) fn observe_net(&mut self, now: Time, note: &TcpEvent<Message>) {
-        if let TcpEvent::Closed { from, to, .. } = *note
+    pub(super) fn observe_net(&mut self, now: Time, event: &TcpEvent<Message>) {
+        if let TcpEvent::Closed { from, to, .. } = *event
             && let Some(client) = self.plan.client_at(to)
         {
             self.clients[client.0 as usize].pops.on_node_lost(from, now);
@@ -221,10 +223,16 @@ impl ClientMetrics {
     /// The fast path for a command that was served without a redirect. Counts it and returns `true`
     /// if it neither starts nor ends an outage.
     #[inline(always)]
-    fn served_promptly(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
+    fn count_if_served_promptly(
+        &mut self,
+        client: ClientId,
+        kind: CommandKind,
+        took: Duration,
+    ) -> bool {
         let summary = self.summaries[client.0 as usize];
         let group = usize::from(summary.group);
-        let prompt = summary.is_healthy && took <= self.prompt[group] && !kind.is_blocking_pop();
+        let prompt =
+            summary.is_healthy && took <= self.healthy_latencies[group] && !kind.is_blocking_pop();
         if prompt {
             let group = &mut self.groups[group];
             group.commands.served += 1;
@@ -270,7 +278,7 @@ impl ClientMetrics {
         if code.is_some() {
             outages.on_failed(target, issued);
         } else {
-            let longest = self.prompt[usize::from(summary.group)];
+            let longest = self.healthy_latencies[usize::from(summary.group)];
             let prompt = hops == 0 && !was_postponed && took <= longest;
             outages.on_served(target, issued, now, prompt);
         }
@@ -279,20 +287,21 @@ impl ClientMetrics {
 
     /// Records that a node executed a blocking pop, which either got an element or is now blocked.
     #[cold]
-    fn pop_waits(&mut self, now: Time, peer: HostId, number: u32, node: NodeId) {
+    fn on_pop_executed(&mut self, now: Time, peer: HostId, number: u32, node: NodeId) {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
         let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        let longest = self.prompt[usize::from(summary.group)];
+        let longest = self.healthy_latencies[usize::from(summary.group)];
         let Some(pop) = client.pops.on_blocked(number, node) else {
             return;
         };
         if let Some(since) = pop.unserved_since {
             let prompt = !pop.is_disrupted && now.since(since) <= longest;
             let target = OutageScope::of(&self.plan, CommandKind::BlPop, pop.key);
-            client.outages_by_kind[ReadOrWrite::Write as usize].on_served(target, since, now, prompt);
+            client.outages_by_kind[ReadOrWrite::Write as usize]
+                .on_served(target, since, now, prompt);
         }
     }
 
@@ -331,7 +340,7 @@ impl ClientMetrics {
                 let took = now.since(pending.issued_at) + pending.queued;
                 group.service[kind as usize].latencies.add(took.as_nanos());
                 // A command that was still within its normal latency is no outage.
-                let is_late = took > self.prompt[usize::from(summary.group)];
+                let is_late = took > self.healthy_latencies[usize::from(summary.group)];
                 is_late.then(|| Time(now.0 - took.0))
             };
             if let Some(since) = since {
@@ -407,10 +416,10 @@ mod tests {
                     if postponed {
                         felt.on_postponed(now, plan.client_host(client), (number, kind));
                     }
-                    let took = Duration(felt.prompt[0].0 * sixteenths / 16);
+                    let took = Duration(felt.healthy_latencies[0].0 * sixteenths / 16);
                     now += took;
                     let outcome = if failed { CommandOutcome::TimedOut } else { CommandOutcome::Served };
-                    if failed || !short || !felt.served_promptly(client, kind, took) {
+                    if failed || !short || !felt.count_if_served_promptly(client, kind, took) {
                         felt.on_command_ended(now, client, (number, kind, 0), outcome, (0, took));
                     }
                 }

@@ -16,9 +16,9 @@ pub(super) struct SimulatedClient {
     /// Indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
     /// The slot on which it sent last. Prefetching assumes that it will use it again.
-    pub(super) latest: ConnSlot,
+    pub(super) latest_slot: ConnSlot,
     pub(super) streams: ClientRandomStreams,
-    pub(super) start: Addr,
+    pub(super) start_address: Addr,
     pub(super) client: Client,
 }
 
@@ -28,12 +28,12 @@ impl SimulatedClient {
         let SimulatedClient {
             client,
             group: _,
-            start,
+            start_address,
             slots,
-            latest: _,
+            latest_slot: _,
             streams: _,
         } = self;
-        client.reset(*start);
+        client.reset(*start_address);
         slots.clear();
     }
 }
@@ -56,10 +56,10 @@ impl SocketOwner for ClientHandle {
     ) {
         let slot = ConnSlot(end.cookie);
         match outcome {
-            Ok(()) => run.client_input(self.0, Input::Connected(slot), sched),
+            Ok(()) => run.deliver_client_input(self.0, Input::Connected(slot), sched),
             Err(why) => {
                 run.forget_client_slot(self.0, slot);
-                run.client_input(self.0, Input::ConnectFailed(slot, why), sched);
+                run.deliver_client_input(self.0, Input::ConnectFailed(slot, why), sched);
             }
         }
     }
@@ -73,7 +73,7 @@ impl SocketOwner for ClientHandle {
         sched: &mut Scheduler,
     ) {
         if let Message::Reply { tag, reply } = message {
-            run.client_reply(self.0, ConnSlot(end.cookie), *tag, reply, sched);
+            run.deliver_client_reply(self.0, ConnSlot(end.cookie), *tag, reply, sched);
         }
     }
 
@@ -86,18 +86,18 @@ impl SocketOwner for ClientHandle {
     ) {
         let slot = ConnSlot(end.cookie);
         run.forget_client_slot(self.0, slot);
-        run.client_input(self.0, Input::Closed(slot, how), sched);
+        run.deliver_client_input(self.0, Input::Closed(slot, how), sched);
     }
 }
 
 impl ActiveRun<'_> {
     #[inline(never)]
-    pub(super) fn client_wake(&mut self, id: ClientId, sched: &mut Scheduler) {
-        self.client_input_inline(id, Input::Wake, sched);
+    pub(super) fn wake_client(&mut self, id: ClientId, sched: &mut Scheduler) {
+        self.deliver_client_input_inline(id, Input::Wake, sched);
     }
 
     #[inline(never)]
-    fn client_reply(
+    fn deliver_client_reply(
         &mut self,
         id: ClientId,
         slot: ConnSlot,
@@ -105,22 +105,27 @@ impl ActiveRun<'_> {
         reply: &Reply,
         sched: &mut Scheduler,
     ) {
-        self.client_input_inline(id, Input::Reply(slot, tag, *reply), sched);
+        self.deliver_client_input_inline(id, Input::Reply(slot, tag, *reply), sched);
     }
 
     /// Hands a client an input and applies its effects.
     #[inline(never)]
-    pub(super) fn client_input(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
-        self.client_input_inline(id, input, sched);
+    pub(super) fn deliver_client_input(
+        &mut self,
+        id: ClientId,
+        input: Input,
+        sched: &mut Scheduler,
+    ) {
+        self.deliver_client_input_inline(id, input, sched);
     }
 
-    /// The body of `client_input`. Inlining specializes it for the caller's kind of input.
+    /// The body of `deliver_client_input`. Inlining specializes it for the caller's kind of input.
     #[inline(always)]
-    fn client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
+    fn deliver_client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
         let now = sched.now();
         let state = &mut *self.state;
         let Some(simulated) = state.clients.get_mut(id.0 as usize) else {
-            return self.external_turn(Some(input), sched);
+            return self.run_external_turn(Some(input), sched);
         };
         let mut context = Context {
             now,
@@ -132,9 +137,10 @@ impl ActiveRun<'_> {
             topologies: &state.payloads.topologies,
             effects: &mut state.client_effects,
         };
-        let Some(step) = simulated
-            .client
-            .step(&state.specs[simulated.group], input, &mut context)
+        let Some(step) =
+            simulated
+                .client
+                .step(&state.client_specs[simulated.group], input, &mut context)
         else {
             return self.apply_client_effects(id, sched);
         };
@@ -143,7 +149,7 @@ impl ActiveRun<'_> {
         recorder.record_client(sink, now, id, &step.note);
         sink.open_commands(now, id, &simulated.client);
         if let Some((slot, request)) = step.send {
-            self.client_sends(id, slot, request, sched);
+            self.send_from_client(id, slot, request, sched);
         }
         if let Some(at) = step.wake_at {
             sched.schedule(at, ScheduledEvent::ClientWake(id).into());
@@ -151,7 +157,7 @@ impl ActiveRun<'_> {
     }
 
     #[inline(always)]
-    fn client_sends(
+    fn send_from_client(
         &mut self,
         id: ClientId,
         slot: ConnSlot,
@@ -160,7 +166,7 @@ impl ActiveRun<'_> {
     ) {
         let state = &mut *self.state;
         let simulated = &mut state.clients[id.0 as usize];
-        simulated.latest = slot;
+        simulated.latest_slot = slot;
         if let Some(conn) = simulated.slots[slot.0 as usize] {
             let (end, message) = ((conn, ConnectionSide::Initiator), Message::Request(request));
             let now = sched.now();
@@ -175,8 +181,10 @@ impl ActiveRun<'_> {
         for index in 0..self.state.client_effects.len() {
             let state = &mut *self.state;
             match &state.client_effects[index] {
-                &Effect::Dial(slot, address) => self.client_dials(id, slot, address, now, sched),
-                &Effect::Send(slot, request) => self.client_sends(id, slot, request, sched),
+                &Effect::Dial(slot, address) => {
+                    self.dial_from_client(id, slot, address, now, sched)
+                }
+                &Effect::Send(slot, request) => self.send_from_client(id, slot, request, sched),
                 &Effect::Close(slot) => {
                     if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize].take() {
                         state.net.close(sched, now, conn, ConnectionSide::Initiator);
@@ -205,14 +213,14 @@ impl ActiveRun<'_> {
     fn report_unresolved(&mut self, id: ClientId, sched: &mut Scheduler) {
         for slot in std::mem::take(&mut self.state.unresolved_slots) {
             let why = ConnectFailure::TimedOut;
-            self.client_input(id, Input::ConnectFailed(slot, why), sched);
+            self.deliver_client_input(id, Input::ConnectFailed(slot, why), sched);
         }
     }
 
     /// Opens a connection for a client. If the name does not resolve, the attempt fails as soon as
     /// the client's other effects have been applied.
     #[inline(never)]
-    fn client_dials(
+    fn dial_from_client(
         &mut self,
         id: ClientId,
         slot: ConnSlot,
@@ -228,7 +236,7 @@ impl ActiveRun<'_> {
         let conn = self.state.net.connect(sched, now, from, to, slot.0);
         self.miss_if_vacated(conn, address, sched);
         let group = self.state.clients[id.0 as usize].group;
-        if let Some(keepalive) = self.state.specs[group].policy.keepalive {
+        if let Some(keepalive) = self.state.client_specs[group].policy.keepalive {
             let (side, options) = (ConnectionSide::Initiator, keepalive.options());
             self.state.net.set_keepalive(sched, conn, side, options);
         }

@@ -41,8 +41,8 @@ impl Default for RunCounters {
 
 impl RunCounters {
     #[inline(always)]
-    pub(super) fn observe_client(&mut self, note: &ClientEvent) {
-        match *note {
+    pub(super) fn observe_client(&mut self, event: &ClientEvent) {
+        match *event {
             ClientEvent::Ended {
                 outcome,
                 hops,
@@ -69,8 +69,8 @@ impl RunCounters {
     }
 
     #[inline(always)]
-    pub(super) fn observe_node(&mut self, note: &ServerEvent) {
-        match *note {
+    pub(super) fn observe_node(&mut self, event: &ServerEvent) {
+        match *event {
             ServerEvent::Repeated { .. } => self.repeated_writes += 1,
             ServerEvent::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
             ServerEvent::Gate { .. }
@@ -85,8 +85,8 @@ impl RunCounters {
     }
 
     #[inline(always)]
-    pub(super) fn observe_net(&mut self, note: &TcpEvent<Message>) {
-        self.connections += u64::from(matches!(note, TcpEvent::Dialled { .. }));
+    pub(super) fn observe_net(&mut self, event: &TcpEvent<Message>) {
+        self.connections += u64::from(matches!(event, TcpEvent::Dialled { .. }));
     }
 
     /// Counts the redirect chain of a command that ended, or that is still open at the end of the

@@ -57,7 +57,7 @@ impl ActiveRun<'_> {
 
     /// Handles a network event on the general path.
     #[inline(never)]
-    pub(super) fn net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
+    pub(super) fn handle_net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
         if let NetEvent::SynArrives(conn) = event {
             let host = self.state.net.host(conn, ConnectionSide::Acceptor);
             if with_owner!(self.state.owner_of(host), it => it.is_backlog_full(self, host)) {
@@ -66,12 +66,16 @@ impl ActiveRun<'_> {
         }
         match self.state.net.handle(sched, event) {
             None => {}
-            Some(NetworkNotification::Arrivals(conn, side)) => self.deliver_arrivals(conn, side, sched),
+            Some(NetworkNotification::Arrivals(conn, side)) => {
+                self.deliver_arrivals(conn, side, sched)
+            }
             Some(NetworkNotification::Accepted(conn)) => {
                 let host = self.state.net.host(conn, ConnectionSide::Acceptor);
                 with_owner!(self.state.owner_of(host), it => it.accept(self, conn, sched));
             }
-            Some(NetworkNotification::Connected(conn)) => self.on_connect_outcome(conn, Ok(()), sched),
+            Some(NetworkNotification::Connected(conn)) => {
+                self.on_connect_outcome(conn, Ok(()), sched)
+            }
             Some(NetworkNotification::ConnectFailed(conn, why)) => {
                 self.on_connect_outcome(conn, Err(why), sched);
             }
@@ -123,7 +127,11 @@ impl ActiveRun<'_> {
     /// The fast path for [`NetEvent::Arrives`], the most frequent event. It is compiled once per
     /// side, and falls back to the general path unless exactly one message is due.
     #[inline(never)]
-    pub(super) fn deliver_arrivals_fast<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, sched: &mut Scheduler) {
+    pub(super) fn deliver_arrivals_fast<const AT_ACCEPTOR: bool>(
+        &mut self,
+        conn: ConnId,
+        sched: &mut Scheduler,
+    ) {
         let side = if AT_ACCEPTOR {
             ConnectionSide::Acceptor
         } else {
@@ -131,7 +139,7 @@ impl ActiveRun<'_> {
         };
         let end = self.receiving_endpoint(conn, side);
         let Some((sent_at, message)) = self.state.net.receive_single(sched, conn, side) else {
-            return self.net_event(NetEvent::Arrives(conn, side), sched);
+            return self.handle_net_event(NetEvent::Arrives(conn, side), sched);
         };
         self.trace_delivery(end, sent_at, message, sched);
         with_owner!(self.state.owner_of(end.to), it => {

@@ -41,14 +41,14 @@ pub(super) enum ScheduledEvent {
     GraceOver(u16),
 }
 
-/// An [`ScheduledEvent`] in two words.
+/// A [`ScheduledEvent`] in two words.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PackedEvent {
     tag: EventTag,
     payload: u64,
 }
 
-/// The variant of an [`ScheduledEvent`], widened to a word.
+/// The variant of a [`ScheduledEvent`], widened to a word.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)]
 enum EventTag {
@@ -107,12 +107,14 @@ impl From<ScheduledEvent> for PackedEvent {
             ScheduledEvent::NodeWake(node) => (EventTag::NodeWake, u64::from(node.0)),
             ScheduledEvent::ClientWake(client) => (EventTag::ClientWake, u64::from(client.0)),
             ScheduledEvent::ClientStart(client) => (EventTag::ClientStart, u64::from(client.0)),
-            ScheduledEvent::SentinelWake(sentinel, process) => {
-                (EventTag::SentinelWake, process_of(sentinel, process))
-            }
-            ScheduledEvent::SentinelReady(sentinel, process) => {
-                (EventTag::SentinelReady, process_of(sentinel, process))
-            }
+            ScheduledEvent::SentinelWake(sentinel, process) => (
+                EventTag::SentinelWake,
+                pack_sentinel_process(sentinel, process),
+            ),
+            ScheduledEvent::SentinelReady(sentinel, process) => (
+                EventTag::SentinelReady,
+                pack_sentinel_process(sentinel, process),
+            ),
             ScheduledEvent::SentinelBoot(sentinel) => {
                 (EventTag::SentinelBoot, u64::from(sentinel.0))
             }
@@ -129,7 +131,7 @@ impl From<ScheduledEvent> for PackedEvent {
 }
 
 /// Packs a Sentinel and the generation of its process.
-fn process_of(sentinel: SentinelId, process: u16) -> u64 {
+fn pack_sentinel_process(sentinel: SentinelId, process: u16) -> u64 {
     u64::from(sentinel.0) << 16 | u64::from(process)
 }
 

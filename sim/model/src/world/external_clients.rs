@@ -33,7 +33,7 @@ impl ActiveRun<'_> {
     /// Hands the external clients an input, or lets them take their next step if there is none.
     /// Then applies their effects.
     #[cold]
-    pub(super) fn external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
+    pub(super) fn run_external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
         let Some(mut clients) = self.external.take() else {
             return;
         };
@@ -47,7 +47,7 @@ impl ActiveRun<'_> {
             done += 1;
             match effect {
                 Effect::Dial(slot, address) => {
-                    let conn = self.external_dials(client, slot, address, sched);
+                    let conn = self.dial_from_external(client, slot, address, sched);
                     clients.slots.push(conn);
                     if conn.is_none() {
                         let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
@@ -75,7 +75,7 @@ impl ActiveRun<'_> {
     }
 
     /// Opens a connection. All external clients share one machine, and so the first client's paths.
-    fn external_dials(
+    fn dial_from_external(
         &mut self,
         client: ClientId,
         slot: ConnSlot,

@@ -60,7 +60,7 @@ pub struct SampledFault {
 
 /// Draws the plan's random faults. Each takes three draws from its own stream whether it occurs or
 /// not, so that none shifts the draws of another.
-fn draw(
+fn draw_faults(
     plan: &Plan,
     chooser: &mut RandomChooser,
     streams: &[StreamId],
@@ -100,7 +100,7 @@ pub fn random_faults(plan: &Plan, seed: u64) -> Vec<SampledFault> {
         chooser.follow(choices, plan.unnamed);
     }
     let mut drawn = Vec::new();
-    draw(plan, &mut chooser, &streams, &mut drawn);
+    draw_faults(plan, &mut chooser, &streams, &mut drawn);
     drawn
 }
 
@@ -108,7 +108,7 @@ impl ActiveRun<'_> {
     /// Draws this seed's faults and schedules those that occur.
     pub(super) fn plan_faults(&mut self, sched: &mut Scheduler) {
         let state = &mut *self.state;
-        draw(
+        draw_faults(
             &state.plan,
             &mut sched.chooser,
             &state.fault_streams,
@@ -133,7 +133,7 @@ impl ActiveRun<'_> {
     }
 
     /// Traces a fault of several paths, with one event per path.
-    fn trace_paths(
+    fn trace_path_fault(
         &mut self,
         kind: FaultKind,
         of: FaultKind,
@@ -147,7 +147,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    pub(super) fn trace_node(
+    pub(super) fn trace_node_fault(
         &mut self,
         kind: FaultKind,
         of: FaultKind,
@@ -180,14 +180,18 @@ impl ActiveRun<'_> {
         match *action {
             TimelineAction::Operator(node, ref commands) => {
                 for command in commands {
-                    self.run_operator_command(node, *command, sched);
+                    self.send_operator_command(node, *command, sched);
                 }
             }
             TimelineAction::Point(name, ref nodes) => self.repoint_name(name, nodes, sched),
-            TimelineAction::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, sched),
+            TimelineAction::Sentinel(id, ref done) => {
+                self.apply_sentinel_action(id, done, lasts, sched)
+            }
             TimelineAction::Paths(ref paths, fault, own) => {
                 let pairs = self.state.plan.pairs(paths);
-                self.trace_paths(kind_of(fault), kind_of(fault), &pairs, sched);
+                self.trace_path_fault(kind_of(fault), kind_of(fault), &pairs, sched);
+                // This comes first, because `update_loss` derives the loss rate from the list of
+                // faults.
                 self.schedule_undo(
                     FaultUndo::Paths(paths.clone(), fault),
                     lasts.unwrap_or(own),
@@ -199,7 +203,7 @@ impl ActiveRun<'_> {
             }
             TimelineAction::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);
-                self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, sched);
+                self.trace_path_fault(FaultKind::Reset, FaultKind::Reset, &paths, sched);
                 for (from, to) in paths {
                     self.state.net.reset_path(sched, from, to);
                 }
@@ -208,7 +212,7 @@ impl ActiveRun<'_> {
             TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..)
                 if !self.node_mut(id).has_process(sched.now()) => {}
             TimelineAction::Pause(id, own) => {
-                self.trace_node(FaultKind::Pause, FaultKind::Pause, id, sched);
+                self.trace_node_fault(FaultKind::Pause, FaultKind::Pause, id, sched);
                 self.process(InstanceId::Node(id)).pause(self, sched.now());
                 let node = self.node_mut(id);
                 node.stop_faults += 1;
@@ -216,13 +220,13 @@ impl ActiveRun<'_> {
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             TimelineAction::Refuse(id, own) => {
-                self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, sched);
+                self.trace_node_fault(FaultKind::Refuse, FaultKind::Refuse, id, sched);
                 self.state.nodes[usize::from(id.0)].refuse_faults += 1;
                 self.state.net.listen(HostId(u32::from(id.0)), false);
                 self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Slow(id, factor, own) => {
-                self.trace_node(FaultKind::Slow, FaultKind::Slow, id, sched);
+                self.trace_node_fault(FaultKind::Slow, FaultKind::Slow, id, sched);
                 let lasts = lasts.unwrap_or(own);
                 let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
                 let slowdown = Slowdown { factor, until };
@@ -232,7 +236,7 @@ impl ActiveRun<'_> {
                 self.schedule_undo(undo, lasts, sched);
             }
             TimelineAction::Crash(node, restart) => {
-                self.trace_node(FaultKind::Crash, FaultKind::Crash, node, sched);
+                self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, node, sched);
                 self.kill(node, sched);
                 if let Some(after) = restart {
                     self.start_later(node, lasts.unwrap_or(after), sched);
@@ -276,7 +280,7 @@ impl ActiveRun<'_> {
 
     /// Takes a node's host down. Its connections end without a packet.
     fn power_off(&mut self, id: NodeId, sched: &mut Scheduler) {
-        self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
+        self.trace_node_fault(FaultKind::HostDown, FaultKind::HostDown, id, sched);
         self.state.nodes[usize::from(id.0)].down_faults += 1;
         for host in self.hosts_of(id) {
             self.state.net.set_host_up(sched, host, false);
@@ -288,7 +292,10 @@ impl ActiveRun<'_> {
 
     /// Returns whether any fault is in effect.
     pub(super) fn has_active_fault(&self) -> bool {
-        self.state.active.iter().any(|active| !active.has_ended)
+        self.state
+            .injected_faults
+            .iter()
+            .any(|active| !active.has_ended)
     }
 
     fn impair_path(&mut self, from: HostId, to: HostId, fault: PathFault, sched: &mut Scheduler) {
@@ -322,7 +329,11 @@ impl ActiveRun<'_> {
     /// Applies the highest loss rate among the active faults of a path.
     fn update_loss(&mut self, from: HostId, to: HostId, sched: &mut Scheduler) {
         let plan = &self.state.plan;
-        let lasting = self.state.active.iter().filter(|active| !active.has_ended);
+        let lasting = self
+            .state
+            .injected_faults
+            .iter()
+            .filter(|active| !active.has_ended);
         let odds = lasting.filter_map(|active| match &active.undo {
             FaultUndo::Paths(paths, PathFault::Loss(odds)) if plan.joins(paths, from, to) => {
                 Some(*odds)
@@ -350,8 +361,8 @@ impl ActiveRun<'_> {
         lasts: Duration,
         sched: &mut Scheduler,
     ) {
-        let index = self.state.active.len() as u16;
-        self.state.active.push(InjectedFault {
+        let index = self.state.injected_faults.len() as u16;
+        self.state.injected_faults.push(InjectedFault {
             undo,
             has_ended: false,
         });
@@ -360,7 +371,7 @@ impl ActiveRun<'_> {
 
     /// Ends an active fault, unless healing has ended it already.
     pub(super) fn end_fault(&mut self, index: u16, sched: &mut Scheduler) {
-        let active = &mut self.state.active[usize::from(index)];
+        let active = &mut self.state.injected_faults[usize::from(index)];
         if std::mem::replace(&mut active.has_ended, true) {
             return;
         }
@@ -371,14 +382,17 @@ impl ActiveRun<'_> {
                 for (from, to) in &pairs {
                     self.restore_path(*from, *to, fault, sched);
                 }
-                self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, sched);
+                self.trace_path_fault(FaultKind::Healed, kind_of(fault), &pairs, sched);
             }
             FaultUndo::Continue(id, generation) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.generation == generation {
                     node.stop_faults -= 1;
-                    let is_boot_due = !node.alive && node.begun + node.config.boot <= sched.now();
-                    self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
+                    // `boot` does nothing while the process is stopped, so a boot that fell due
+                    // during the pause happens now.
+                    let is_boot_due =
+                        !node.alive && node.launched_at + node.config.boot <= sched.now();
+                    self.trace_node_fault(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if is_boot_due {
                         self.boot(id, true, sched);
                     } else {
@@ -391,7 +405,7 @@ impl ActiveRun<'_> {
                 node.refuse_faults -= 1;
                 let listens = node.alive && node.refuse_faults == 0;
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
-                self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, sched);
+                self.trace_node_fault(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
             FaultUndo::RestoreSpeed(id, generation, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
@@ -399,15 +413,17 @@ impl ActiveRun<'_> {
                     if let Some(index) = node.slowdowns.iter().position(|each| *each == slowdown) {
                         node.slowdowns.swap_remove(index);
                     }
-                    self.trace_node(FaultKind::Healed, FaultKind::Slow, id, sched);
+                    self.trace_node_fault(FaultKind::Healed, FaultKind::Slow, id, sched);
                 }
             }
             FaultUndo::HostUp(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.down_faults -= 1;
                 if node.down_faults == 0 {
-                    self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, sched);
+                    self.trace_node_fault(FaultKind::HostUp, FaultKind::HostDown, id, sched);
                     for host in self.hosts_of(id) {
+                        // The host is back before its process, and refuses connections until that
+                        // has booted.
                         self.state.net.listen(host, false);
                         self.state.net.set_host_up(sched, host, true);
                     }
@@ -427,7 +443,7 @@ impl ActiveRun<'_> {
     /// Ends all active faults and blocks new ones. A process that was killed without a restart
     /// stays dead.
     pub(super) fn heal_all_faults(&mut self, sched: &mut Scheduler) {
-        for index in 0..self.state.active.len() as u16 {
+        for index in 0..self.state.injected_faults.len() as u16 {
             self.end_fault(index, sched);
         }
         self.state.healed = true;

@@ -69,7 +69,12 @@ impl ActiveRun<'_> {
                     wait.lacking.push(id);
                 }
             }
-            state.recorder.checks.inspected_state_mut(id).waits.push(wait);
+            state
+                .recorder
+                .checks
+                .inspected_state_mut(id)
+                .waits
+                .push(wait);
         }
     }
 }
@@ -79,7 +84,7 @@ impl WorldState {
     pub(super) fn inspect_nodes(&mut self) {
         let checks = &mut self.recorder.checks;
         if let Some(real) = &mut self.real {
-            for (id, node) in (0..).map(NodeId).zip(&mut real.finals) {
+            for (id, node) in (0..).map(NodeId).zip(&mut real.final_states) {
                 let inspection = checks.inspected_state_mut(id);
                 inspection.data = node.inspection.data.take();
                 inspection.writes = std::mem::take(&mut node.inspection.writes);
@@ -117,7 +122,7 @@ pub(super) fn nodes_at_end<'a>(
     let modelled = modelled.iter().map(|ModelledServer { server, .. }| {
         (server.data(), server.dropped(), server.primary().is_none())
     });
-    let real = real.into_iter().flat_map(|real| &real.finals);
+    let real = real.into_iter().flat_map(|real| &real.final_states);
     let real = real.map(|node| (&node.data, &node.dropped[..], node.is_primary));
     let ends = modelled.chain(real).zip(nodes);
     let ends = ends.map(|((data, dropped, is_primary), node)| NodeAtEnd {

@@ -58,7 +58,7 @@ impl ActiveRun<'_> {
         }
         match process {
             InstanceId::Node(id) => {
-                self.trace_node(FaultKind::Crash, FaultKind::Crash, id, sched);
+                self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, id, sched);
                 self.kill(id, sched);
             }
             InstanceId::Sentinel(id) => self.kill_sentinel(id, sched),

@@ -89,10 +89,10 @@ pub(crate) struct WorldState {
     /// The steps that wait for a state, each with the start of its wait.
     waiting_steps: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.
-    names: Vec<names::DnsTargets>,
+    dns_targets: Vec<names::DnsTargets>,
     /// Empty if the clients are external.
     clients: Vec<SimulatedClient>,
-    specs: Vec<ClientSpec>,
+    client_specs: Vec<ClientSpec>,
     sentinels: Vec<SentinelHost>,
     /// One for each Sentinel, unless the servers are real.
     modelled_sentinels: Vec<ModelledSentinel>,
@@ -102,7 +102,7 @@ pub(crate) struct WorldState {
     payloads: MessagePayloadStore,
     next_write: WriteId,
     pending_steps: Vec<PendingTimelineStep>,
-    active: Vec<InjectedFault>,
+    injected_faults: Vec<InjectedFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
     /// `None` if the plan has a fixed event budget.
@@ -216,22 +216,22 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator)) => {
                 self.deliver_arrivals_fast::<false>(conn, sched)
             }
-            ScheduledEvent::Net(event) => self.net_event(event, sched),
-            ScheduledEvent::NodeWake(node) => self.node_wake(node, sched),
-            ScheduledEvent::ClientWake(client) => self.client_wake(client, sched),
+            ScheduledEvent::Net(event) => self.handle_net_event(event, sched),
+            ScheduledEvent::NodeWake(node) => self.wake_node(node, sched),
+            ScheduledEvent::ClientWake(client) => self.wake_client(client, sched),
             ScheduledEvent::ClientStart(client) => self.start_client(client, sched),
             ScheduledEvent::SentinelWake(sentinel, generation) => {
-                self.sentinel_wake(sentinel, generation, sched)
+                self.wake_sentinel(sentinel, generation, sched)
             }
             ScheduledEvent::SentinelReady(sentinel, generation) => {
-                self.sentinel_ready(sentinel, generation, sched)
+                self.drain_sentinel_inbox(sentinel, generation, sched)
             }
             ScheduledEvent::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, sched),
-            ScheduledEvent::Timeline(item) => self.timeline_item(item, sched),
+            ScheduledEvent::Timeline(item) => self.run_timeline_step(item, sched),
             ScheduledEvent::Fault(fault) => self.begin_random_fault(fault, sched),
             ScheduledEvent::FaultOver(index) => self.end_fault(index, sched),
-            ScheduledEvent::RealWake(host) => self.real_wake(host, sched),
-            ScheduledEvent::Probe(item) => self.probe(item, sched),
+            ScheduledEvent::RealWake(host) => self.wake_real_process(host, sched),
+            ScheduledEvent::Probe(item) => self.probe_step(item, sched),
             ScheduledEvent::GraceOver(index) => self.end_grace_period(index, sched),
             ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
@@ -242,7 +242,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             PostFaultPhase::Healing => self.heal_all_faults(sched),
             PostFaultPhase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
-                    self.client_input(ClientId(client), client::Input::Drain, sched);
+                    self.deliver_client_input(ClientId(client), client::Input::Drain, sched);
                 }
             }
         }
@@ -274,7 +274,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn take_input(&mut self, sched: &mut Scheduler) {
-        self.external_turn(None, sched);
+        self.run_external_turn(None, sched);
     }
 
     fn backlog(&self) -> u64 {

@@ -9,7 +9,7 @@ use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 /// The nodes to which a name resolves, in round-robin order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DnsTargets {
-    to: Vec<NodeId>,
+    nodes: Vec<NodeId>,
     /// The number of connections made through the name.
     connections: usize,
 }
@@ -17,7 +17,7 @@ pub(super) struct DnsTargets {
 impl DnsTargets {
     pub(super) fn from_nodes(nodes: &[NodeId]) -> DnsTargets {
         DnsTargets {
-            to: nodes.to_vec(),
+            nodes: nodes.to_vec(),
             connections: 0,
         }
     }
@@ -29,8 +29,8 @@ impl ActiveRun<'_> {
     pub(super) fn resolve_node(&mut self, address: Addr) -> Option<NodeId> {
         let node = self.state.plan.addresses.node(address);
         node.or_else(|| {
-            let targets = &mut self.state.names[self.state.plan.dns_name_at(address)?];
-            let node = targets.to[targets.connections % targets.to.len()];
+            let targets = &mut self.state.dns_targets[self.state.plan.dns_name_at(address)?];
+            let node = targets.nodes[targets.connections % targets.nodes.len()];
             targets.connections += 1;
             Some(node)
         })
@@ -38,7 +38,7 @@ impl ActiveRun<'_> {
 
     /// Repoints the name at `index` to `nodes`.
     pub(super) fn repoint_name(&mut self, index: usize, nodes: &[NodeId], sched: &Scheduler) {
-        self.state.names[index] = DnsTargets::from_nodes(nodes);
+        self.state.dns_targets[index] = DnsTargets::from_nodes(nodes);
         let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
             let reached = ServerEvent::Process(ProcessEvent::ReachedBy { name });

@@ -17,7 +17,7 @@ pub(super) struct NodeHost {
     /// `true` from the end of the boot time until the process dies.
     pub(super) alive: bool,
     /// The launch time of the current or next process, or [`Time::NEVER`] if none is planned.
-    pub(super) begun: Time,
+    pub(super) launched_at: Time,
     /// The role that the process reported last.
     pub(super) role: Option<Role>,
     pub(super) readiness: NodeReadiness,
@@ -39,7 +39,7 @@ impl NodeHost {
         NodeHost {
             config: plan.nodes[usize::from(id.0)].config.clone(),
             alive: false,
-            begun: Time::NEVER,
+            launched_at: Time::NEVER,
             role: None,
             readiness: NodeReadiness::new(plan.root_of(id)),
             stop_faults: 0,
@@ -58,12 +58,12 @@ impl NodeHost {
 
     /// Returns whether a process is running or booting.
     pub(super) fn has_process(&self, now: Time) -> bool {
-        self.alive || self.begun <= now
+        self.alive || self.launched_at <= now
     }
 
     /// Returns the length of a turn that begins `now` and usually `takes` this long.
     #[inline]
-    pub(super) fn slow_down(&self, now: Time, takes: Duration) -> Duration {
+    pub(super) fn slowed_turn_length(&self, now: Time, takes: Duration) -> Duration {
         if self.slowdowns.is_empty() {
             takes
         } else {
@@ -86,7 +86,7 @@ impl ActiveRun<'_> {
         }
         node.alive = true;
         if restarted {
-            self.trace_node(FaultKind::Restart, FaultKind::Restart, id, sched);
+            self.trace_node_fault(FaultKind::Restart, FaultKind::Restart, id, sched);
         }
         let process = self.process(InstanceId::Node(id));
         process.start(self, restarted, sched);
@@ -104,7 +104,7 @@ impl ActiveRun<'_> {
     pub(super) fn start_later(&mut self, id: NodeId, after: Duration, sched: &mut Scheduler) {
         let node = self.node_mut(id);
         let begins = sched.now() + after;
-        node.begun = node.begun.min(begins);
+        node.launched_at = node.launched_at.min(begins);
         sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
     }
 
@@ -121,20 +121,20 @@ impl ActiveRun<'_> {
     /// Handles a server's panic. The process is not restarted.
     pub(super) fn on_server_panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
         self.kill(id, sched);
-        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, sched);
+        self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, id, sched);
     }
 
     /// Handles an orderly exit. The process is not restarted.
     pub(super) fn on_server_exited(&mut self, id: NodeId, sched: &mut Scheduler) {
         self.kill(id, sched);
-        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, sched);
+        self.trace_node_fault(FaultKind::Crash, FaultKind::Shutdown, id, sched);
     }
 
     /// Ends a process, and the faults that apply to it. The caller deals with its connections.
     pub(super) fn discard_node_process(&mut self, id: NodeId) {
         let node = self.node_mut(id);
         let was_alive = std::mem::take(&mut node.alive);
-        node.begun = Time::NEVER;
+        node.launched_at = Time::NEVER;
         node.role = None;
         node.readiness.forget_process();
         node.stop_faults = 0;
@@ -144,7 +144,12 @@ impl ActiveRun<'_> {
     }
 
     /// Runs an operator's command on a node that is alive.
-    pub(super) fn run_operator_command(&mut self, id: NodeId, command: Command, sched: &mut Scheduler) {
+    pub(super) fn send_operator_command(
+        &mut self,
+        id: NodeId,
+        command: Command,
+        sched: &mut Scheduler,
+    ) {
         if self.node_mut(id).alive {
             self.send_input(InstanceId::Node(id), Input::Command(command), sched);
         }
@@ -154,7 +159,7 @@ impl ActiveRun<'_> {
     ///
     /// A replica also reports its role whenever its link changes, which fires nothing.
     #[inline]
-    pub(super) fn state_triggers(
+    pub(super) fn fire_state_triggers(
         &mut self,
         node: NodeId,
         event: ServerEvent,

@@ -81,7 +81,11 @@ impl ClientOutageTracker {
     }
 
     /// Returns the longest outage, if there was any.
-    pub(super) fn describe(&self, client: ClientId, kind: ReadOrWrite) -> Option<ClientOutage> {
+    pub(super) fn longest_outage(
+        &self,
+        client: ClientId,
+        kind: ReadOrWrite,
+    ) -> Option<ClientOutage> {
         let longest = self.longest;
         (longest.length > Duration::ZERO).then(|| ClientOutage {
             client,
@@ -114,7 +118,11 @@ impl ClientOutageTracker {
     }
 
     pub(super) fn on_failed(&mut self, target: OutageScope, issued: Time) {
-        match self.ongoing_outages.iter_mut().find(|(its, _)| *its == target) {
+        match self
+            .ongoing_outages
+            .iter_mut()
+            .find(|(its, _)| *its == target)
+        {
             Some((_, since)) => *since = issued.min(*since),
             None => self.ongoing_outages.push((target, issued)),
         }

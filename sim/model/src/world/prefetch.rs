@@ -36,7 +36,7 @@ impl WorldState {
             Stage::First => simulated.prefetch(),
             Stage::Second => {
                 chooser.prefetch(simulated.streams.workload);
-                prefetch::element(&simulated.slots, simulated.latest.0 as usize);
+                prefetch::element(&simulated.slots, simulated.latest_slot.0 as usize);
                 simulated.client.prefetch(PrefetchDepth::Own);
             }
             Stage::Third => {
@@ -150,7 +150,7 @@ impl SimulatedClient {
 
     #[inline]
     fn latest_connection(&self) -> Option<ConnId> {
-        *self.slots.get(self.latest.0 as usize)?
+        *self.slots.get(self.latest_slot.0 as usize)?
     }
 }
 

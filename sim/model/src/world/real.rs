@@ -44,11 +44,11 @@ pub(super) struct RealServerDriver {
     /// Never locked. The mutex only keeps `ScenarioRunner` `Sync`.
     servers: Mutex<Box<dyn RealServerProcesses>>,
     /// By the host of the process.
-    timers: Vec<RealProcessSchedule>,
+    schedules: Vec<RealProcessSchedule>,
     /// The open connections, by socket.
     connections: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
     /// The nodes after the last run.
-    pub(super) finals: Vec<FinalNodeState>,
+    pub(super) final_states: Vec<FinalNodeState>,
     /// The error that is stopping the run.
     error: Option<ServerError>,
 }
@@ -61,18 +61,18 @@ impl RealServerDriver {
     ) -> Self {
         RealServerDriver {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
-            timers: vec![RealProcessSchedule::IDLE; plan.servers() as usize],
+            schedules: vec![RealProcessSchedule::IDLE; plan.servers() as usize],
             connections: BTreeMap::new(),
-            finals: Vec::new(),
+            final_states: Vec::new(),
             error: None,
         }
     }
 
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
-        self.timers.fill(RealProcessSchedule::IDLE);
+        self.schedules.fill(RealProcessSchedule::IDLE);
         self.connections.clear();
-        self.finals.clear();
+        self.final_states.clear();
     }
 
     /// Returns the processes, unless an error has left them in an unknown state.
@@ -97,12 +97,12 @@ impl Process for RealProcess {
         if let InstanceId::Node(node) = self.0 {
             run.listen_on_bus(node, false);
         }
-        run.real_input(self.0, Input::Start, sched);
+        run.deliver_real_input(self.0, Input::Start, sched);
     }
 
     fn handle(&self, run: &mut ActiveRun<'_>, input: Input, sched: &mut Scheduler) {
         if let (InstanceId::Node(node), Input::Command(command)) = (self.0, input) {
-            return run.real_command(node, command, sched);
+            return run.deliver_real_command(node, command, sched);
         }
         if let Input::JumpClock(nanos) = input {
             let direction = if nanos < 0 { "back" } else { "forward" };
@@ -111,7 +111,7 @@ impl Process for RealProcess {
             let line = Effect::Log { text, hashed: true };
             run.apply_real_effect(self.0, line, sched.now(), sched);
         }
-        run.real_input(self.0, input, sched);
+        run.deliver_real_input(self.0, input, sched);
     }
 
     /// A real turn has already changed the server's files, so its pending output stands too.
@@ -148,7 +148,9 @@ impl SocketOwner for RealProcess {
         let (servers, side) = (run.real_driver().servers(), ConnectionSide::Acceptor);
         if let Some(socket) = servers.and_then(|servers| servers.accept(host, peer, cookie)) {
             run.state.net.set_cookie(conn, side, socket.0);
-            run.real_driver().connections.insert(socket, (self.0, conn, side));
+            run.real_driver()
+                .connections
+                .insert(socket, (self.0, conn, side));
             run.queue_input(self.0, Input::Connected(socket), sched);
         } else {
             run.state.net.abort(sched, sched.now(), conn, side);
@@ -199,7 +201,7 @@ impl SocketOwner for RealProcess {
 
     #[cold]
     fn poll(self, run: &mut ActiveRun<'_>, sched: &mut Scheduler) {
-        run.run_real(self.0, sched);
+        run.run_real_turn(self.0, sched);
     }
 }
 
@@ -214,7 +216,7 @@ impl ActiveRun<'_> {
 
     fn process_schedule(&mut self, process: InstanceId) -> &mut RealProcessSchedule {
         let host = self.host_of(process);
-        &mut self.real_driver().timers[host.0 as usize]
+        &mut self.real_driver().schedules[host.0 as usize]
     }
 
     /// Calls the servers, and returns the result and the effects.
@@ -279,7 +281,7 @@ impl ActiveRun<'_> {
         if let Some(error) = self.real_driver().error.take() {
             return Err(error);
         }
-        self.real_driver().finals = finals;
+        self.real_driver().final_states = finals;
         self.sink.server_coverage(&coverage);
         for effect in effects {
             if let Effect::Crashed(why) = effect {
@@ -302,20 +304,20 @@ impl ActiveRun<'_> {
     /// Hands a process an input and schedules its turn.
     ///
     /// The turn never runs inside this call, so a trigger cannot start one turn within another.
-    fn real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
+    fn deliver_real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         self.queue_input(process, input, sched);
-        self.arm_real(process, sched);
+        self.schedule_real_turn(process, sched);
     }
 
     /// Gives a node an operator's command. An idle node runs it at once, as the model's servers do,
     /// so that it precedes a fault at the same instant.
-    fn real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
+    fn deliver_real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
         let process = InstanceId::Node(node);
         self.queue_input(process, Input::Command(command), sched);
         if self.process_schedule(process).busy_until < sched.now() {
-            self.run_real(process, sched);
+            self.run_real_turn(process, sched);
         } else {
-            self.arm_real(process, sched);
+            self.schedule_real_turn(process, sched);
         }
     }
 
@@ -324,7 +326,7 @@ impl ActiveRun<'_> {
         let ((), effects) = self.with_servers(sched, |servers, context| {
             servers.handle(process, input, context)
         });
-        self.apply_real(process, effects, sched.now(), sched);
+        self.apply_real_effects(process, effects, sched.now(), sched);
     }
 
     fn is_stopped(&self, process: InstanceId) -> bool {
@@ -345,7 +347,7 @@ impl ActiveRun<'_> {
         next.max(self.process_schedule(process).busy_until)
     }
 
-    fn arm_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
+    fn schedule_real_turn(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let at = self.next_turn_time(process).max(sched.now());
         let host = self.host_of(process);
         let timers = self.process_schedule(process);
@@ -357,32 +359,32 @@ impl ActiveRun<'_> {
 
     /// Handles a wake-up that was armed.
     #[cold]
-    pub(super) fn real_wake(&mut self, host: HostId, sched: &mut Scheduler) {
+    pub(super) fn wake_real_process(&mut self, host: HostId, sched: &mut Scheduler) {
         if let HostOwner::Real(RealProcess(process)) = self.state.owner_of(host)
             && self.process_schedule(process).wake_at <= sched.now()
         {
             self.process_schedule(process).wake_at = Time::NEVER;
-            self.run_real(process, sched);
+            self.run_real_turn(process, sched);
         }
     }
 
     /// Runs a turn if one is due. Its output leaves at its end, as with the model's servers.
-    fn run_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
+    fn run_real_turn(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let now = sched.now();
         if self.next_turn_time(process) <= now {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
             if let InstanceId::Node(node) = process {
-                takes = self.node_mut(node).slow_down(now, takes);
+                takes = self.node_mut(node).slowed_turn_length(now, takes);
             }
             self.process_schedule(process).busy_until = now + takes;
             // A step that waits for a log line or a file runs now, and must find the output that
             // preceded its condition on the wire.
             let is_cut_short = effects.iter().any(|effect| self.starts_a_step(effect, now));
             let leaves_at = if is_cut_short { now } else { now + takes };
-            self.apply_real(process, effects, leaves_at, sched);
+            self.apply_real_effects(process, effects, leaves_at, sched);
         }
-        self.arm_real(process, sched);
+        self.schedule_real_turn(process, sched);
     }
 
     /// Returns whether an effect reports a log line or a file for which a step waits.
@@ -390,11 +392,12 @@ impl ActiveRun<'_> {
         let Effect::Trigger(trigger @ Trigger::Real(_)) = effect else {
             return false;
         };
-        (self.state.pending_steps.iter()).any(|step| step.trigger == *trigger && step.not_before <= now)
+        (self.state.pending_steps.iter())
+            .any(|step| step.trigger == *trigger && step.not_before <= now)
     }
 
     /// Carries out a process's effects. Whatever they send leaves at `at`.
-    fn apply_real(
+    fn apply_real_effects(
         &mut self,
         process: InstanceId,
         effects: Vec<Effect>,
@@ -474,7 +477,7 @@ impl ActiveRun<'_> {
                     self.state.net.set_nodelay(sched, at, conn, side, nodelay);
                 }
             }
-            Effect::Wake(other) => self.arm_real(other, sched),
+            Effect::Wake(other) => self.schedule_real_turn(other, sched),
             Effect::Record(event) => self.emit_and_trigger(&event, sched),
             Effect::Log { text, hashed } => {
                 let host = self.host_of(process);
@@ -487,7 +490,7 @@ impl ActiveRun<'_> {
             Effect::Crashed(why) => self.report_violation(now, Cause::ServerCrashed, why),
             Effect::Violation(cause, why) => self.report_violation(now, cause, why),
             Effect::Replied(reply) => {
-                self.state.recorder.steps.raw_reply(&reply);
+                self.state.recorder.steps.on_raw_reply(&reply);
                 if let InstanceId::Node(node) = process {
                     (self.state.recorder.checks.inspected_state_mut(node).replies).push(reply);
                 }
@@ -495,7 +498,7 @@ impl ActiveRun<'_> {
             Effect::SentinelError(command, error) => {
                 if let InstanceId::Sentinel(sentinel) = process {
                     let steps = &mut self.state.recorder.steps;
-                    steps.sentinel_error(sentinel, command, error);
+                    steps.on_sentinel_error(sentinel, command, error);
                 }
             }
             Effect::Restart => match process {

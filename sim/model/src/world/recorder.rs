@@ -49,7 +49,7 @@ impl TraceRecorder {
         self.warm_up = ClientStartBarrier::new(plan);
     }
 
-    /// Emits one `Element` event per value if `note` ends a served `MGET`.
+    /// Emits one `Element` event per value if `event` ends a served `MGET`.
     ///
     /// These events are not hashed, because the hash already covers the reply.
     #[inline]
@@ -57,7 +57,7 @@ impl TraceRecorder {
         &mut self,
         sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
-        (client, note): (ClientId, &ClientEvent),
+        (client, event): (ClientId, &ClientEvent),
         log: &MgetValueTable,
     ) {
         if let &ClientEvent::Ended {
@@ -68,7 +68,7 @@ impl TraceRecorder {
             key,
             saw: ReadResult::Elements(elements),
             ..
-        } = note
+        } = event
         {
             for (index, value) in log.values(elements).iter().enumerate() {
                 let element = ClientEvent::Element {
@@ -91,9 +91,9 @@ impl TraceRecorder {
             self.warm_up.observe(event);
         }
         match event {
-            Event::Net(note) => self.record_net(sink, now, note),
-            Event::Node(id, note) => self.record_node(sink, now, *id, note),
-            Event::Client(id, note) => self.record_client(sink, now, *id, note),
+            Event::Net(event) => self.record_net(sink, now, event),
+            Event::Node(id, event) => self.record_node(sink, now, *id, event),
+            Event::Client(id, event) => self.record_client(sink, now, *id, event),
             Event::Sentinel { .. } | Event::Fault { .. } => {
                 self.hash.absorb(now, event);
                 if let Event::Fault { kind, from, .. } = *event {
@@ -110,13 +110,13 @@ impl TraceRecorder {
         &mut self,
         sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
-        note: &TcpEvent<Message>,
+        event: &TcpEvent<Message>,
     ) {
-        self.hash.absorb_net(now, note);
-        self.counters.observe_net(note);
-        self.metrics.observe_net(now, note);
-        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_net(note)) {
-            self.publish(sink, now, &Event::Net(*note));
+        self.hash.absorb_net(now, event);
+        self.counters.observe_net(event);
+        self.metrics.observe_net(now, event);
+        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_net(event)) {
+            self.publish(sink, now, &Event::Net(*event));
         }
     }
 
@@ -127,13 +127,13 @@ impl TraceRecorder {
         sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         id: NodeId,
-        note: &ServerEvent,
+        event: &ServerEvent,
     ) {
-        self.hash.absorb_node(now, id, note);
-        self.counters.observe_node(note);
-        self.metrics.observe_node(now, id, note);
-        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_node(note)) {
-            self.publish(sink, now, &Event::Node(id, *note));
+        self.hash.absorb_node(now, id, event);
+        self.counters.observe_node(event);
+        self.metrics.observe_node(now, id, event);
+        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_node(event)) {
+            self.publish(sink, now, &Event::Node(id, *event));
         }
     }
 
@@ -144,16 +144,16 @@ impl TraceRecorder {
         sink: &mut SinkWithTraceLevel<'_>,
         now: Time,
         id: ClientId,
-        note: &ClientEvent,
+        event: &ClientEvent,
     ) {
-        let kind = EventKind::of_client(note);
-        self.hash.absorb_client(now, id, note);
-        self.counters.observe_client(note);
-        self.metrics.observe_client(now, id, note);
+        let kind = EventKind::of_client(event);
+        self.hash.absorb_client(now, id, event);
+        self.counters.observe_client(event);
+        self.metrics.observe_client(now, id, event);
         if sink.wants_records() || self.checks.has_subscriber(kind) {
-            let event = Event::Client(id, *note);
-            sink.record(now, &event);
-            self.checks.observe_kind(kind, now, &event);
+            let record = Event::Client(id, *event);
+            sink.record(now, &record);
+            self.checks.observe_kind(kind, now, &record);
         }
     }
 

@@ -177,7 +177,7 @@ impl ScenarioRunner {
 
     /// Returns each client's longest outage of `kind` in the last run, in nanoseconds.
     pub fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
-        self.state.recorder.metrics.longest_outages(kind)
+        self.state.recorder.metrics.longest_outage_nanos(kind)
     }
 
     /// Runs `seed` with live external clients instead of those that the plan has recorded.
@@ -221,7 +221,10 @@ impl ScenarioRunner {
         sink: &'a mut dyn Sink,
     ) -> Result<StopReason, ServerError> {
         self.state.reset();
-        self.state.recorder.checks.set_kept_findings(sink.findings());
+        self.state
+            .recorder
+            .checks
+            .set_kept_findings(sink.findings());
         let limits = self.plan.limits;
         let mut run = ActiveRun {
             state: &mut self.state,
@@ -367,7 +370,10 @@ impl ScenarioRunner {
             state.recorder.counters.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
-        let untriggered = state.pending_steps.iter().map(|step| usize::from(step.item));
+        let untriggered = state
+            .pending_steps
+            .iter()
+            .map(|step| usize::from(step.item));
         state.recorder.steps.end(untriggered);
         for (step, since) in &state.waiting_steps {
             (state.recorder.steps).give_up(usize::from(*step), *since, self.sched.now());

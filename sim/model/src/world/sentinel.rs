@@ -25,17 +25,17 @@ pub(super) struct ModelledSentinel {
     slots: Vec<Option<ConnId>>,
     /// The accepted connections, indexed by [`IncomingConnSlot`].
     accepted_conns: Vec<Option<ConnId>>,
-    /// The free indices in `accepted`. The lowest is reused first.
-    vacant: BinaryHeap<Reverse<usize>>,
+    /// The free indices in `accepted_conns`. The lowest is reused first.
+    vacant_slots: BinaryHeap<Reverse<usize>>,
     /// The end of its current disk write.
     busy_until: Time,
     /// The inputs that arrived while it was stopped or busy, oldest first.
     inbox: VecDeque<Input>,
     /// `true` if its timer fired while it was stopped or busy.
     is_late: bool,
-    tick: StreamId,
-    desync: StreamId,
-    disk: StreamId,
+    tick_stream: StreamId,
+    desync_stream: StreamId,
+    disk_stream: StreamId,
 }
 
 impl ModelledSentinel {
@@ -55,13 +55,13 @@ impl ModelledSentinel {
             sentinel: Sentinel::new(id, plan.config.clone(), plan.primary, known),
             slots: Vec::new(),
             accepted_conns: Vec::new(),
-            vacant: BinaryHeap::new(),
+            vacant_slots: BinaryHeap::new(),
             busy_until: Time::ZERO,
             inbox: VecDeque::new(),
             is_late: false,
-            tick: stream("tick"),
-            desync: stream("desync"),
-            disk: stream("disk"),
+            tick_stream: stream("tick"),
+            desync_stream: stream("desync"),
+            disk_stream: stream("disk"),
         }
     }
 
@@ -111,18 +111,18 @@ impl ModelledSentinel {
         let ModelledSentinel {
             sentinel: _,
             slots,
-            accepted_conns: accepted,
-            vacant,
+            accepted_conns,
+            vacant_slots,
             busy_until,
             inbox,
             is_late,
-            tick: _,
-            desync: _,
-            disk: _,
+            tick_stream: _,
+            desync_stream: _,
+            disk_stream: _,
         } = self;
         slots.clear();
-        accepted.clear();
-        vacant.clear();
+        accepted_conns.clear();
+        vacant_slots.clear();
         *busy_until = Time::ZERO;
         inbox.clear();
         *is_late = false;
@@ -168,7 +168,7 @@ impl Process for SentinelHandle {
     fn start(&self, run: &mut ActiveRun<'_>, _restarted: bool, sched: &mut Scheduler) {
         let host = run.state.plan.sentinel_host(self.0);
         run.state.net.listen(host, true);
-        run.sentinel_input(self.0, Input::Start, sched);
+        run.deliver_sentinel_input(self.0, Input::Start, sched);
     }
 
     #[expect(
@@ -179,13 +179,13 @@ impl Process for SentinelHandle {
         let id = self.0;
         match input {
             real::Input::SentinelCommand(command) => {
-                run.sentinel_input(id, Input::Command(command), sched);
+                run.deliver_sentinel_input(id, Input::Command(command), sched);
             }
             // A Sentinel has no replicas to wait for and no data to save.
             real::Input::Terminate if !run.sentinel_host(id).is_stopped() => {
                 run.kill_sentinel(id, sched);
             }
-            real::Input::Continue => run.sentinel_continues(id, sched),
+            real::Input::Continue => run.on_sentinel_continued(id, sched),
             real::Input::ChangeVersion(index) => {
                 let version = run.restart_version(index);
                 let name = version.name.split('+').next().unwrap_or_default();
@@ -220,14 +220,16 @@ impl Process for SentinelHandle {
 impl SocketOwner for SentinelHandle {
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
         let ModelledSentinel {
-            accepted_conns: accepted, vacant, ..
+            accepted_conns,
+            vacant_slots,
+            ..
         } = run.modelled_sentinel(self.0);
-        let free = vacant.pop().map(|Reverse(index)| index);
+        let free = vacant_slots.pop().map(|Reverse(index)| index);
         let index = free.unwrap_or_else(|| {
-            accepted.push(None);
-            accepted.len() - 1
+            accepted_conns.push(None);
+            accepted_conns.len() - 1
         });
-        accepted[index] = Some(conn);
+        accepted_conns[index] = Some(conn);
         let (net, side) = (&mut run.state.net, ConnectionSide::Acceptor);
         net.set_keepalive(sched, conn, side, Config::default().client_keepalive());
         net.set_cookie(conn, side, index as u32);
@@ -242,8 +244,8 @@ impl SocketOwner for SentinelHandle {
     ) {
         let slot = ConnSlot(end.cookie);
         match outcome {
-            Ok(()) => run.sentinel_input(self.0, Input::Connected(slot), sched),
-            Err(_) => run.sentinel_disconnected(self.0, slot, sched),
+            Ok(()) => run.deliver_sentinel_input(self.0, Input::Connected(slot), sched),
+            Err(_) => run.on_sentinel_outgoing_closed(self.0, slot, sched),
         }
     }
 
@@ -257,10 +259,10 @@ impl SocketOwner for SentinelHandle {
     ) {
         if let Message::Reply { tag, reply } = *message {
             let slot = ConnSlot(end.cookie);
-            run.sentinel_input(self.0, Input::Reply(slot, tag, reply), sched);
+            run.deliver_sentinel_input(self.0, Input::Reply(slot, tag, reply), sched);
         } else if let Message::Request(request) = *message {
             let slot = IncomingConnSlot(end.cookie);
-            run.sentinel_input(self.0, Input::Request(slot, request), sched);
+            run.deliver_sentinel_input(self.0, Input::Request(slot, request), sched);
         }
     }
 
@@ -273,10 +275,10 @@ impl SocketOwner for SentinelHandle {
     ) {
         match end.side {
             ConnectionSide::Initiator => {
-                run.sentinel_disconnected(self.0, ConnSlot(end.cookie), sched)
+                run.on_sentinel_outgoing_closed(self.0, ConnSlot(end.cookie), sched)
             }
             ConnectionSide::Acceptor => {
-                run.sentinel_left(self.0, IncomingConnSlot(end.cookie), sched)
+                run.on_sentinel_incoming_closed(self.0, IncomingConnSlot(end.cookie), sched)
             }
         }
     }
@@ -293,33 +295,34 @@ impl ActiveRun<'_> {
     }
 
     /// Handles a Sentinel's timer.
-    pub(super) fn sentinel_wake(&mut self, id: SentinelId, generation: u16, sched: &mut Scheduler) {
+    pub(super) fn wake_sentinel(&mut self, id: SentinelId, generation: u16, sched: &mut Scheduler) {
         if self.sentinel_host(id).generation != generation {
             return;
         }
         if self.is_sentinel_blocked(id, sched.now()) {
             self.modelled_sentinel(id).is_late = true;
         } else {
-            self.sentinel_turn(id, Input::Wake, sched);
+            self.run_sentinel_turn(id, Input::Wake, sched);
         }
     }
 
     /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
-    fn sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
+    fn deliver_sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
         if !self.sentinel_host(id).alive {
             return;
         }
+        // An input must not overtake those that are still queued.
         if self.is_sentinel_blocked(id, sched.now()) || !self.modelled_sentinel(id).inbox.is_empty()
         {
             self.modelled_sentinel(id).inbox.push_back(input);
         } else {
-            self.sentinel_turn(id, input, sched);
+            self.run_sentinel_turn(id, input, sched);
         }
     }
 
     /// Resumes a Sentinel after a disk write. A due timer runs before the queued inputs, since the
     /// event loop checks timers before it polls again (`aeProcessEvents`).
-    pub(super) fn sentinel_ready(
+    pub(super) fn drain_sentinel_inbox(
         &mut self,
         id: SentinelId,
         generation: u16,
@@ -333,23 +336,23 @@ impl ActiveRun<'_> {
             let Some(input) = timer.or_else(|| model.inbox.pop_front()) else {
                 return;
             };
-            self.sentinel_turn(id, input, sched);
+            self.run_sentinel_turn(id, input, sched);
         }
     }
 
     /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first. It then
     /// reads socket by socket, so one peer's hello can overtake another's older vote request.
-    fn sentinel_continues(&mut self, id: SentinelId, sched: &mut Scheduler) {
+    fn on_sentinel_continued(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let generation = self.sentinel_host(id).generation;
         group_by_socket(&mut self.modelled_sentinel(id).inbox);
         if std::mem::take(&mut self.modelled_sentinel(id).is_late) {
-            self.sentinel_turn(id, Input::Wake, sched);
+            self.run_sentinel_turn(id, Input::Wake, sched);
         }
-        self.sentinel_ready(id, generation, sched);
+        self.drain_sentinel_inbox(id, generation, sched);
     }
 
     /// Runs a Sentinel on one input and applies its effects. Messages leave after its disk writes.
-    fn sentinel_turn(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
+    fn run_sentinel_turn(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
         let now = sched.now();
         let state = &mut *self.state;
         let model = &mut state.modelled_sentinels[usize::from(id.0)];
@@ -357,14 +360,14 @@ impl ActiveRun<'_> {
             && let Some(error) = model.sentinel.arity_error(command)
         {
             let steps = &mut state.recorder.steps;
-            steps.sentinel_error(id, command, error.to_owned());
+            steps.on_sentinel_error(id, command, error.to_owned());
         }
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,
-            tick_stream: model.tick,
-            desync_stream: model.desync,
-            disk_stream: model.disk,
+            tick_stream: model.tick_stream,
+            desync_stream: model.desync_stream,
+            disk_stream: model.disk_stream,
             particulars: &state.payloads.particulars,
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
@@ -398,8 +401,10 @@ impl ActiveRun<'_> {
                 break;
             }
             match effect {
-                Effect::Dial(slot) => self.sentinel_dials(id, slot, end, sched),
-                Effect::Send(slot, request) => self.sentinel_sends(id, slot, request, end, sched),
+                Effect::Dial(slot) => self.dial_from_sentinel(id, slot, end, sched),
+                Effect::Send(slot, request) => {
+                    self.send_from_sentinel(id, slot, request, end, sched)
+                }
                 Effect::Close(slot) => {
                     self.modelled_sentinel(id).discard_inputs(slot);
                     let conn = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize);
@@ -443,7 +448,7 @@ impl ActiveRun<'_> {
         self.state.sentinel_effects = effects;
     }
 
-    fn sentinel_sends(
+    fn send_from_sentinel(
         &mut self,
         id: SentinelId,
         slot: ConnSlot,
@@ -462,7 +467,13 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, sched: &mut Scheduler) {
+    fn dial_from_sentinel(
+        &mut self,
+        id: SentinelId,
+        slot: ConnSlot,
+        at: Time,
+        sched: &mut Scheduler,
+    ) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
         let to = plan
@@ -477,22 +488,32 @@ impl ActiveRun<'_> {
     }
 
     /// Handles the failure or the end of an outgoing connection.
-    fn sentinel_disconnected(&mut self, id: SentinelId, slot: ConnSlot, sched: &mut Scheduler) {
+    fn on_sentinel_outgoing_closed(
+        &mut self,
+        id: SentinelId,
+        slot: ConnSlot,
+        sched: &mut Scheduler,
+    ) {
         if let Some(conn) = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize) {
             *conn = None;
         }
-        self.sentinel_input(id, Input::Disconnected(slot), sched);
+        self.deliver_sentinel_input(id, Input::Disconnected(slot), sched);
     }
 
     /// Handles the end of an accepted connection.
-    fn sentinel_left(&mut self, id: SentinelId, peer: IncomingConnSlot, sched: &mut Scheduler) {
+    fn on_sentinel_incoming_closed(
+        &mut self,
+        id: SentinelId,
+        peer: IncomingConnSlot,
+        sched: &mut Scheduler,
+    ) {
         let (model, index) = (self.modelled_sentinel(id), peer.0 as usize);
         if let Some(conn) = model.accepted_conns.get_mut(index)
             && conn.take().is_some()
         {
-            model.vacant.push(Reverse(index));
+            model.vacant_slots.push(Reverse(index));
         }
-        self.sentinel_input(id, Input::Left(peer), sched);
+        self.deliver_sentinel_input(id, Input::Left(peer), sched);
     }
 }
 

@@ -65,7 +65,7 @@ impl ActiveRun<'_> {
     }
 
     /// Applies a timeline step or a fault to a Sentinel.
-    pub(super) fn on_sentinel(
+    pub(super) fn apply_sentinel_action(
         &mut self,
         which: SentinelTarget,
         action: &SentinelAction,

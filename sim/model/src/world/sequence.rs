@@ -53,7 +53,7 @@ impl NodeReadiness {
 
 impl ActiveRun<'_> {
     /// Schedules the step at `item`, if there is one and it follows its predecessor.
-    pub(super) fn follow_with(&mut self, item: u16, sched: &mut Scheduler) {
+    pub(super) fn schedule_sequence_step(&mut self, item: u16, sched: &mut Scheduler) {
         if let Some(step) = self.state.plan.timeline.get(usize::from(item))
             && let StepTiming::Then(_) = step.occasion
         {
@@ -63,10 +63,10 @@ impl ActiveRun<'_> {
 
     /// Runs a step if its state holds. Otherwise checks again later, or gives up.
     #[cold]
-    pub(super) fn probe(&mut self, item: u16, sched: &mut Scheduler) {
+    pub(super) fn probe_step(&mut self, item: u16, sched: &mut Scheduler) {
         let (now, step) = (sched.now(), &self.state.plan.timeline[usize::from(item)]);
         let (StepTiming::Then(Some(wait)), may_fail) = (step.occasion, step.may_fail) else {
-            return self.timeline_item(item, sched);
+            return self.run_timeline_step(item, sched);
         };
         let probing = &mut self.state.waiting_steps;
         let earlier = probing.iter().position(|(other, _)| *other == item);
@@ -84,7 +84,7 @@ impl ActiveRun<'_> {
             self.is_wait_satisfied(wait, now)
         };
         if holds {
-            self.timeline_item(item, sched);
+            self.run_timeline_step(item, sched);
         } else if now < deadline {
             self.state.waiting_steps.push((item, since));
             sched.schedule(
@@ -94,7 +94,7 @@ impl ActiveRun<'_> {
         } else {
             (self.state.recorder.steps).give_up(usize::from(item), since, now);
             if may_fail {
-                self.follow_with(item + 1, sched);
+                self.schedule_sequence_step(item + 1, sched);
             }
         }
     }

@@ -73,10 +73,10 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<InitialClusterLayout>> {
 /// Creates a client and registers its random streams.
 fn simulated_client(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> SimulatedClient {
     SimulatedClient {
-        latest: rebound_client::ConnSlot(0),
+        latest_slot: rebound_client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
-        start: plan.start_of(client),
+        start_address: plan.start_of(client),
         slots: Vec::new(),
         streams: ClientRandomStreams::new(&plan.client_name(client), chooser),
     }
@@ -221,9 +221,13 @@ impl WorldState {
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
             waiting_steps: Vec::new(),
-            names: plan.names.iter().map(|to| DnsTargets::from_nodes(to)).collect(),
+            dns_targets: plan
+                .names
+                .iter()
+                .map(|to| DnsTargets::from_nodes(to))
+                .collect(),
             clients,
-            specs,
+            client_specs: specs,
             sentinels: vec![SentinelHost::default(); plan.sentinels().count()],
             modelled_sentinels,
             hellos: SentinelHelloInterner::default(),
@@ -231,7 +235,7 @@ impl WorldState {
             payloads: MessagePayloadStore::default(),
             next_write: WriteId(0),
             pending_steps: Vec::new(),
-            active: Vec::new(),
+            injected_faults: Vec::new(),
             paths_changed: 0,
             load_budget: plan.event_allowance().map(EventBudgetBucket::new),
             sampled_faults: Vec::new(),
@@ -260,30 +264,30 @@ impl WorldState {
             addresses,
             refusing_addresses,
             terminated,
-            waiting_steps: probing,
+            waiting_steps,
             nodes,
             modelled_servers,
-            names,
+            dns_targets,
             clients,
-            specs: _,
+            client_specs: _,
             sentinels,
             modelled_sentinels,
             hellos,
             leader,
             payloads,
             next_write,
-            pending_steps: waiting,
-            active,
+            pending_steps,
+            injected_faults,
             paths_changed,
             load_budget,
-            sampled_faults: drawn,
+            sampled_faults,
             fault_streams: _,
             healed,
             recorder,
             node_effects,
             client_effects,
             sentinel_effects,
-            unresolved_slots: unresolved,
+            unresolved_slots,
             real,
         } = self;
         net.reset();
@@ -296,9 +300,9 @@ impl WorldState {
         }
         refusing_addresses.clear();
         terminated.clear();
-        probing.clear();
-        names.clear();
-        names.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
+        waiting_steps.clear();
+        dns_targets.clear();
+        dns_targets.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);
         sentinels.fill(SentinelHost::default());
         modelled_sentinels
@@ -308,17 +312,17 @@ impl WorldState {
         *leader = None;
         payloads.clear();
         *next_write = WriteId(0);
-        waiting.clear();
-        active.clear();
+        pending_steps.clear();
+        injected_faults.clear();
         *paths_changed = 0;
         load_budget.iter_mut().for_each(EventBudgetBucket::reset);
-        drawn.clear();
+        sampled_faults.clear();
         *healed = false;
         recorder.reset(plan);
         node_effects.clear();
         client_effects.clear();
         sentinel_effects.clear();
-        unresolved.clear();
+        unresolved_slots.clear();
         if let Some(real) = real {
             real.reset();
         }
@@ -347,9 +351,9 @@ impl ActiveRun<'_> {
     /// Starts a client, unless it has to wait for the replicas to connect.
     #[inline(never)]
     pub(super) fn start_client(&mut self, client: ClientId, sched: &mut Scheduler) {
-        match self.state.recorder.warm_up.postpone(sched.now()) {
+        match self.state.recorder.warm_up.retry_time(sched.now()) {
             Some(later) => sched.schedule(later, ScheduledEvent::ClientStart(client).into()),
-            None => self.client_input(client, Input::Start, sched),
+            None => self.deliver_client_input(client, Input::Start, sched),
         }
     }
 }

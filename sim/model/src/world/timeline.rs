@@ -28,7 +28,7 @@ impl ActiveRun<'_> {
                 StepTiming::At(at) => {
                     sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
                 }
-                StepTiming::Then(_) if index == 0 => self.follow_with(index, sched),
+                StepTiming::Then(_) if index == 0 => self.schedule_sequence_step(index, sched),
                 StepTiming::Then(_) => {}
                 StepTiming::When {
                     trigger,
@@ -48,6 +48,8 @@ impl ActiveRun<'_> {
     /// process to have taken a turn or died by the time it returns.
     pub(super) fn fire_trigger(&mut self, trigger: Trigger, sched: &mut Scheduler) {
         let now = sched.now();
+        // The search starts over for each step, because a step can fire triggers that remove others
+        // from the list.
         while let Some(index) = self
             .state
             .pending_steps
@@ -57,7 +59,7 @@ impl ActiveRun<'_> {
             let item = self.state.pending_steps.remove(index).item;
             let after = self.state.plan.timeline[usize::from(item)].after;
             if after.0 == 0 {
-                self.timeline_item(item, sched);
+                self.run_timeline_step(item, sched);
             } else {
                 sched.schedule(now + after, ScheduledEvent::Timeline(item).into());
             }
@@ -68,7 +70,7 @@ impl ActiveRun<'_> {
     pub(super) fn emit_and_trigger(&mut self, event: &TraceEvent, sched: &mut Scheduler) {
         self.emit(sched.now(), event);
         if let TraceEvent::Node(node, event) = *event {
-            self.state_triggers(node, event, sched);
+            self.fire_state_triggers(node, event, sched);
         } else if let TraceEvent::Sentinel { by, what, .. } = *event {
             if what == SentinelEvent::ElectedLeader {
                 self.state.leader = Some(by);
@@ -79,14 +81,14 @@ impl ActiveRun<'_> {
     }
 
     /// Runs the step at this index.
-    pub(super) fn timeline_item(&mut self, item: u16, sched: &mut Scheduler) {
+    pub(super) fn run_timeline_step(&mut self, item: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
         self.track_step(usize::from(item), action, sched.now());
         for part in action.parts() {
             self.run_action(part, sched);
         }
-        self.follow_with(item + 1, sched);
+        self.schedule_sequence_step(item + 1, sched);
     }
 
     fn run_action(&mut self, action: &TimelineAction, sched: &mut Scheduler) {
@@ -125,7 +127,9 @@ impl ActiveRun<'_> {
         now: Time,
     ) -> Option<TimelineStepProblem> {
         if let TimelineAction::Zone(_, parts) = action {
-            let mut obstacles = parts.iter().map(|part| self.obstacle(part, sentinel, now));
+            let mut obstacles = parts
+                .iter()
+                .map(|part| self.why_ineffective(part, sentinel, now));
             let first = obstacles.next().flatten();
             return first.filter(|_| obstacles.all(|obstacle| obstacle.is_some()));
         }

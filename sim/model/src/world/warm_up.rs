@@ -51,9 +51,10 @@ impl ClientStartBarrier {
     }
 
     /// Returns when a client that is due at `now` should try again, or `None` if it may start.
-    pub(super) fn postpone(&self, now: Time) -> Option<Time> {
+    pub(super) fn retry_time(&self, now: Time) -> Option<Time> {
         // The interval grows with the time waited, which keeps the number of events small.
         let retry = now + MIN_RETRY.max(Duration(now.nanos() / 4));
-        (!self.connecting_replicas.is_empty() && now < self.deadline).then(|| retry.min(self.deadline))
+        (!self.connecting_replicas.is_empty() && now < self.deadline)
+            .then(|| retry.min(self.deadline))
     }
 }

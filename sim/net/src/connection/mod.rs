@@ -35,7 +35,7 @@ pub(super) struct SegmentTiming {
     pub arrives_at: Time,
     /// The one-way delay.
     pub latency: Duration,
-    /// The time from `first_at` to the transmission from which the timeouts count. It is zero
+    /// The time from `first_transmitted_at` to the transmission from which the timeouts count. It is zero
     /// unless an early retransmission was lost.
     timer_start_micros: u32,
     /// The number of lost transmissions from that one on.
@@ -336,7 +336,8 @@ impl TcpHalfConnection {
             if timing.transmitted_at < now {
                 let elapsed = now.since(timing.first_transmitted_at);
                 timing.transmitted_at = resumed_at.unwrap_or_else(|| {
-                    timing.first_transmitted_at + timers.retransmission_after(timing.latency, elapsed)
+                    timing.first_transmitted_at
+                        + timers.retransmission_after(timing.latency, elapsed)
                 });
             }
             timing.arrives_at = timing.transmitted_at + timing.latency;

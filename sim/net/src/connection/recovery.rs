@@ -38,14 +38,17 @@ impl SegmentTiming {
         if self.losses == 1 {
             self.transmitted_at = at;
         } else {
-            let Ok(micros) = u32::try_from(at.since(self.first_transmitted_at).as_nanos().div_ceil(1_000))
-            else {
+            let Ok(micros) = u32::try_from(
+                at.since(self.first_transmitted_at)
+                    .as_nanos()
+                    .div_ceil(1_000),
+            ) else {
                 return false;
             };
             self.timer_start_micros = micros;
             self.losses -= 1;
-            self.transmitted_at =
-                self.timer_start() + timers.nth_retransmission_time(self.latency, self.losses.into());
+            self.transmitted_at = self.timer_start()
+                + timers.nth_retransmission_time(self.latency, self.losses.into());
         }
         self.arrives_at = self.transmitted_at + self.latency;
         true
@@ -114,7 +117,10 @@ impl Connection {
         let (Some(oldest), Some(newest)) = (pipe.front(items), pipe.back(items)) else {
             return false;
         };
-        if oldest.timing.has_timed_out(new.first_transmitted_at, timers) {
+        if oldest
+            .timing
+            .has_timed_out(new.first_transmitted_at, timers)
+        {
             return false;
         }
         let round_trip = new.round_trip();

@@ -23,7 +23,9 @@ impl TimelineAction {
             self.target().name(plan)
         };
         let words = [verb].into_iter().chain(object);
-        let words: Vec<String> = words.chain(detail_phrases(plan, &self.parts()[0])).collect();
+        let words: Vec<String> = words
+            .chain(detail_phrases(plan, &self.parts()[0]))
+            .collect();
         words.join(" ")
     }
 }

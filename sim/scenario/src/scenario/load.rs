@@ -69,7 +69,9 @@ pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
     let text = if path.is_dir() {
         Err("is a directory: expected a scenario file".to_owned())
     } else {
-        File::open(path).map_err(describe_read_error).and_then(decode)
+        File::open(path)
+            .map_err(describe_read_error)
+            .and_then(decode)
     };
     text.map_err(|why| file_error(&path.display().to_string(), why))
 }

@@ -76,7 +76,8 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
         }
     }
     for list in ["timeline", "faults"] {
-        (root.get_mut(list).into_iter()).for_each(|steps| state.step_versions(list, steps));
+        (root.get_mut(list).into_iter())
+            .for_each(|steps| state.normalize_step_versions(list, steps));
     }
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
         state.normalize_sentinel(sentinel);
@@ -140,15 +141,15 @@ impl NormalizationResult {
     }
 
     /// Normalizes each `behaviour` in steps or faults.
-    fn step_versions(&mut self, path: &str, value: &mut Value) {
+    fn normalize_step_versions(&mut self, path: &str, value: &mut Value) {
         if let Value::Array(items) = value {
             for (index, item) in items.iter_mut().enumerate() {
-                self.step_versions(&format!("{path}[{index}]"), item);
+                self.normalize_step_versions(&format!("{path}[{index}]"), item);
             }
         } else if let Value::Object(fields) = value {
             self.normalize_behaviour(path, fields);
             for (key, inner) in fields {
-                self.step_versions(&join(path, key), inner);
+                self.normalize_step_versions(&join(path, key), inner);
             }
         }
     }
@@ -176,7 +177,7 @@ impl NormalizationResult {
             }
             let value = &mut config[&written];
             if !PASSWORD_SETTINGS.contains(&&*key) {
-                setting_value(parameter.copied(), defaults.get(&key), value);
+                normalize_setting_value(parameter.copied(), defaults.get(&key), value);
             } else if !value.is_boolean() {
                 let text = scalar_text(value);
                 *value = (!value.is_null() && text.is_none_or(|it| sets_password(&it))).into();
@@ -200,7 +201,7 @@ impl NormalizationResult {
             }
             self.rename("sentinel", sentinel, setting, field);
         }
-        (sentinel.get_mut("version").into_iter()).for_each(sentinel_version);
+        (sentinel.get_mut("version").into_iter()).for_each(normalize_sentinel_version);
     }
 }
 
@@ -236,7 +237,11 @@ fn scalar_text(value: &Value) -> Option<String> {
 }
 
 /// Converts a value in the syntax of valkey.conf to the type of its field, which `default` shows.
-fn setting_value(parameter: Option<Parameter>, default: Option<&Value>, value: &mut Value) {
+fn normalize_setting_value(
+    parameter: Option<Parameter>,
+    default: Option<&Value>,
+    value: &mut Value,
+) {
     let Some(text) = scalar_text(value) else {
         return;
     };
@@ -286,7 +291,7 @@ fn version(value: &mut Value) {
 }
 
 /// Replaces any server version by the name of its Sentinel release.
-fn sentinel_version(value: &mut Value) {
+fn normalize_sentinel_version(value: &mut Value) {
     version(value);
     if SentinelRelease::deserialize(&*value).is_ok() {
         return;

@@ -300,7 +300,9 @@ impl ScenarioOverride {
     ) -> Result<(), String> {
         let preset = default_preset(!document["cluster"].is_null());
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
-        for group in self.selected_entries(document, "clients", ("client group", "client groups"))? {
+        for group in
+            self.selected_entries(document, "clients", ("client group", "client groups"))?
+        {
             match path[..] {
                 ["policy", _, ..] if !group["policy"].is_object() => {
                     let policy = json!({"preset": group["policy"].as_str().unwrap_or(preset)});

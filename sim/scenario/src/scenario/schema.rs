@@ -26,7 +26,10 @@ pub fn schema() -> Value {
     add_alternative(&mut types["Release"], version);
     for (setting, field, _) in SENTINEL_SETTINGS {
         add_alias(&mut types["Sentinel"], field, setting);
-        add_alternative(&mut types["Sentinel"]["properties"][setting], digits_schema());
+        add_alternative(
+            &mut types["Sentinel"]["properties"][setting],
+            digits_schema(),
+        );
     }
     widen_config(&mut types["Config"]);
     schema

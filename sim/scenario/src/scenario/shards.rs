@@ -70,7 +70,12 @@ pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices,
     Ok(origins)
 }
 
-fn parse_bounded_number(path: &str, value: &Value, least: usize, most: usize) -> Result<usize, FieldError> {
+fn parse_bounded_number(
+    path: &str,
+    value: &Value,
+    least: usize,
+    most: usize,
+) -> Result<usize, FieldError> {
     let number = value.as_u64().and_then(|it| usize::try_from(it).ok());
     let problem = || FieldError::new(path, format!("expected a number from {least} to {most}"));
     (number.filter(|it| (least..=most).contains(it))).ok_or_else(problem)
@@ -78,9 +83,9 @@ fn parse_bounded_number(path: &str, value: &Value, least: usize, most: usize) ->
 
 fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
     let Value::Array(listed) = zones else {
-        let count = parse_bounded_number("cluster.zones", &zones, 1, ZONE_LETTERS.len()).map_err(|error| {
-            FieldError::new(error.path, format!("{}, or a list of names", error.message))
-        })?;
+        let count = parse_bounded_number("cluster.zones", &zones, 1, ZONE_LETTERS.len()).map_err(
+            |error| FieldError::new(error.path, format!("{}, or a list of names", error.message)),
+        )?;
         return Ok(ZONE_LETTERS.chars().take(count).map(String::from).collect());
     };
     if !(1..=MAX_NODES).contains(&listed.len()) {
@@ -99,7 +104,7 @@ fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
                 "expected a name that no other zone has",
             ));
         };
-        super::resolve::check_identifier(&path, name)?;
+        super::resolve::require_identifier(&path, name)?;
         names.push(name.to_owned());
     }
     Ok(names)

@@ -56,7 +56,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
-    fn store_result(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ExternalCommandOutcome {
+    fn store_result(
+        &mut self,
+        call: ExternalRequestId,
+        answer: HandlerResult,
+    ) -> ExternalCommandOutcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
             Err(CommandError::Usage(text)) => (RespFrame::Error(text), Reply::Module(call)),
@@ -90,7 +94,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return Some(ErrorKind::UnknownCommand);
         }
         let failure = call.admit(spec).err()?;
-        let ExternalCommandOutcome::Reply(Reply::Error(error)) = self.store_result(id, Err(failure))
+        let ExternalCommandOutcome::Reply(Reply::Error(error)) =
+            self.store_result(id, Err(failure))
         else {
             unreachable!("a refusal is an error");
         };
@@ -113,7 +118,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             act(&mut call, spec.expect("it was admitted"))
         };
         let mode = Some(call.client.mode.clone()).filter(|mode| *mode != before);
-        self.prepared_replies.entry(id).or_default().mode.clone_from(&mode);
+        self.prepared_replies
+            .entry(id)
+            .or_default()
+            .mode
+            .clone_from(&mode);
         (self.store_result(id, answer), mode)
     }
 

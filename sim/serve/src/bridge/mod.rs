@@ -277,7 +277,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         if transcript.connection(conn).server_kind == ServerKind::Node {
             let channels = one.channels.iter();
             for channel in channels.filter(|it| !other.channels.contains(*it)) {
-                let what = what(transcript.store.channel(channel));
+                let what = what(transcript.store.intern_channel(channel));
                 transcript
                     .subscriptions
                     .push((transcript.latest, conn, what));

@@ -82,8 +82,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 .pending
                 .front()
                 .and_then(|(_, call)| self.transcript.exchange(*call).args.first());
-            let is =
-                |names: &[&str]| asked.is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)));
+            let is = |names: &[&str]| {
+                asked.is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)))
+            };
             let subscribes = is(&["subscribe", "psubscribe", "ssubscribe"]);
             let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
             let pushed = is_pushed(&tokens, asked, relay.is_subscriber);

@@ -116,7 +116,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         match (prepared.frame, reply) {
             (Some(frame), _) => frame,
             (None, Reply::Array(_)) => {
-                let result = |call| self.frame(conn, call, Reply::Module(call));
+                let result = |call| self.build_reply_frame(conn, call, Reply::Module(call));
                 RespFrame::array(prepared.queued.into_iter().map(result))
             }
             (None, Reply::Nil) => RespFrame::NullArray,

@@ -252,7 +252,10 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
 }
 
 pub(super) fn capa(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    if call.args[2..].iter().any(|name| name.is_keyword("redirect")) {
+    if call.args[2..]
+        .iter()
+        .any(|name| name.is_keyword("redirect"))
+    {
         native(node, Command::ClientCapa)
     } else {
         native(node, Command::ClientCapaUnknown)

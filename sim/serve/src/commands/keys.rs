@@ -69,7 +69,10 @@ pub(super) fn type_of(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
 pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     const OPTIONS: [&str; 4] = ["nx", "xx", "gt", "lt"];
     let (key, given) = (&call.args[1], &call.args[3..]);
-    if let Some(other) = given.iter().find(|arg| !OPTIONS.contains(&&*arg.to_keyword())) {
+    if let Some(other) = given
+        .iter()
+        .find(|arg| !OPTIONS.contains(&&*arg.to_keyword()))
+    {
         return Err(CommandError::err(format!(
             "Unsupported option {}",
             other.for_error_message()
@@ -86,8 +89,12 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             "{which} options at the same time are not compatible"
         )));
     }
-    let at =
-        ExpiryFormat::of(&call.args[0].to_keyword()).instant(call, node, &call.args[2], i64::MIN)?;
+    let at = ExpiryFormat::of(&call.args[0].to_keyword()).instant(
+        call,
+        node,
+        &call.args[2],
+        i64::MIN,
+    )?;
     let entry = call.get(node, key).filter(|entry| match entry.expires {
         None => !xx && !gt,
         Some(before) => !nx && (!gt || at > before) && (!lt || at < before),

@@ -39,7 +39,9 @@ impl ServerKind {
 /// Returns the table entry for a request.
 pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static CommandTableEntry> {
     let name = args.first().filter(|name| !name.contains(&b'|'))?;
-    let plain = server_kind.commands().find(|spec| name.is_keyword(spec.name));
+    let plain = server_kind
+        .commands()
+        .find(|spec| name.is_keyword(spec.name));
     match args.get(1) {
         // Only COMMAND is both a command and a container.
         Some(second) if plain.is_none_or(|spec| spec.kind == CommandKind::Command) => {
@@ -123,7 +125,10 @@ impl CommandCall<'_> {
             } else {
                 "unknown subcommand"
             };
-            let text = format!("ERR {problem} '{}'. Try {what} HELP.", second.for_error_message());
+            let text = format!(
+                "ERR {problem} '{}'. Try {what} HELP.",
+                second.for_error_message()
+            );
             what = format!("{what} {second}").to_ascii_uppercase();
             text
         } else {

@@ -92,7 +92,7 @@ pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
 
 pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (channel, text) = (&call.args[1], &call.args[2]);
-    let (message, subscribers) = node.publish(call.store.channel(channel));
+    let (message, subscribers) = node.publish(call.store.intern_channel(channel));
     call.store
         .messages
         .insert(message, (channel.clone(), text.clone()));

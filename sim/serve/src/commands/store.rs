@@ -74,7 +74,7 @@ impl KeyspaceForRealClients {
 
     /// Returns the model's ID of a channel. IDs start at 2^31, because operators' channels count
     /// from zero.
-    pub(crate) fn channel(&mut self, channel: &Arg) -> u32 {
+    pub(crate) fn intern_channel(&mut self, channel: &Arg) -> u32 {
         let next = (1 << 31) + self.channels.len() as u32;
         *self.channels.entry(channel.clone()).or_insert(next)
     }

@@ -153,7 +153,9 @@ impl RealClientIo for SocketClientIo<'_> {
     fn take_step(&mut self, now: Time) -> ClientAction {
         let action = self.sockets.actions.pop_front().expect("it was announced");
         match action {
-            ClientAction::Send { on: conn, .. } => drop(self.progress.waiting_since.insert(conn, now)),
+            ClientAction::Send { on: conn, .. } => {
+                drop(self.progress.waiting_since.insert(conn, now))
+            }
             ClientAction::End(_) => self.line_sink.set(None),
             ClientAction::Open { .. }
             | ClientAction::Garble { .. }

@@ -162,7 +162,10 @@ impl SocketTable {
             };
             let token = Token(self.listeners.len() + self.opened_count as usize);
             let both = Interest::READABLE | Interest::WRITABLE;
-            let (is_full, registry) = (self.peers.len() >= self.max_connections, self.poll.registry());
+            let (is_full, registry) = (
+                self.peers.len() >= self.max_connections,
+                self.poll.registry(),
+            );
             if is_full || registry.register(&mut stream, token, both).is_err() {
                 self.turned_away += 1;
                 let _ = stream.write(format!("{}\r\n", MaxClients.text()).as_bytes());

@@ -101,7 +101,9 @@ impl SessionOperationHistory {
     }
 
     pub(super) fn operation(&self, command: &CommandWithRetries) -> Option<KeyHistoryOperation> {
-        self.operations.get(&command.last_attempt().calls[0]).copied()
+        self.operations
+            .get(&command.last_attempt().calls[0])
+            .copied()
     }
 
     /// Converts the servers' IDs of writes that belong to no operation to the IDs in trace events.

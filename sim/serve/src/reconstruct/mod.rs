@@ -113,7 +113,10 @@ impl ReconstructedCommands {
     }
 
     /// Returns the events of the moment with this number.
-    pub(crate) fn events_of_moment(&self, number: u64) -> impl Iterator<Item = (ClientId, ClientEvent)> {
+    pub(crate) fn events_of_moment(
+        &self,
+        number: u64,
+    ) -> impl Iterator<Item = (ClientId, ClientEvent)> {
         let first = self.events.partition_point(|(at, ..)| at.number < number);
         let later = self.events[first..].iter();
         let own = later.take_while(move |(at, ..)| at.number == number);

@@ -78,7 +78,8 @@ pub(super) fn group_into_commands<'a>(
             let latest = failed.iter().enumerate().rev().take(MAX_CANDIDATES);
             let fitting = latest.filter(|(_, place)| is_resent(commands[**place].last_attempt()));
             // Prefer a failed attempt of the same sender.
-            let is_foreign = |place: usize| sender(commands[place].last_attempt()) != sender(attempt);
+            let is_foreign =
+                |place: usize| sender(commands[place].last_attempt()) != sender(attempt);
             let (index, _) = fitting.min_by_key(|(_, place)| is_foreign(**place))?;
             Some(failed.remove(index))
         });

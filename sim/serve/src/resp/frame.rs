@@ -85,13 +85,17 @@ impl RespFrame {
             (RespFrame::Error(text), _) => write_line(out, '-', text.replace(['\r', '\n'], " ")),
             (RespFrame::Integer(number), _) => write_line(out, ':', number),
             (RespFrame::Bulk(arg), _) => write_blob(out, '$', arg),
-            (RespFrame::Verbatim(text), RespVersion::Resp2) => write_blob(out, '$', text.as_bytes()),
+            (RespFrame::Verbatim(text), RespVersion::Resp2) => {
+                write_blob(out, '$', text.as_bytes())
+            }
             (RespFrame::Verbatim(text), RespVersion::Resp3) => {
                 write_blob(out, '=', format!("txt:{text}").as_bytes());
             }
             (RespFrame::Null, RespVersion::Resp2) => write_line(out, '$', -1),
             (RespFrame::NullArray, RespVersion::Resp2) => write_line(out, '*', -1),
-            (RespFrame::Null | RespFrame::NullArray, RespVersion::Resp3) => write_line(out, '_', ""),
+            (RespFrame::Null | RespFrame::NullArray, RespVersion::Resp3) => {
+                write_line(out, '_', "")
+            }
             (RespFrame::Several(items), _) => {
                 items.iter().for_each(|item| item.encode(protocol, out))
             }

@@ -27,7 +27,8 @@ impl Sentinel {
     /// There is no consensus.
     pub(super) fn check_objectively_down(&mut self, ctx: &mut Context<'_>) {
         let primary = self.primary_index();
-        let down = self.instances[primary].is_sdown && self.count_down_reports() >= self.config.quorum;
+        let down =
+            self.instances[primary].is_sdown && self.count_down_reports() >= self.config.quorum;
         if down == self.objectively_down {
             return;
         }

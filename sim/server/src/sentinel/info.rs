@@ -43,7 +43,8 @@ impl Sentinel {
         self.detect_reboot(index, particulars.run_id, ctx);
         if self.is_primary(index) {
             for node in particulars.replicas.iter() {
-                let replica = InstanceId::Node(self.moved_replicas.get(&node).copied().unwrap_or(node));
+                let replica =
+                    InstanceId::Node(self.moved_replicas.get(&node).copied().unwrap_or(node));
                 if self.index_of(replica).is_none() {
                     self.add_instance(replica, SentinelEvent::MetReplica, ctx);
                 }

@@ -184,8 +184,8 @@ impl Sentinel {
         self.epoch = 0;
         self.vote = SentinelVoteState::default();
         self.instances.clear();
-        let all =
-            std::iter::once(InstanceId::Node(self.configured_primary)).chain(self.known_instances.iter().copied());
+        let all = std::iter::once(InstanceId::Node(self.configured_primary))
+            .chain(self.known_instances.iter().copied());
         self.instances.extend(all.map(MonitoredInstance::new));
         self.clear_volatile_state();
     }
@@ -250,7 +250,7 @@ impl Sentinel {
                 ctx.effects.push(Effect::WakeAt(ctx.now + Duration(first)));
             }
             Input::Wake => self.tick(ctx),
-            Input::Command(command) => self.operator_command(command, ctx),
+            Input::Command(command) => self.handle_operator_command(command, ctx),
             Input::Connected(slot) => self.handle_connected(slot, ctx),
             Input::Disconnected(slot) => {
                 if let Some(index) = self.index_of(slot.instance()) {

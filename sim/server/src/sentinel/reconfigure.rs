@@ -111,7 +111,11 @@ impl Sentinel {
             .then_some("ERR wrong number of arguments for 'sentinel|failover' command")
     }
 
-    pub(super) fn operator_command(&mut self, command: SentinelCommand, ctx: &mut Context<'_>) {
+    pub(super) fn handle_operator_command(
+        &mut self,
+        command: SentinelCommand,
+        ctx: &mut Context<'_>,
+    ) {
         if self.arity_error(command).is_some() {
             return;
         }

@@ -247,7 +247,11 @@ impl Dataset {
 
     /// Returns the writes that this dataset has and `other` lacks, as a bitmap.
     pub(super) fn writes_missing_from(&self, other: &Dataset) -> Vec<u64> {
-        let theirs = other.applied_writes.iter().copied().chain(std::iter::repeat(0));
+        let theirs = other
+            .applied_writes
+            .iter()
+            .copied()
+            .chain(std::iter::repeat(0));
         let pairs = self.applied_writes.iter().zip(theirs);
         pairs.map(|(own, theirs)| own & !theirs).collect()
     }

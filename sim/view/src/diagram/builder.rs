@@ -408,9 +408,13 @@ impl Sink for DiagramBuilder {
         }
         let (kind, routine) = kinds::classify_message(&self.run, (from, to), sending.message);
         let client = self.run.client_at(from).or(self.run.client_at(to));
-        let attempt = client.and_then(|client| self.command_and_redirect_count(client, sending.message));
+        let attempt =
+            client.and_then(|client| self.command_and_redirect_count(client, sending.message));
         let hosts = [from, to].into_iter();
-        if !self.filter.matches_kind_and_hosts(kind, hosts, self.run.names()) {
+        if !self
+            .filter
+            .matches_kind_and_hosts(kind, hosts, self.run.names())
+        {
             return;
         }
         self.order += 1;

@@ -60,13 +60,19 @@ pub(super) fn message_label(
             let (label, meant) = reply(names, given);
             (label, look(meant))
         }
-        Message::Stream(entry) => (stream_op_label(entry.op).to_owned(), look(ArrowStyle::Reply)),
+        Message::Stream(entry) => (
+            stream_op_label(entry.op).to_owned(),
+            look(ArrowStyle::Reply),
+        ),
         Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowStyle::Reply)),
         Message::Snapshot(id) if id.is_part() => {
             ("snapshot part".to_owned(), look(ArrowStyle::Reply))
         }
         Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowStyle::Reply)),
-        Message::Bus(bus) => (self::bus_packet_label(bus.kind).to_owned(), ArrowStyle::Handshake),
+        Message::Bus(bus) => (
+            self::bus_packet_label(bus.kind).to_owned(),
+            ArrowStyle::Handshake,
+        ),
     };
     (truncate_label(label), look)
 }
@@ -192,7 +198,11 @@ pub(super) fn failover_label(state: FailoverState, how: FailoverEnd) -> (&'stati
     }
 }
 
-pub(super) fn cluster_event_label(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
+pub(super) fn cluster_event_label(
+    names: DisplayNames<'_>,
+    node: NodeId,
+    what: ClusterEvent,
+) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => format!("PFAIL {}", names.node(peer)),
         ClusterEvent::Failed { peer } => format!("FAIL {}", names.node(peer)),

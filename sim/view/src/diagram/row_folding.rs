@@ -142,7 +142,9 @@ impl DiagramCondenser<'_> {
         match self.fold_decision(entry) {
             DiagramFoldDecision::Drop => {}
             DiagramFoldDecision::Show => {
-                let again = self.last_shown.filter(|(last, _)| self.is_repeat(*last, index));
+                let again = self
+                    .last_shown
+                    .filter(|(last, _)| self.is_repeat(*last, index));
                 let times = again.map_or(0, |(_, times)| times);
                 if times >= REPEATS_SHOWN {
                     return self.grow(DiagramFoldReason::Repeats, index, 0);

@@ -69,7 +69,11 @@ pub(super) fn build(
                         let arrived = matches!(arrow.fate, ArrowOutcome::Arrived(_));
                         if !(arrived && is_slow(arrow)) {
                             let what = DiagramRowContent::Arrow(index);
-                            drafts.push(UnsortedDiagramRow { at, order, content: what });
+                            drafts.push(UnsortedDiagramRow {
+                                at,
+                                order,
+                                content: what,
+                            });
                             continue;
                         }
                         if arrow.sent_at >= builder.filter.from {
@@ -81,7 +85,11 @@ pub(super) fn build(
                         }
                         if at < builder.filter.until {
                             let what = DiagramRowContent::Arrives(index);
-                            drafts.push(UnsortedDiagramRow { at, order, content: what });
+                            drafts.push(UnsortedDiagramRow {
+                                at,
+                                order,
+                                content: what,
+                            });
                         }
                     }
                 }

@@ -87,7 +87,11 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
             } else {
                 ""
             };
-            format!("PSYNC {} {offset}{failover}{}", format_replid(id), format_epoch(sent))
+            format!(
+                "PSYNC {} {offset}{failover}{}",
+                format_replid(id),
+                format_epoch(sent)
+            )
         }
         Command::ClusterPeer(_, node) => format!("{name} {}", names.node(node)),
         Command::ClientCapaUnknown => "CLIENT CAPA of an unknown name".to_owned(),

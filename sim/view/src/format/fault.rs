@@ -70,6 +70,9 @@ mod tests {
             describe_fault(FaultKind::Clog, Some("b")),
             "its path to b is clogged: packets are held"
         );
-        assert_eq!(describe_fault(FaultKind::Crash, None), "its process crashes");
+        assert_eq!(
+            describe_fault(FaultKind::Crash, None),
+            "its process crashes"
+        );
     }
 }

@@ -126,7 +126,14 @@ impl Describe for Reply {
                 replid: id,
                 offset,
                 epoch: sent,
-            } => append!(text, "+FULLRESYNC ", format_replid(id), " ", offset, format_epoch(sent)),
+            } => append!(
+                text,
+                "+FULLRESYNC ",
+                format_replid(id),
+                " ",
+                offset,
+                format_epoch(sent)
+            ),
             Reply::NewLine => append!(text, "a keepalive newline"),
             Reply::Topology(_) => append!(text, "the slot map"),
             Reply::Reset => append!(text, "+RESET"),

@@ -43,7 +43,9 @@ impl TrackedClientState {
 
     /// Returns the oldest command that has made no progress after `since`.
     pub(crate) fn oldest_stalled_command(&self, since: Time) -> Option<&TrackedCommand> {
-        self.commands.values().find(|command| command.progressed_at <= since)
+        self.commands
+            .values()
+            .find(|command| command.progressed_at <= since)
     }
 
     pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut TrackedCommand> {

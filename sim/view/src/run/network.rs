@@ -142,7 +142,11 @@ impl TrackedNetworkState {
     }
 
     /// Removes and returns the oldest in-flight message of one direction.
-    pub(super) fn take_oldest_in_flight(&mut self, conn: ConnId, from: HostId) -> Option<SentMessage> {
+    pub(super) fn take_oldest_in_flight(
+        &mut self,
+        conn: ConnId,
+        from: HostId,
+    ) -> Option<SentMessage> {
         let flights = self.in_flight.get_mut(&(conn, from))?;
         let flight = flights.pop_front()?;
         // A cluster has too many links to keep a queue for each.

@@ -212,7 +212,9 @@ impl TrackedNodeState {
             role: self.is.role.name().to_owned(),
             replica_of: self.is.primary.map(|primary| names.listener(primary)),
             link: link.map(str::to_owned),
-            replid: self.replication.map(|(replid, _)| format::format_replid(replid)),
+            replid: self
+                .replication
+                .map(|(replid, _)| format::format_replid(replid)),
             offset: self.replication.map_or(0, |(_, offset)| offset),
             failover: self.failover.name().to_owned(),
             target: self.target.map(|target| names.listener(target)),

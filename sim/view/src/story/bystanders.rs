@@ -94,7 +94,12 @@ impl EventGrouper {
 
     /// Returns whether a message is left out: it passes between two nodes outside the focus, or on
     /// the bus of one.
-    pub(crate) fn hides_message(&self, run: &RunState, ends: [HostId; 2], message: &Message) -> bool {
+    pub(crate) fn hides_message(
+        &self,
+        run: &RunState,
+        ends: [HostId; 2],
+        message: &Message,
+    ) -> bool {
         let [from, to] = ends.map(|host| self.is_outside(run, host));
         (from && to) || ((from || to) && matches!(message, Message::Bus(_)))
     }

@@ -29,7 +29,14 @@ impl Describe for ClientEvent {
                 ..
             } => {
                 append!(text, "receives from ", names.listener(from), ", for MGET #");
-                append!(text, command, ": key ", key, " has ", format::describe_value(value));
+                append!(
+                    text,
+                    command,
+                    ": key ",
+                    key,
+                    " has ",
+                    format::describe_value(value)
+                );
             }
             ClientEvent::Hop {
                 command,

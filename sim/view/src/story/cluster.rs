@@ -24,7 +24,9 @@ pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: Cluste
         ClusterEvent::Reachable { peer } => {
             format!("marks {} as reachable again", names.node(peer))
         }
-        ClusterEvent::State { state } => format!("considers the cluster {}", describe_health(state)),
+        ClusterEvent::State { state } => {
+            format!("considers the cluster {}", describe_health(state))
+        }
         ClusterEvent::CannotFailOver { why } => {
             format!("does not stand for election: {}", why.describe())
         }
@@ -185,6 +187,9 @@ mod tests {
         assert!(other.starts_with("learns that 1 slot"), "{other}");
         let paused = ClusterEvent::ManualFailoverStarted { replica: NodeId(1) };
         assert!(describe_event(names, NodeId(0), paused).starts_with("pauses writes"));
-        assert_eq!(describe_event(names, NodeId(1), paused), "begins a manual failover");
+        assert_eq!(
+            describe_event(names, NodeId(1), paused),
+            "begins a manual failover"
+        );
     }
 }

@@ -131,7 +131,11 @@ impl StoryFilter {
 
     /// Returns `true` if the filter shows `record`, which `run` has just observed.
     pub(super) fn selects(&self, run: &RunState, record: &Record) -> bool {
-        self.accepts(record.at, &filter_key(run.names(), &record.event), run.names())
+        self.accepts(
+            record.at,
+            &filter_key(run.names(), &record.event),
+            run.names(),
+        )
     }
 
     fn accepts(&self, at: Time, scope: &EventFilterKey, names: DisplayNames<'_>) -> bool {

@@ -36,7 +36,10 @@ impl EventSentenceWriter<'_> {
             Event::Client(_, event) => append!(text, event),
             Event::Sentinel {
                 what, about, epoch, ..
-            } => append!(text, format::format_sentinel_event(self.names, what, about, epoch)),
+            } => append!(
+                text,
+                format::format_sentinel_event(self.names, what, about, epoch)
+            ),
             Event::Fault {
                 of: of @ FaultKind::Shutdown,
                 ..
@@ -102,7 +105,13 @@ impl EventSentenceWriter<'_> {
             }
             ServerEvent::Role { replid, offset, .. } => {
                 append!(text, self.role(node), " (", format::format_replid(replid));
-                append!(text, ", offset ", offset, ")", self.primary_count_remark(node));
+                append!(
+                    text,
+                    ", offset ",
+                    offset,
+                    ")",
+                    self.primary_count_remark(node)
+                );
             }
             ServerEvent::Failover {
                 state, target, how, ..
@@ -240,7 +249,7 @@ impl EventSentenceWriter<'_> {
             GateVerdict::Redirected(gate, to) => {
                 append!(text, ": gate ", gate.name(), " redirects it to ", to);
                 append!(text, ", because ", name, " is ", is, " and ");
-                return why_redirected(gate, kind, status, node, text);
+                return append_redirect_reason(gate, kind, status, node, text);
             }
             GateVerdict::Postponed(gate) => {
                 append!(text, ": gate ", gate.name(), " postpones it");
@@ -326,7 +335,7 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
 }
 
 /// Appends the part of a redirect's reason that follows the node's role.
-fn why_redirected(
+fn append_redirect_reason(
     gate: Gate,
     kind: CommandKind,
     status: ReplicationStatus,

@@ -129,7 +129,9 @@ impl RepeatedEventCondenser {
                 how: CloseReason::Fin,
                 ..
             }) => match run.client_at(from) {
-                Some(client) if run.oldest_stalled_command(client).is_none() => StoryFoldDecision::Omit,
+                Some(client) if run.oldest_stalled_command(client).is_none() => {
+                    StoryFoldDecision::Omit
+                }
                 Some(_) | None => StoryFoldDecision::Show,
             },
             Event::Client(_, ClientEvent::Element { .. } | ClientEvent::Heard { .. })

@@ -73,7 +73,10 @@ impl StateBandTracker {
     ) {
         let mut kept = Vec::new();
         for mut open in std::mem::take(&mut self.open[lane as usize]) {
-            if wanted.iter().any(|(kind, words)| open.matches(*kind, words)) {
+            if wanted
+                .iter()
+                .any(|(kind, words)| open.matches(*kind, words))
+            {
                 open.peak_postponed = open.peak_postponed.max(postponed);
                 kept.push(open);
             } else if open.since < at {

@@ -121,7 +121,8 @@ impl TimelineBuilder {
         self.write_summaries();
         let mut undelivered = self.run.undelivered_messages();
         if let Some(grouper) = &self.grouper {
-            undelivered.retain(|(it, _)| !grouper.hides_message(&self.run, [it.from, it.to], &it.message));
+            undelivered
+                .retain(|(it, _)| !grouper.hides_message(&self.run, [it.from, it.to], &it.message));
         }
         let undelivered = undelivered
             .into_iter()

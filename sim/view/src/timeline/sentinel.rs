@@ -30,7 +30,10 @@ impl TrackedSentinelState {
             SentinelEvent::Down => self.down_instances.push((about, false)),
             SentinelEvent::Up => self.down_instances.retain(|(other, _)| *other != about),
             SentinelEvent::ObjectivelyDown | SentinelEvent::ObjectivelyUp => {
-                let here = self.down_instances.iter_mut().find(|(other, _)| *other == about);
+                let here = self
+                    .down_instances
+                    .iter_mut()
+                    .find(|(other, _)| *other == about);
                 if let Some((_, agreed)) = here {
                     *agreed = what == SentinelEvent::ObjectivelyDown;
                 }
@@ -104,7 +107,10 @@ impl TrackedSentinelState {
     /// Returns the kind and label of each current band.
     pub(super) fn current_bands(&self, names: DisplayNames<'_>) -> Vec<(StateBandKind, String)> {
         let agreed = |wanted| {
-            let those = self.down_instances.iter().filter(|(_, agreed)| *agreed == wanted);
+            let those = self
+                .down_instances
+                .iter()
+                .filter(|(_, agreed)| *agreed == wanted);
             those
                 .map(|(instance, _)| names.party(*instance))
                 .collect::<Vec<_>>()

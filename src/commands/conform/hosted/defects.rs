@@ -72,7 +72,9 @@ pub(super) fn detect_defects(
                 return Ok(None);
             }
             let compared = test.run(&mut trial.real, &mut model)?;
-            let row = compared.differences().find(|row| agrees_in_baseline(baseline, row));
+            let row = compared
+                .differences()
+                .find(|row| agrees_in_baseline(baseline, row));
             Ok::<_, Failure>(row.cloned())
         };
         let row = match compare() {

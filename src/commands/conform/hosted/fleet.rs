@@ -185,7 +185,8 @@ impl VirtualTimeCompareOptions<'_> {
         best: &mut ConformRun,
     ) -> Result<Value, Failure> {
         let mut differs = |smaller: &Value| {
-            let mut trial = self.real_server_trial(case.server, plan(smaller, case.seed)?.as_ref())?;
+            let mut trial =
+                self.real_server_trial(case.server, plan(smaller, case.seed)?.as_ref())?;
             let mut model = trial.model(case.behaviour);
             let compared = test.run(&mut trial.real, &mut model)?;
             let differs = compared.differences().any(|row| row.kind == kind);

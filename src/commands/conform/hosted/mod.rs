@@ -173,7 +173,11 @@ impl VirtualTimeCompareOptions<'_> {
         Ok(())
     }
 
-    fn real_server_trial(&self, server: usize, plan: &Plan) -> Result<CachedRealServerRuns<'_>, Failure> {
+    fn real_server_trial(
+        &self,
+        server: usize,
+        plan: &Plan,
+    ) -> Result<CachedRealServerRuns<'_>, Failure> {
         let jobs = usize::from(self.arguments.jobs);
         CachedRealServerRuns::new(self.servers, server, plan, self.seeds.clone(), jobs)
     }

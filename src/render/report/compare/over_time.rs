@@ -131,7 +131,10 @@ fn values_table(
         let from = bin_ns.saturating_mul(index as u64);
         let mut row = vec![Cell::number(&short_span(from), from as f64)];
         row.extend(values.iter().map(|values| match values.get(index) {
-            Some(value) => Cell::number(&label(AxisUnit::Count, round_to_three_digits(*value)), *value),
+            Some(value) => Cell::number(
+                &label(AxisUnit::Count, round_to_three_digits(*value)),
+                *value,
+            ),
             None => Cell::text(""),
         }));
         table.row(row);
@@ -168,9 +171,18 @@ mod tests {
             failed: vec![0, 0, 0],
             postponed_ns: vec![1_000_000_000, 0, 0],
         };
-        assert_eq!(TimeSeriesMetric::Redirects.mean_per_bin(&course), [2.0, 2.0, 0.0]);
-        assert_eq!(TimeSeriesMetric::Postponed.mean_per_bin(&course), [0.5, 0.0, 0.0]);
+        assert_eq!(
+            TimeSeriesMetric::Redirects.mean_per_bin(&course),
+            [2.0, 2.0, 0.0]
+        );
+        assert_eq!(
+            TimeSeriesMetric::Postponed.mean_per_bin(&course),
+            [0.5, 0.0, 0.0]
+        );
         assert_eq!(peak(&[1.0, 3.0, 3.0]), (1, 3.0));
-        assert_eq!((round_to_three_digits(0.0), round_to_three_digits(1_234.0)), (0.0, 1_230.0));
+        assert_eq!(
+            (round_to_three_digits(0.0), round_to_three_digits(1_234.0)),
+            (0.0, 1_230.0)
+        );
     }
 }

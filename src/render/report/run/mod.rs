@@ -152,7 +152,7 @@ fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
     if has_timeline {
         html.push(markup!(
             "<p><a href=\"{}\">Show it in the diagram</a></p>\n",
-            timeline_fragment(finding)
+            finding_fragment(finding)
         ));
     }
     if !finding.chain.is_empty() {
@@ -167,7 +167,7 @@ fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
 }
 
 /// Returns the URL fragment that shows a finding on the timeline.
-fn timeline_fragment(finding: &Finding) -> String {
+fn finding_fragment(finding: &Finding) -> String {
     timeline_fragment(finding.shows_at(), finding.client.as_deref())
 }
 

@@ -28,7 +28,8 @@ impl SideBySideRuns {
     pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySideRuns, Failure> {
         // The timelines are read together, so they need the same lanes.
         let focus = cases.first().map(focus::of).transpose()?.flatten();
-        let capture = |case| verify_reproduces(case, capture_with_focus(case, window, focus.clone())?);
+        let capture =
+            |case| verify_reproduces(case, capture_with_focus(case, window, focus.clone())?);
         let mut runs = cases.iter().map(capture).collect::<Result<Vec<_>, _>>()?;
         let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
         let flagged = runs.iter().find(|run| !run.report.findings.is_empty());

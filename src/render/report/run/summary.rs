@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
-use super::timeline_fragment;
+use super::finding_fragment;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, instant, required_steps, short_span};
 use crate::render::text::summary::{SummaryOpening, outages};
@@ -121,7 +121,7 @@ fn finding_link(finding: &Finding) -> Markup {
     let affected = finding.client.as_deref().unwrap_or("all");
     markup!(
         "<a href=\"{}\">{} at {}</a>",
-        timeline_fragment(finding),
+        finding_fragment(finding),
         affected,
         instant(finding.at_ns)
     )

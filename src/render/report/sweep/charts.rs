@@ -243,7 +243,11 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
             (name(parse_seed(&row.from)), cells.collect())
         })
         .collect();
-    let slots: Vec<usize> = map.rows.iter().map(|row| place(parse_seed(&row.from))).collect();
+    let slots: Vec<usize> = map
+        .rows
+        .iter()
+        .map(|row| place(parse_seed(&row.from)))
+        .collect();
     let table = rows_as_table(report, map);
     let (each, which_seed) = match per_row {
         1 => ("a row is a seed".to_owned(), ""),

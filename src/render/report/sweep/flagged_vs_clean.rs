@@ -168,6 +168,9 @@ mod tests {
         assert_eq!(share(1_000, 0, 1, 1_000), None);
         // Significant, but too small an effect.
         assert_eq!(share(60_000_000, 40_000_000, 10_000, 10_000), None);
-        assert_eq!(describe_effect_size(0.25), "less than a clean one in 75 % of pairs");
+        assert_eq!(
+            describe_effect_size(0.25),
+            "less than a clean one in 75 % of pairs"
+        );
     }
 }

@@ -19,7 +19,10 @@ const LIMITS: [ModelLimit; 10] = [
     ),
     (
         "it lacks the crash of CLUSTER SETSLOT in a transaction",
-        |plan| runs_command(plan, CommandKind::ClusterSetSlot) && runs_command(plan, CommandKind::Multi),
+        |plan| {
+            runs_command(plan, CommandKind::ClusterSetSlot)
+                && runs_command(plan, CommandKind::Multi)
+        },
     ),
     (
         "it lacks the known crashes of atomic slot migrations",
@@ -28,7 +31,8 @@ const LIMITS: [ModelLimit; 10] = [
     (
         "it lacks the known defects of a failover to a replica that has just changed shard",
         |plan| {
-            runs_command(plan, CommandKind::ClusterReplicate) && runs_command(plan, CommandKind::ClusterFailover)
+            runs_command(plan, CommandKind::ClusterReplicate)
+                && runs_command(plan, CommandKind::ClusterFailover)
         },
     ),
     (

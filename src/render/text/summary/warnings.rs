@@ -187,7 +187,9 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
             let patch = version_number(release).strip_prefix(version_number(series));
             patch.is_some_and(|patch| patch.is_empty() || patch.starts_with('.'))
         };
-        if major_version(version).is_none() || contains(simulated, version) || contains(version, simulated)
+        if major_version(version).is_none()
+            || contains(simulated, version)
+            || contains(version, simulated)
         {
             continue;
         }

@@ -91,7 +91,10 @@ pub fn suggest(
     };
     let screening = search.screening_seeds(baseline, &seeds)?;
     let mut candidates = steps::candidate_changes(baseline);
-    candidates.extend(settings::candidate_changes(baseline, &first_row.0.behaviours[0]));
+    candidates.extend(settings::candidate_changes(
+        baseline,
+        &first_row.0.behaviours[0],
+    ));
     let reports = search.baseline.values().map(|(report, _)| report);
     candidates.extend(settings::persistence_change(&baseline.plan, reports));
     let following_phases = phases::candidate_changes(baseline, screening[0], &candidates)?;

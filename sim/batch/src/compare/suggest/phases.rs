@@ -50,7 +50,9 @@ pub(super) fn candidate_changes(
             Some((all.apply(baseline)?, all))
         };
         let worst = outages.first().into_iter();
-        let Some((changed, all)) = worst.flat_map(|it| changes_for_long_phases(&variant, it)).find_map(extend)
+        let Some((changed, all)) = worst
+            .flat_map(|it| changes_for_long_phases(&variant, it))
+            .find_map(extend)
         else {
             break;
         };
@@ -70,7 +72,10 @@ pub(super) fn candidate_changes(
 }
 
 /// Returns the changes for the phases that take a fifth of an outage or more, the longest first.
-fn changes_for_long_phases(variant: &ScenarioVariant, outage: &ExplainedOutage) -> Vec<CandidateChange> {
+fn changes_for_long_phases(
+    variant: &ScenarioVariant,
+    outage: &ExplainedOutage,
+) -> Vec<CandidateChange> {
     let mut phases = outage.totals();
     phases.retain(|(_, nanos, _)| *nanos >= outage.length_ns() / 5);
     phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));

@@ -63,7 +63,9 @@ pub(super) fn harm_reductions(
     runs: usize,
     totals: impl Fn(Metric) -> Option<(i128, i128)>,
 ) -> HarmReductions {
-    HARMS.map(|metric| totals(metric).map_or(0, |totals| relative_reduction(metric, runs, totals) / 100))
+    HARMS.map(|metric| {
+        totals(metric).map_or(0, |totals| relative_reduction(metric, runs, totals) / 100)
+    })
 }
 
 #[cfg(test)]

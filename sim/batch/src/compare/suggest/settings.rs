@@ -25,7 +25,10 @@ pub(super) fn candidate_changes(
     if plan.cluster.is_some() {
         all.extend(cluster_changes(baseline, results));
     }
-    all.extend(client_timeouts(plan, metric_occurred(results, Metric::Failed)));
+    all.extend(client_timeouts(
+        plan,
+        metric_occurred(results, Metric::Failed),
+    ));
     all.extend(client_discovery(plan));
     all
 }

@@ -223,8 +223,9 @@ impl TimelineJson<'_> {
             let is_unsafe = is_classic_failover(step)
                 || runs_command(step, &["REPLICAOF", "NO", "ONE"])
                 || runs_command(step, &["SLAVEOF", "NO", "ONE"]);
-            let pauses =
-                |it: &Value| runs_command(it, &["CLIENT", "PAUSE"]) && self.node_of(it) == Some(primary);
+            let pauses = |it: &Value| {
+                runs_command(it, &["CLIENT", "PAUSE"]) && self.node_of(it) == Some(primary)
+            };
             (is_unsafe && self.is_still_primary(primary, index) && !self.steps.iter().any(pauses))
                 .then(|| (index, self.plan.node_name(primary)))
         })

@@ -93,10 +93,13 @@ impl<'a> VariantTally<'a> {
             .collect();
         let paired = means_with_intervals(&differences);
         let tests = |metric| variants * divisor_of_level(metric, &paired);
-        let means = Metric::ALL.into_iter().zip(means_with_intervals(&self.values));
+        let means = Metric::ALL
+            .into_iter()
+            .zip(means_with_intervals(&self.values));
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
-            let against_first = (baseline.filter(|it| it.has_metric(metric))).map(|_| paired[index]);
+            let against_first =
+                (baseline.filter(|it| it.has_metric(metric))).map(|_| paired[index]);
             let figure = VariantMetricStats {
                 mean,
                 low: low.max(0.0),

@@ -276,7 +276,11 @@ impl<'p> AbstractStateTracker<'p> {
 
     /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
     fn timing_of_firing(&mut self, trigger: Trigger, at: Time) -> StepTiming {
-        let not_before = match self.latest_firings.iter_mut().find(|(one, _)| *one == trigger) {
+        let not_before = match self
+            .latest_firings
+            .iter_mut()
+            .find(|(one, _)| *one == trigger)
+        {
             Some((_, last)) => next_microsecond(std::mem::replace(last, at)).min(at),
             None => {
                 self.latest_firings.push((trigger, at));

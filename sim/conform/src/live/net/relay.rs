@@ -107,7 +107,8 @@ impl EmulatedPathDirection<'_> {
             let (tcp, latency) = (&plan.network.tcp, to_model_duration(chunk.delay));
             loop {
                 paths.wait_until_uncut(ends, self.way).await;
-                let again = tcp.retransmission_after(latency, to_model_duration(chunk.sent_at.elapsed()));
+                let again =
+                    tcp.retransmission_after(latency, to_model_duration(chunk.sent_at.elapsed()));
                 sleep_until(chunk.sent_at + to_wall_duration(again)).await;
                 if !self.is_cut() {
                     break;

@@ -2,7 +2,7 @@
 //!
 //! Each node starts from a `nodes.conf` with the state that `valkey-cli --cluster create` would
 //! have produced. No `CLUSTER MEET` is needed, and node IDs and epochs equal those of the model
-//! (`Cluster::form`).
+//! (`Cluster::form_initial_cluster`).
 
 use rebound_engine::Duration;
 use rebound_host::config_files::{self, millis};

@@ -70,7 +70,12 @@ impl LiveProcess {
                 lines.push(format!("replicaof 127.0.0.1 {primary}"));
             }
             (InitialServerRole::InCluster(nodes), Some(bus)) => {
-                lines.extend(cluster_config::cluster_directives(&plan.config, ports, bus, binary));
+                lines.extend(cluster_config::cluster_directives(
+                    &plan.config,
+                    ports,
+                    bus,
+                    binary,
+                ));
                 first_arguments.extend(cluster_config::startup_arguments(&plan.config));
                 write_file(&folder, "nodes.conf", &nodes)?;
             }
@@ -361,7 +366,10 @@ mod tests {
         assert_eq!(at, millis(61_250));
         let five_hours = 5 * 3_600_000;
         assert_eq!(timestamp_age(at, millis(five_hours + 61_300)), millis(50));
-        assert_eq!(timestamp_age(millis(899_990), millis(five_hours + 10)), millis(20));
+        assert_eq!(
+            timestamp_age(millis(899_990), millis(five_hours + 10)),
+            millis(20)
+        );
         assert_eq!(timestamp_age(at, millis(five_hours + 61_240)), millis(0));
         assert_eq!(split_timestamp("no stamp"), None);
     }

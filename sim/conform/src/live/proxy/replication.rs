@@ -212,7 +212,7 @@ async fn forward_lane(
             lane.route.round_trip().await;
         }
         let was_running = context.is_running(source);
-        await_replies(before_forwarding(timeline, link, &items)).await;
+        await_replies(observe_before_forwarding(timeline, link, &items)).await;
         if was_running && !context.is_running(source) {
             // A step that this message triggered has killed its sender, so it is never sent.
             link.sender_killed.notify_one();
@@ -233,7 +233,7 @@ async fn forward_lane(
         }
         // A dead process's socket still accepts data for a moment.
         if context.is_running(target) {
-            after_forwarding(timeline, link, chunk.annotation);
+            observe_forwarded(timeline, link, chunk.annotation);
         }
         Ok(())
     });
@@ -295,7 +295,7 @@ fn parse_replies(link: &ProxiedHandshakeState, bytes: &[u8]) -> Vec<ReplicationH
 }
 
 /// Fires the triggers that wait for a node to send these items, before they are forwarded.
-fn before_forwarding(
+fn observe_before_forwarding(
     timeline: &LiveTimelineExecutor,
     link: &ProxiedHandshakeState,
     items: &[ReplicationHandshakeMessage],
@@ -328,7 +328,7 @@ fn before_forwarding(
 }
 
 /// Observes forwarded items, and fires the triggers that wait for a node to receive them.
-fn after_forwarding(
+fn observe_forwarded(
     timeline: &LiveTimelineExecutor,
     link: &ProxiedHandshakeState,
     items: Vec<ReplicationHandshakeMessage>,

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, POLL};
-use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, mismatch_at, compared_aspect};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, compared_aspect, mismatch_at};
 use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
@@ -86,7 +86,11 @@ impl IndexedClusterHistory<'_> {
     }
 
     fn events(&self) -> Vec<(String, Millis)> {
-        Vec::from_iter(self.described_milestones.iter().map(|(key, m)| (key.clone(), m.at)))
+        Vec::from_iter(
+            self.described_milestones
+                .iter()
+                .map(|(key, m)| (key.clone(), m.at)),
+        )
     }
 }
 
@@ -207,15 +211,18 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
                 DELAYED_ACK,
             ),
             ClusterMilestoneKind::Asks(_) => {
-                let planned = run.described_milestones[..index].iter().rev().find_map(|(_, m)| {
-                    if let ClusterMilestoneKind::Plans { delay, .. } = m.what
-                        && here(m)
-                    {
-                        Some(m.at + delay)
-                    } else {
-                        None
-                    }
-                });
+                let planned = run.described_milestones[..index]
+                    .iter()
+                    .rev()
+                    .find_map(|(_, m)| {
+                        if let ClusterMilestoneKind::Plans { delay, .. } = m.what
+                            && here(m)
+                        {
+                            Some(m.at + delay)
+                        } else {
+                            None
+                        }
+                    });
                 (planned, LOG_RESOLUTION)
             }
             ClusterMilestoneKind::Wins(epoch) => (
@@ -269,7 +276,10 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
 fn compare_phases(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
-        modelled.entry(phase.description).or_default().push(phase.took);
+        modelled
+            .entry(phase.description)
+            .or_default()
+            .push(phase.took);
     }
     let mut differences = Vec::new();
     let mut compared = 0;
@@ -342,7 +352,9 @@ fn compare_value(
 }
 
 fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
-    let owners = |run: &IndexedClusterHistory<'_>| Vec::from_iter(run.history.describe_final_owners()).join(", ");
+    let owners = |run: &IndexedClusterHistory<'_>| {
+        Vec::from_iter(run.history.describe_final_owners()).join(", ")
+    };
     let winners = |run: &IndexedClusterHistory<'_>| run.history.describe_winners();
     let runs = || recorded.iter();
     let owners = runs().filter_map(|run| compare_value("", run, model, owners));

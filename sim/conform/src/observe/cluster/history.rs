@@ -308,7 +308,10 @@ impl ClusterHistory {
         let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         for milestone in &self.milestones {
             if let ClusterMilestoneKind::Learns(owner) = &milestone.what {
-                owners.insert((&milestone.node, initial_primary_of(&self.nodes, owner)), owner);
+                owners.insert(
+                    (&milestone.node, initial_primary_of(&self.nodes, owner)),
+                    owner,
+                );
             }
         }
         let lines = owners
@@ -334,7 +337,10 @@ impl ClusterHistory {
 }
 
 /// Returns the initial primary of the node's shard.
-pub(super) fn initial_primary_of<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a str) -> &'a str {
+pub(super) fn initial_primary_of<'a>(
+    nodes: &'a BTreeMap<String, Option<String>>,
+    node: &'a str,
+) -> &'a str {
     match nodes.get(node) {
         Some(Some(primary)) => primary,
         Some(None) | None => node,
@@ -377,7 +383,10 @@ impl<'a> ShardWriteTimes<'a> {
             at.extend([0.0, last]);
             at.compact_sort_by(f64::total_cmp);
             let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
-            (initial_primary_of(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
+            (
+                initial_primary_of(nodes, owner).to_owned(),
+                gaps.fold(0.0, Millis::max),
+            )
         });
         longest.collect()
     }

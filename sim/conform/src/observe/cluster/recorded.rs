@@ -11,7 +11,7 @@ use super::compare::{compare_distributions, compare_histories};
 use super::history::ClusterHistory;
 use super::script::RecordedClusterScenario;
 use super::trace::ClusterTraceSink;
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::observe::containment::compare_with_more_runs;
 use crate::observe::live_plan::use_loopback_tcp;
 use crate::recording::error::RecordingError;
@@ -130,7 +130,7 @@ fn skipped_lines(
             0 => String::new(),
             more => format!(" and {more} more"),
         };
-        not_compared(what, format!("left out (at {} ms{more})", first.join(", ")))
+        not_compared_reason(what, format!("left out (at {} ms{more})", first.join(", ")))
     });
     rows.collect()
 }

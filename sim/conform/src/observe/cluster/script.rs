@@ -120,7 +120,10 @@ impl RecordedClusterScenario {
                         let until = recording[index..].iter().find(continued);
                         let lasts = until.map_or(self.duration - at, |until| until.t - line.t);
                         let lasts = lasts.min(self.duration - at);
-                        self.add_step(at, json!({"pause": {"node": node, "lasts": format_millis(lasts)}}));
+                        self.add_step(
+                            at,
+                            json!({"pause": {"node": node, "lasts": format_millis(lasts)}}),
+                        );
                     }
                     "SIGCONT" => {}
                     other => {
@@ -269,7 +272,10 @@ impl RecordedClusterScenario {
             let names = self.nodes.iter().map(|node| node["name"].as_str());
             let names: Vec<&str> = names.flatten().collect();
             let to = names.get(run as usize / 2 % (names.len() + 1));
-            let (least, most) = (format_millis(slowest + LATENCY), format_millis(slowest + NODES_CONF_WRITE));
+            let (least, most) = (
+                format_millis(slowest + LATENCY),
+                format_millis(slowest + NODES_CONF_WRITE),
+            );
             paths.push(json!({
                 "from": "bus",
                 "to": to.map_or("bus".to_owned(), |node| format!("{node}@bus")),
@@ -285,7 +291,8 @@ impl RecordedClusterScenario {
         let start = self.start(run);
         let end = format_millis(start + self.duration);
         let timeline = self.timeline.iter();
-        let timeline = timeline.map(|(at, what)| json!({"at": format_millis(start + at), "do": what}));
+        let timeline =
+            timeline.map(|(at, what)| json!({"at": format_millis(start + at), "do": what}));
         let mut clients = self.clients.clone();
         for group in &mut clients {
             if let Some(from) = group["arrive"].get("from").and_then(Value::as_f64) {

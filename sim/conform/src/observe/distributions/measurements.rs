@@ -75,7 +75,8 @@ impl PhaseTimesAndCounts {
             let mut values = counts.clone();
             for (node, states) in (0..).map(NodeId).zip(&observed.states) {
                 let mut times: BTreeMap<&str, u32> = BTreeMap::new();
-                for (state, lasts) in phases(states, observed.begins_at..plan.limits.load_until, brief)
+                for (state, lasts) in
+                    phases(states, observed.begins_at..plan.limits.load_until, brief)
                 {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();

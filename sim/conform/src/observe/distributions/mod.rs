@@ -67,7 +67,7 @@ pub fn compare(
 
 /// Returns the single row which reports that the distributions were not compared.
 pub fn not_compared(why: String) -> Vec<ComparedAspect> {
-    vec![agreement::not_compared(
+    vec![agreement::not_compared_reason(
         "lengths of phases, and counts",
         why,
     )]
@@ -130,13 +130,19 @@ impl PhaseOrCountMetricKey {
         real: &[PhaseTimesAndCounts],
         model: &[PhaseTimesAndCounts],
     ) -> MetricComparison<'_> {
-        let latest = real.iter().map(|run| run.timing_error).max().unwrap_or_default();
+        let latest = real
+            .iter()
+            .map(|run| run.timing_error)
+            .max()
+            .unwrap_or_default();
         let [one, other] = [0, 1].map(|brief| {
             let value =
                 |run: &PhaseTimesAndCounts| run.values[brief].get(self).copied().unwrap_or(0);
             let values =
                 |runs: &[PhaseTimesAndCounts]| -> Vec<u64> { runs.iter().map(value).collect() };
-            let ranges = real.iter().map(|run| self.measurement_bounds(value(run), run.timing_error));
+            let ranges = real
+                .iter()
+                .map(|run| self.measurement_bounds(value(run), run.timing_error));
             let ranges: Vec<MeasurementWithBounds> = ranges.collect();
             let (real, model) = (values(real), values(model));
             let all = || real.iter().chain(&model).copied();

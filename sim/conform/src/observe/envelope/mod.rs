@@ -23,7 +23,7 @@ use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
 use super::sentinels::{self, SentinelHistory, SentinelTraceSink};
-use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
+use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use crate::recording::to_millis;
 
 /// A live run must show a command outcome that every model run has at least this often.
@@ -231,8 +231,11 @@ impl ReferenceModelRuns {
         let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
         for (item, _) in waiting {
-            let model =
-                ModelValuesByFact::of(self.runs.iter().map(|run| [!run.untriggered_items.contains(&item)]));
+            let model = ModelValuesByFact::of(
+                self.runs
+                    .iter()
+                    .map(|run| [!run.untriggered_items.contains(&item)]),
+            );
             let came = !missed.contains(&item);
             let differs = !model.some_run_has(&came);
             let real = if came { "came" } else { "never came" };
@@ -288,9 +291,12 @@ impl ReferenceModelRuns {
                 unexpected.push(format!("never {state}"));
             }
         }
-        let at = live.states[index].first().map_or(0.0, |(at, _)| to_millis(*at));
+        let at = live.states[index]
+            .first()
+            .map_or(0.0, |(at, _)| to_millis(*at));
         let differences = unexpected.into_iter().map(|real| {
-            let model = ModelValuesByFact::of(runs().map(|states| [state_texts(states).join(" > ")]));
+            let model =
+                ModelValuesByFact::of(runs().map(|states| [state_texts(states).join(" > ")]));
             mismatch_at(at, real, model.describe_alternatives())
         });
         let name = self.name(node);
@@ -343,7 +349,11 @@ impl ReferenceModelRuns {
         let mut differences = Vec::new();
         for (text, at) in &real {
             if !model.facts_of_some_run().any(|whole| begins(text, whole)) {
-                differences.push(mismatch_at(to_millis(*at), text, model.describe_alternatives()));
+                differences.push(mismatch_at(
+                    to_millis(*at),
+                    text,
+                    model.describe_alternatives(),
+                ));
             }
         }
         for (text, _) in model.facts_of_every_run() {

@@ -1,7 +1,7 @@
 //! Statistical comparison of the events in real Sentinel runs with those in simulated runs.
 
 use super::history::{SentinelHistory, SentinelMilestone};
-use crate::agreement::{ComparedAspect, mismatch_at, compared_aspect};
+use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use crate::observe::containment::{ModelValuesByFact, TimeToMilestone};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,

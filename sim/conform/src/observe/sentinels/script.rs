@@ -84,9 +84,9 @@ impl RecordedSentinelScenario {
             timeline: Vec::new(),
             diskless_delay: 0.0,
         };
-        let paired = paired_time(recording);
+        let paired_at = paired_time(recording);
         for (index, line) in recording.iter().enumerate() {
-            script.read(recording, index, line.t >= paired)?;
+            script.read(recording, index, line.t >= paired_at)?;
         }
         Ok(script)
     }

@@ -22,7 +22,10 @@ pub(crate) struct ExceedanceTestResult {
 /// bounds, to be as close to `model` as possible, which can only raise the p-value.
 ///
 /// Returns `None` if all values are equal, because such samples cannot differ.
-pub(crate) fn exceedance_test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<ExceedanceTestResult> {
+pub(crate) fn exceedance_test(
+    real: &[MeasurementWithBounds],
+    model: &[u64],
+) -> Option<ExceedanceTestResult> {
     let sorted = |values: &mut dyn Iterator<Item = u64>| {
         let mut values: Vec<u64> = values.collect();
         values.sort_unstable();
@@ -117,7 +120,8 @@ mod tests {
                 for c in 0..b {
                     let rest = (0..24).filter(|value| ![a, b, c].contains(value));
                     let model: Vec<u64> = rest.map(|value| value / tied).collect();
-                    let result = exceedance_test(&exact([a, b, c].map(|value| value / tied)), &model);
+                    let result =
+                        exceedance_test(&exact([a, b, c].map(|value| value / tied)), &model);
                     p_values.push(result.expect("several values").p_value);
                 }
             }

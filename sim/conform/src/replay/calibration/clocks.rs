@@ -115,7 +115,11 @@ fn killed_at(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -
     killed.map_or(Time::NEVER, |line| time_from_millis(line.t))
 }
 
-fn infer_persistence(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Persistence {
+fn infer_persistence(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    of: NodeId,
+) -> Persistence {
     let died = killed_at(recording, servers, of);
     let loaded = recording.iter().any(|line| {
         let of_later = servers.node(&line.who) == Some(of) && time_from_millis(line.t) > died;
@@ -179,8 +183,8 @@ pub(super) fn getack_times(
     of: NodeId,
 ) -> Vec<Time> {
     let chunks = proxy_chunks(recording, servers, of);
-    let asked =
-        chunks.filter(|s| s.incoming && s.direction == ProxyDirection::S2c && s.data.contains(GETACK));
+    let asked = chunks
+        .filter(|s| s.incoming && s.direction == ProxyDirection::S2c && s.data.contains(GETACK));
     asked.map(|s| s.at).collect()
 }
 

@@ -152,7 +152,10 @@ fn unexplained_getacks(
     unexplained.map(|asked| (asked, of)).collect()
 }
 
-fn loading_periods(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
+fn loading_periods(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+) -> Vec<(NodeId, Time, Time)> {
     let mut all = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
@@ -184,7 +187,9 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
     let link = chunks[pong].link;
     let mine = |s: &&ProxyChunk<'_>| s.link == link;
     let before = chunks[..pong].iter().rev().filter(mine);
-    let ping = before.clone().find(|s| s.direction == ProxyDirection::C2s)?;
+    let ping = before
+        .clone()
+        .find(|s| s.direction == ProxyDirection::C2s)?;
     let to_server = chunks[pong].at.since(ping.at);
     let mut after = chunks[pong + 1..].iter().filter(mine);
     let next = after.find(|s| s.direction == ProxyDirection::C2s && s.incoming)?;
@@ -195,7 +200,11 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
 }
 
 /// Returns the periods in which a proxy held data.
-fn proxy_hold_periods(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
+fn proxy_hold_periods(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    of: NodeId,
+) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
     for line in servers.proxy_lines(recording, of) {

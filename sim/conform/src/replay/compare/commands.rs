@@ -6,7 +6,7 @@ use std::fmt::Write;
 use rebound_engine::{Duration, Time};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::recording::client_group;
 use crate::replay::clients::{RecordedCommand, RedirectReply};
 use crate::replay::playback::ReplayedCommandReplies;
@@ -69,7 +69,7 @@ impl UnmatchedCommands {
         }
         let compared = groups.into_values().map(ConformanceCheckBuilder::finish);
         let unsupported = unsupported.into_iter().map(|(group, (count, why))| {
-            not_compared(format!("clients {group}*: {count} commands"), why)
+            not_compared_reason(format!("clients {group}*: {count} commands"), why)
         });
         compared.chain(unsupported).collect()
     }

@@ -63,7 +63,10 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
     for (NodeId(n), member) in plan.servers.nodes() {
-        let Some(state) = states::recorded_states(cx.recording, &member.name).last().copied() else {
+        let Some(state) = states::recorded_states(cx.recording, &member.name)
+            .last()
+            .copied()
+        else {
             continue;
         };
         let ending = &playback.final_states[usize::from(n)];

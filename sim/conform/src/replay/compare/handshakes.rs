@@ -11,9 +11,9 @@ use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::harness::WireEvent;
-use crate::recording::traffic::{self, HandshakeLog, first_word, connection_openers};
+use crate::recording::traffic::{self, HandshakeLog, connection_openers, first_word};
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;
 
@@ -21,7 +21,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let proxied = |line: &RecordingFileLine| cx.plan.servers.behind_proxy(&line.who).is_some();
     if !cx.recording.iter().any(proxied) {
         let why = "the recording has no proxy between the servers";
-        return vec![not_compared("servers: handshakes", why)];
+        return vec![not_compared_reason("servers: handshakes", why)];
     }
     let mut observations = Vec::new();
     for (to, member) in cx.plan.servers.nodes() {
@@ -108,7 +108,11 @@ fn count_rejected(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
     rejected.count()
 }
 
-fn recorded_handshakes(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> Vec<(Time, HandshakeLog)> {
+fn recorded_handshakes(
+    cx: &CompareContext<'_>,
+    from: NodeId,
+    to: NodeId,
+) -> Vec<(Time, HandshakeLog)> {
     let openers = connection_openers(cx.recording, &cx.plan.servers, to);
     let handshakes = traffic::recorded_handshakes(cx.recording, &cx.plan.servers, to).into_iter();
     let mine = handshakes.filter(|(link, _)| openers.get(link) == Some(&from));
@@ -143,7 +147,8 @@ fn modelled_handshakes(
             WireEvent::Answered(Message::Reply { reply, .. }) => {
                 let (_, handshake) = link.or_default();
                 if handshake.replies.len() < handshake.requests.len() {
-                    let text = replies::format_model_reply(&reply, &cx.plan.reader, &cx.plan.servers);
+                    let text =
+                        replies::format_model_reply(&reply, &cx.plan.reader, &cx.plan.servers);
                     handshake.replies.push(first_word(&text));
                 }
             }

@@ -24,7 +24,7 @@ use super::playback::{
 };
 use super::script::{ReplayScript, ScriptAction};
 use super::time_map::RecordedToModelTimeMap;
-use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, mismatch_at, compared_aspect};
+use crate::agreement::{ComparedAspect, ModelVsRecordingMismatch, compared_aspect, mismatch_at};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::{RecordedEvent, RecordingFileLine, to_millis};
@@ -163,7 +163,12 @@ fn read_plan(
     let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
     let clients = RecordedClientTraffic::of(recording, &servers, &mut reader)?;
     let role_change = first_role_change(recording, &script);
-    let calibration = RecordingCalibration::of(recording, &servers, role_change, &script.sigstop_intervals());
+    let calibration = RecordingCalibration::of(
+        recording,
+        &servers,
+        role_change,
+        &script.sigstop_intervals(),
+    );
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
     script.ask_for_acknowledgements(&calibration.asked, &mut reader);
@@ -274,7 +279,8 @@ impl ConformanceCheckBuilder {
     }
 
     fn add_mismatch(&mut self, at: Time, recorded: String, model: String) {
-        self.differences.push(mismatch_at(to_millis(at), recorded, model));
+        self.differences
+            .push(mismatch_at(to_millis(at), recorded, model));
     }
 
     fn finish(self) -> ComparedAspect {

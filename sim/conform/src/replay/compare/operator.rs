@@ -4,7 +4,7 @@ use rebound_engine::Time;
 use serde_json::Value;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
 use crate::replay::replies;
 use crate::replay::script::{ScriptAction, ScriptStepKind};
@@ -52,7 +52,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 text,
                 command: Err(why),
                 ..
-            }) => others.push(not_compared(format!("operator: {text}"), why)),
+            }) => others.push(not_compared_reason(format!("operator: {text}"), why)),
             ScriptStepKind::Wait(wait) => {
                 waits.compared += 1;
                 if run.playback.timed_out.contains(&index) {
@@ -68,7 +68,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
         let why = format!(
             "\"{what}\" is an unknown condition, so the replay continued at the recorded time"
         );
-        not_compared("script: what it waited for", why)
+        not_compared_reason("script: what it waited for", why)
     }));
     let mut all = vec![replies.finish(), waits.finish()];
     all.extend(others);

@@ -9,7 +9,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::replay::milestones::{FailoverMilestone, FailoverMilestoneKind};
 
 /// Tolerance for a phase's duration, in addition to a tenth of its length.
@@ -21,7 +21,7 @@ const MAX_ACK_INTERVAL: Duration = Duration::millis(1_100);
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     if cx.milestones.is_empty() {
         let why = "the recording has no log lines with a milestone";
-        return vec![not_compared("servers: milestones and phases", why)];
+        return vec![not_compared_reason("servers: milestones and phases", why)];
     }
     let mut all: Vec<ComparedAspect> = Vec::new();
     for (node, member) in cx.plan.servers.nodes() {

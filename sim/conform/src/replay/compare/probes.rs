@@ -7,7 +7,7 @@ use rebound_engine::Time;
 
 use super::commands::reply_came_in_phase;
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
-use crate::agreement::{ComparedAspect, not_compared};
+use crate::agreement::{ComparedAspect, not_compared_reason};
 use crate::recording::to_millis;
 use crate::replay::clients::RecordedRawClient;
 use crate::replay::playback::RawClientReplies;
@@ -45,7 +45,9 @@ impl UnmatchedRawReplies {
         for (index, fact) in &self.open {
             let probe = &cx.plan.clients.probes[*index];
             let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
-            self.first_results.entry((*index, *fact)).or_insert_with(text);
+            self.first_results
+                .entry((*index, *fact))
+                .or_insert_with(text);
         }
     }
 
@@ -68,9 +70,9 @@ impl UnmatchedRawReplies {
             }
             observations.push(builder.finish());
             let skipped = probe.skipped.iter();
-            observations.extend(skipped.map(|why| not_compared(what.clone(), why)));
+            observations.extend(skipped.map(|why| not_compared_reason(what.clone(), why)));
             if let Some(why) = &probe.cut_short {
-                observations.push(not_compared(format!("{what}, the rest"), why));
+                observations.push(not_compared_reason(format!("{what}, the rest"), why));
             }
         }
         observations

@@ -165,7 +165,8 @@ mod tests {
             states.iter().map(|state| (Time::ZERO, *state)).collect()
         };
         let model = at(&[none, wait, progress, none]);
-        let places = |recorded: &[InfoReplicationState]| align_states(&at(recorded), &model, &|_| false);
+        let places =
+            |recorded: &[InfoReplicationState]| align_states(&at(recorded), &model, &|_| false);
         assert_eq!(places(&[none, progress, none]), [Some(0), Some(2), Some(3)]);
         assert_eq!(places(&[none]).len(), 1);
         let wrong = places(&[progress, wait]);

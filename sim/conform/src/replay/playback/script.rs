@@ -61,7 +61,7 @@ impl<'a> ScriptReplayer<'a> {
     }
 
     fn current_step(&self) -> &'a ScriptStep {
-        // The last step ends the playback, so `next` is in range until then.
+        // The last step ends the playback, so `next_step` is in range until then.
         &self.plan.script.steps[self.next_step]
     }
 
@@ -253,7 +253,10 @@ impl<'a> ScriptReplayer<'a> {
         self.offsets[self.next_step] = Some(harness.server(node).offset());
         if new_connection
             && let Some(client) = self.operator.take()
-            && !self.awaited_replies.iter().any(|(other, _)| *other == client)
+            && !self
+                .awaited_replies
+                .iter()
+                .any(|(other, _)| *other == client)
         {
             harness.hang_up(client);
         }
@@ -273,14 +276,22 @@ impl<'a> ScriptReplayer<'a> {
     /// Handles the replies on the operator's connections.
     pub(super) fn receive(&mut self, harness: &mut Harness, readable: &[ClientHandle]) {
         for client in readable {
-            if !self.awaited_replies.iter().any(|(other, _)| other == client) {
+            if !self
+                .awaited_replies
+                .iter()
+                .any(|(other, _)| other == client)
+            {
                 continue;
             }
             for reply in harness.replies(*client) {
-                let index = self.awaited_replies.iter().position(|(other, _)| other == client);
+                let index = self
+                    .awaited_replies
+                    .iter()
+                    .position(|(other, _)| other == client);
                 let Some(index) = index else { break };
                 let (_, step) = self.awaited_replies.remove(index);
-                let text = replies::format_model_reply(&reply, &self.plan.reader, &self.plan.servers);
+                let text =
+                    replies::format_model_reply(&reply, &self.plan.reader, &self.plan.servers);
                 self.answers[step] = Some((harness.now, text));
             }
         }

@@ -21,7 +21,7 @@ use crate::reply::Resp;
 const PERIODS: [Duration; 2] = [Duration::millis(250), Duration::secs(1)];
 /// The same after the primary has logged something, such as a resync or the start of a failover.
 const PERIOD_AFTER_LOG: Duration = Duration::millis(50);
-/// The periods grow in proportion for data of more than this [`KeyspaceSnapshot::weight`].
+/// The periods grow in proportion for data of more than this [`KeyspaceSnapshot::read_cost`].
 const FULL_RATE_WEIGHT: u64 = 50;
 /// The number of snapshots of each primary that are kept for replicas that lag.
 const KEPT_SNAPSHOTS: usize = 8;
@@ -135,7 +135,7 @@ impl ReplicaComparisons {
     }
 
     /// Gives each replica its first difference, which replaces any that it has at the end.
-    pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
+    pub(super) fn hand_over_differences(&mut self, finals: &mut [FinalNodeState]) {
         for (node, data) in std::mem::take(&mut self.first_differences) {
             finals[usize::from(node.0)].inspection.data = Some(data);
         }

@@ -103,7 +103,7 @@ fn into_list(reply: Resp) -> Option<Vec<Resp>> {
     Some(items)
 }
 
-fn other_difference(what: String, values: [Option<String>; 2]) -> KeyDifference {
+fn non_key_difference(what: String, values: [Option<String>; 2]) -> KeyDifference {
     let mut difference = KeyDifference::new(what, values);
     difference.is_key = false;
     difference
@@ -192,7 +192,7 @@ impl KeyspaceSnapshot {
                 let what =
                     format!("the number of keys in database {database}, including expired ones,");
                 (sizes[0] != sizes[1])
-                    .then(|| other_difference(what, sizes.map(|size| Some(size.to_string()))))
+                    .then(|| non_key_difference(what, sizes.map(|size| Some(size.to_string()))))
             }));
         }
         if let (Some(own), Some(other)) = (&self.libraries, &replica.libraries) {
@@ -200,8 +200,9 @@ impl KeyspaceSnapshot {
             found.extend(names.into_iter().filter_map(|name| {
                 let code = [own.get(name), other.get(name)];
                 let what = format!("the function library {}", quoted(name));
-                (code[0] != code[1])
-                    .then(|| other_difference(what, code.map(|code| code.map(|code| quoted(code)))))
+                (code[0] != code[1]).then(|| {
+                    non_key_difference(what, code.map(|code| code.map(|code| quoted(code))))
+                })
             }));
         }
         found

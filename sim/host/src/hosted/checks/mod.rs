@@ -104,12 +104,12 @@ impl Checks {
                 .add_streamed(node, observer.streamed());
         }
         let keeps_files = server.config().persistence != Persistence::None;
-        self.replicated_writes.kill(node, keeps_files);
+        self.replicated_writes.on_process_killed(node, keeps_files);
     }
 
-    pub(super) fn clock_jumped(&mut self, index: usize, nanos: i64) {
-        self.safety.clock_jumped();
-        self.durability.clock_jumped(index, nanos);
+    pub(super) fn on_clock_jump(&mut self, index: usize, nanos: i64) {
+        self.safety.on_clock_jump();
+        self.durability.on_clock_jump(index, nanos);
     }
 
     /// Handles a power loss that has destroyed the changes `lost` on a node's disk.
@@ -117,12 +117,12 @@ impl Checks {
         self.replicated_writes.lose_appends(node, lost);
     }
 
-    pub(super) fn operator_sends(&mut self, index: usize, command: &OperatorCommand) {
-        self.safety.operator_sends(index, command.words());
-        self.durability.operator_sends(index, command.words());
+    pub(super) fn on_operator_command(&mut self, index: usize, command: &OperatorCommand) {
+        self.safety.on_operator_command(index, command.words());
+        self.durability.on_operator_command(index, command.words());
     }
 
-    pub(super) fn operator_reply(
+    pub(super) fn on_operator_reply(
         &mut self,
         servers: &mut RealServers,
         observers: &mut Observers,
@@ -132,7 +132,7 @@ impl Checks {
         context: &mut Context<'_>,
     ) {
         self.waits
-            .operator_reply(servers, observers, node, command.words(), reply, context);
+            .on_operator_reply(servers, observers, node, command.words(), reply, context);
     }
 
     pub(super) fn operator_disconnected(&mut self, index: usize) {
@@ -174,7 +174,8 @@ impl Checks {
         context: &mut Context<'_>,
     ) {
         self.safety.on_output(servers, relay, index, output);
-        self.durability.judge_output(servers, index, output, context);
+        self.durability
+            .judge_output(servers, index, output, context);
     }
 
     /// Ends the output of the server at `index`, which may have stopped within the iteration.
@@ -224,7 +225,7 @@ impl Checks {
     }
 
     /// Handles a node's reply to a query that a check has sent. Ignores the other queries.
-    pub(super) fn observer_reply(
+    pub(super) fn on_observer_reply(
         &mut self,
         servers: &RealServers,
         observers: &Observers,
@@ -255,7 +256,7 @@ impl Checks {
     }
 
     /// Judges a status as soon as a node has reported it.
-    pub(super) fn status(
+    pub(super) fn on_status(
         &mut self,
         servers: &mut RealServers,
         observers: &mut Observers,
@@ -263,7 +264,7 @@ impl Checks {
         status: &NodeStatus,
     ) {
         let index = usize::from(node.0);
-        self.safety.status(servers, node, status);
+        self.safety.on_status(servers, node, status);
         if let Some(kernel) = servers[index].kernel_mut().filter(|_| !status.loading) {
             let (role, observer) = (status.replication.role, &mut observers[index]);
             self.durability
@@ -272,7 +273,7 @@ impl Checks {
     }
 
     /// Places a node in a replication history by a status outside of loading. Unlike
-    /// [`status`](Self::status), this must be called in order with the node's writes.
+    /// [`on_status`](Self::on_status), this must be called in order with the node's writes.
     pub(super) fn place_node(&mut self, node: NodeId, status: &NodeStatus, now: Time) {
         if let Some(cluster) = &self.plan.cluster
             && lost_slots_lose_writes(&self.plan)
@@ -284,8 +285,8 @@ impl Checks {
     }
 
     /// Records a primary's offset, measured before the writes that are recorded next.
-    pub(super) fn primary_offset(&mut self, node: NodeId, offset: u64) {
-        self.replicated_writes.advance(node, offset);
+    pub(super) fn record_primary_offset(&mut self, node: NodeId, offset: u64) {
+        self.replicated_writes.record_primary_offset(node, offset);
     }
 
     /// Records what a node had when it made a change to its disk, if that is an append to its AOF.
@@ -316,8 +317,12 @@ impl Checks {
         now: Time,
     ) -> WriteDuplicateStatus {
         let index = usize::from(node.0);
-        self.safety
-            .on_write_acknowledged(servers, node, replication, observers[index].is_current());
+        self.safety.on_write_acknowledged(
+            servers,
+            node,
+            replication,
+            observers[index].is_current(),
+        );
         self.set_commands.on_executed(now, op);
         if observers[index].is_primary() {
             self.durability.on_write_acknowledged(index, op);
@@ -392,8 +397,8 @@ impl Checks {
     }
 
     /// Adds the differences and the `WAIT` replies of the run to the nodes' final states.
-    pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
-        self.comparisons.hand_over(finals);
-        self.waits.hand_over(finals);
+    pub(super) fn hand_over_results(&mut self, finals: &mut [FinalNodeState]) {
+        self.comparisons.hand_over_differences(finals);
+        self.waits.hand_over_replies(finals);
     }
 }

@@ -130,7 +130,7 @@ impl ReplicatedWriteTracker {
     }
 
     /// Records a primary's offset, measured before the writes that are recorded next.
-    pub(super) fn advance(&mut self, node: NodeId, offset: u64) {
+    pub(super) fn record_primary_offset(&mut self, node: NodeId, offset: u64) {
         self.node_mut(node).offset = offset;
     }
 
@@ -225,7 +225,7 @@ impl ReplicatedWriteTracker {
     }
 
     /// Records that a node's process has died. Its next status shows what the disk has kept.
-    pub(super) fn kill(&mut self, node: NodeId, keeps_files: bool) {
+    pub(super) fn on_process_killed(&mut self, node: NodeId, keeps_files: bool) {
         let state = self.node_mut(node);
         (state.restarting, state.keeps_files) = (true, keeps_files);
     }
@@ -372,7 +372,7 @@ mod tests {
         tracker.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
         tracker.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
         for write in 1..=3 {
-            tracker.advance(OLD, 100 * u64::from(write));
+            tracker.record_primary_offset(OLD, 100 * u64::from(write));
             assert_eq!(
                 tracker.execute(OLD, ReplOp::Incr(0, WriteId(write))),
                 WriteDuplicateStatus::First
@@ -441,7 +441,7 @@ mod tests {
             (empty, vec![]),
         ] {
             let mut tracker = replicating();
-            tracker.kill(OLD, true);
+            tracker.on_process_killed(OLD, true);
             tracker.observe(Time(1), OLD, &restarted);
             tracker.observe(
                 Time(2),
@@ -462,7 +462,7 @@ mod tests {
                 tracker.mark_append(OLD, DiskChangeId(u64::from(write) - 1), 0, |_| false);
                 tracker.execute(OLD, ReplOp::Incr(0, WriteId(write)));
             }
-            tracker.kill(OLD, true);
+            tracker.on_process_killed(OLD, true);
             tracker.lose_appends(OLD, &Vec::from_iter(lost.map(DiskChangeId)));
             let restarted = NodeStatus {
                 has_aof: true,
@@ -476,7 +476,7 @@ mod tests {
     #[test]
     fn a_node_whose_files_are_deleted_loses_its_append_only_file() {
         let mut tracker = replicating();
-        tracker.kill(OLD, false);
+        tracker.on_process_killed(OLD, false);
         let restarted = NodeStatus {
             has_aof: true,
             ..status(Role::Primary, "c", 0, None)

@@ -88,7 +88,7 @@ impl ValuePart {
 pub(super) struct ValueParts {
     parts: Vec<ValuePart>,
     /// The number of parts that are contents.
-    contents: usize,
+    content_count: usize,
 }
 
 /// Returns a reply as text. Bytes that are not printable ASCII are escaped, so no two are confused.
@@ -120,7 +120,8 @@ impl ValueParts {
             }
             ("zset", _) => {
                 for pair in items.chunks_exact(2) {
-                    // Versions print the same score with different numbers of digits.
+                    // Versions print the same score with different numbers of digits. Adding zero
+                    // turns -0 into 0.
                     let score = text(&pair[1]).parse::<f64>().unwrap_or(f64::NAN) + 0.0;
                     parts.add("member", text(&pair[0]), score.to_string());
                 }
@@ -143,7 +144,7 @@ impl ValueParts {
             }
             _ => parts.add("value", String::new(), text(value)),
         }
-        parts.contents = parts.parts.len();
+        parts.content_count = parts.parts.len();
         if let ("hash", [_, _, length]) = (kind, items) {
             parts.add(
                 "length, including expired fields,",
@@ -214,7 +215,7 @@ impl ValueParts {
             (only, "") | ("", only) => only.to_owned(),
             (name, value) => format!("{name}={value}"),
         };
-        let words: Vec<String> = self.parts[..self.contents].iter().map(word).collect();
+        let words: Vec<String> = self.parts[..self.content_count].iter().map(word).collect();
         words.join(" ")
     }
 
@@ -230,10 +231,10 @@ impl ValueParts {
         });
         let contents = values
             .iter()
-            .flat_map(|value| &value.parts[..value.contents]);
+            .flat_map(|value| &value.parts[..value.content_count]);
         let attributes = values
             .iter()
-            .flat_map(|value| &value.parts[value.contents..]);
+            .flat_map(|value| &value.parts[value.content_count..]);
         let mut seen = BTreeSet::new();
         contents.chain(attributes).find_map(|part| {
             let id = (&part.noun, &part.name);

@@ -87,7 +87,7 @@ struct WaitCommandContext {
 
 impl WaitCommandContext {
     /// Handles a reply. Returns the count of each `WAIT` in it, with the write that it covers.
-    fn reply(
+    fn on_reply(
         &mut self,
         now: Time,
         effect: CommandEffectOnWait,
@@ -189,7 +189,7 @@ impl WaitChecks {
 
     /// Handles a node's reply to the operator. For each `WAIT` in it, asks every node for the key of
     /// the `SET` that it covers.
-    pub(super) fn operator_reply(
+    pub(super) fn on_operator_reply(
         &mut self,
         servers: &mut RealServers,
         observers: &mut Observers,
@@ -203,7 +203,8 @@ impl WaitChecks {
         }
         let is_cluster = self.plan.cluster.is_some();
         let session = &mut self.sessions[usize::from(primary.0)];
-        for (replicas, set) in session.reply(context.now, CommandEffectOnWait::of(words), reply) {
+        for (replicas, set) in session.on_reply(context.now, CommandEffectOnWait::of(words), reply)
+        {
             let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
             // Nothing is concluded until the primary confirms that the value is current.
             reply.lacking.push(primary);
@@ -278,7 +279,7 @@ impl WaitChecks {
     }
 
     /// Gives each node the `WAIT` replies that it has sent.
-    pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
+    pub(super) fn hand_over_replies(&mut self, finals: &mut [FinalNodeState]) {
         for check in self.pending.drain(..) {
             let state = &mut finals[usize::from(check.primary.0)];
             state.inspection.waits.push(check.reply);
@@ -309,7 +310,7 @@ mod tests {
         let mut run = |line: &str, reply: Resp| {
             let words: Vec<&str> = line.split(' ').collect();
             let effect = CommandEffectOnWait::of(&words);
-            let waits = session.reply(Time(1), effect, &reply).into_iter();
+            let waits = session.on_reply(Time(1), effect, &reply).into_iter();
             waits
                 .map(|(count, set)| format!("{count} {}", set.key))
                 .collect::<Vec<_>>()

@@ -22,7 +22,10 @@ pub(super) struct SeededSequence {
 
 impl SeededSequence {
     pub(super) fn new(seed: u64) -> SeededSequence {
-        SeededSequence { seed, draw_count: 0 }
+        SeededSequence {
+            seed,
+            draw_count: 0,
+        }
     }
 
     /// Returns a number in `0..bound`, which must not be empty.
@@ -44,11 +47,11 @@ impl SeededSequence {
 pub(super) struct BatchWriter<'a> {
     pub(super) random: &'a mut SeededSequence,
     /// The rows for `$each`.
-    pub(super) plain: &'a [TemplateRow],
+    pub(super) plain_writes: &'a [TemplateRow],
     /// The number in the hash tag of every key.
     pub(super) tag: u32,
     /// The node's wall clock, in milliseconds.
-    pub(super) clock: u64,
+    pub(super) wall_clock_ms: u64,
     /// The last replies to the commands that return a serialized value or a script's hash.
     pub(super) payloads: &'a BTreeMap<String, Vec<u8>>,
     /// True if a blocking command is to wait forever, on a key that nothing writes.
@@ -89,7 +92,10 @@ impl BatchWriter<'_> {
                 }
             }
             if repeats {
-                let inner = self.random.pick(self.plain).map(|row| self.expand(row));
+                let inner = self
+                    .random
+                    .pick(self.plain_writes)
+                    .map(|row| self.expand(row));
                 commands.extend(
                     inner
                         .into_iter()
@@ -139,12 +145,12 @@ impl BatchWriter<'_> {
             // As seconds or as milliseconds, this outlasts most runs.
             "lasting" => between(600_000, 900_000).to_string(),
             // One in five of these times has passed.
-            "at_millis" => (self.clock + between(0, 500) - 100).to_string(),
-            "at_seconds" => (self.clock / 1_000 + between(0, 4)).to_string(),
-            "past" => (self.clock - between(100, 2_000)).to_string(),
+            "at_millis" => (self.wall_clock_ms + between(0, 500) - 100).to_string(),
+            "at_seconds" => (self.wall_clock_ms / 1_000 + between(0, 4)).to_string(),
+            "past" => (self.wall_clock_ms - between(100, 2_000)).to_string(),
             // An ID above those that the server has generated so far.
-            "id" => format!("{}-1000", self.clock + 1),
-            "sequence" => format!("{}-*", self.clock + 1),
+            "id" => format!("{}-1000", self.wall_clock_ms + 1),
+            "sequence" => format!("{}-*", self.wall_clock_ms + 1),
             "library" => format!(
                 "#!lua name=exercise\n-- {}\nredis.register_function('exercise', \
                  function(keys, words) return redis.pcall(unpack(words)) end)",

@@ -71,9 +71,9 @@ pub(super) struct BatchProgress {
     pub(super) offset_before: Option<u64>,
     /// The node's offset after the writes and the time, if they have moved the offset.
     pub(super) offset_after: Option<(u64, Time)>,
-    /// The names of the writes that have succeeded since `opening`.
+    /// The names of the writes that have succeeded since `offset_before`.
     pub(super) writes: Vec<String>,
-    /// True if the last write before `opening` has succeeded.
+    /// True if the last write before `offset_before` has succeeded.
     pub(super) was_writable: bool,
     /// The time at which its last command blocked, while it is blocked.
     pub(super) blocked_at: Option<Time>,
@@ -169,7 +169,8 @@ impl ExerciseClients {
 
     /// Returns an idle connection for rows of this kind, other than a parked one.
     pub(super) fn idle_connection(&self, kind: RowKind) -> Option<usize> {
-        (PARKED.end..CONNECTIONS).find(|index| Self::row_kind_of(*index) == kind && self.is_idle(*index))
+        (PARKED.end..CONNECTIONS)
+            .find(|index| Self::row_kind_of(*index) == kind && self.is_idle(*index))
     }
 
     /// Queues a command that prepares a connection for its next batch.
@@ -186,7 +187,10 @@ impl ExerciseClients {
         table: &ServerCommandTable,
         files: &mut OpenFileTable,
     ) {
-        let (kind, link) = (Self::row_kind_of(connection), &mut self.connections[connection]);
+        let (kind, link) = (
+            Self::row_kind_of(connection),
+            &mut self.connections[connection],
+        );
         for (index, words) in commands.iter().enumerate() {
             let is_last = index + 1 == commands.len();
             let Some((name, command)) = table.find(words) else {

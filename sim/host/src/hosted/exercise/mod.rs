@@ -73,14 +73,14 @@ impl ExerciseState {
             plan,
             stream: _,
             rows: _,
-            running_steps: running,
+            running_steps,
             clients,
             tags,
             writes,
             write_commands,
         } = self;
-        running.clear();
-        running.resize_with(plan.nodes.len(), Vec::new);
+        running_steps.clear();
+        running_steps.resize_with(plan.nodes.len(), Vec::new);
         *clients = servers.iter().map(ExerciseClients::new).collect();
         tags.clear();
         writes.clear();
@@ -169,7 +169,13 @@ impl ExerciseState {
         let seed = context.chooser.below(self.stream, "commands", 1 << 32);
         let seed = xxh3_64_with_seed(servers[index].name().as_bytes(), seed);
         let rows = Arc::clone(&self.rows[&step]);
-        self.running_steps[index].push(NodeExercise::new(&self.plan, step, rows, seed, context.now));
+        self.running_steps[index].push(NodeExercise::new(
+            &self.plan,
+            step,
+            rows,
+            seed,
+            context.now,
+        ));
         Ok(())
     }
 
@@ -267,9 +273,10 @@ impl ExerciseState {
         if self.plan.real.exercises.is_empty() {
             return;
         }
-        let (Some(steps), Some(kernel)) =
-            (self.running_steps.get_mut(index), servers[index].kernel_mut())
-        else {
+        let (Some(steps), Some(kernel)) = (
+            self.running_steps.get_mut(index),
+            servers[index].kernel_mut(),
+        ) else {
             return;
         };
         let (node, now, streamed) = (

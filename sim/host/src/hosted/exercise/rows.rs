@@ -73,7 +73,9 @@ impl TemplateRow {
         let mut commands: Vec<_> = text.split(" ; ").map(parse_command).collect();
         let mut only_reads = true;
         for command in &mut commands {
-            let callees = tables.iter().flat_map(|table| called_commands(command, table));
+            let callees = tables
+                .iter()
+                .flat_map(|table| called_commands(command, table));
             let callees: Vec<_> = callees.collect::<Option<_>>()?;
             only_reads &= callees
                 .iter()
@@ -204,7 +206,7 @@ pub(super) struct ExerciseRows {
     /// The rows of the step's families.
     pub(super) rows: Vec<TemplateRow>,
     /// The rows that `$each` draws from.
-    pub(super) plain: Vec<TemplateRow>,
+    pub(super) plain_writes: Vec<TemplateRow>,
     pub(super) serve_blocked: Option<TemplateRow>,
 }
 
@@ -216,7 +218,11 @@ impl ExerciseRows {
         tables: &[Arc<ServerCommandTable>],
     ) -> ExerciseRows {
         let mut texts: Vec<(CommandFamily, &str)> = (CommandFamily::ALL.iter())
-            .flat_map(|family| templates::family_rows(*family).iter().map(|row| (*family, *row)))
+            .flat_map(|family| {
+                templates::family_rows(*family)
+                    .iter()
+                    .map(|row| (*family, *row))
+            })
             .collect();
         let has_other_data = !plan.groups.is_empty()
             || plan.visit.is_some()
@@ -254,7 +260,7 @@ impl ExerciseRows {
         all.retain(|row| families.contains(&row.family));
         ExerciseRows {
             rows: all,
-            plain,
+            plain_writes: plain,
             serve_blocked: parse((CommandFamily::Blocking, SERVE_BLOCKED)),
             table,
         }

@@ -49,7 +49,7 @@ struct BatchTarget<'a, 'p> {
     process: &'a mut ExercisedProcess<'p>,
     is_cluster: bool,
     tag: u32,
-    clock: u64,
+    wall_clock_ms: u64,
 }
 
 impl NodeExercise {
@@ -111,7 +111,7 @@ impl NodeExercise {
             process,
             is_cluster,
             tag,
-            clock,
+            wall_clock_ms: clock,
         };
         if is_primary {
             self.send_to_primary(&mut target);
@@ -148,9 +148,9 @@ impl NodeExercise {
     ) -> Vec<CommandWords> {
         let mut writer = BatchWriter {
             random: &mut self.random,
-            plain: &self.rows.plain,
+            plain_writes: &self.rows.plain_writes,
             tag: target.tag,
-            clock: target.clock,
+            wall_clock_ms: target.wall_clock_ms,
             payloads: &target.process.clients.payloads,
             is_parked,
         };

@@ -5,7 +5,7 @@
 //! - `a|b,c|` is one of the alternatives `a`, `b c` and nothing;
 //! - text in backticks is one literal argument;
 //! - `$name` is a key of [`KEYS`], which is the same throughout a row, or a value that
-//!   `BatchWriter::placeholder` generates at random for each use;
+//!   `BatchWriter::expand_placeholder` generates at random for each use;
 //! - a final `$each` repeats the command for each command of a random row of plain writes.
 //!
 //! A row is skipped if a server lacks one of its commands or options. A row with `$timeout` or

@@ -82,7 +82,8 @@ fn read_writes(
         }
     }
     let nodes = (0..).map(NodeId).zip(statuses);
-    let finals = nodes.map(|(node, status)| deployment.checks_mut().final_state(node, status, &values));
+    let finals =
+        nodes.map(|(node, status)| deployment.checks_mut().final_state(node, status, &values));
     Ok(finals.collect())
 }
 

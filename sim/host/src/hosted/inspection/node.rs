@@ -43,7 +43,11 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
 
     /// Returns the commands that read its data.
     pub(super) fn data_queries(&mut self) -> Vec<Query> {
-        self.deployment.checks_mut().comparisons().queries().to_vec()
+        self.deployment
+            .checks_mut()
+            .comparisons()
+            .queries()
+            .to_vec()
     }
 
     /// Returns its status, unless it is loading.

@@ -22,7 +22,10 @@ pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<Node
                 (SlotRange { first, last }, node)
             }));
     }
-    let Some(replies) = node.ask(&[to_query(&["CLUSTER", "SLOTS"]), to_query(&["CLUSTER", "SHARDS"])])?
+    let Some(replies) = node.ask(&[
+        to_query(&["CLUSTER", "SLOTS"]),
+        to_query(&["CLUSTER", "SHARDS"]),
+    ])?
     else {
         return Ok(None);
     };

@@ -53,7 +53,9 @@ impl CpuPin {
 
 impl Drop for CpuPin {
     fn drop(&mut self) {
-        lock_runs().entry(self.processor).and_modify(|count| *count -= 1);
+        lock_runs()
+            .entry(self.processor)
+            .and_modify(|count| *count -= 1);
         // A failure only costs speed.
         let _ = sched_setaffinity(Some(self.thread), &self.previous_affinity);
     }

@@ -20,7 +20,7 @@ use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
     OpenFileTable, ProcessExit,
 };
-use crate::program::{find, binary_hash};
+use crate::program::{binary_hash, find};
 use crate::{DebuggerAttachPoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
@@ -197,8 +197,12 @@ impl VerifiedServerBinary {
     /// the first run does not differ from later ones.
     pub(crate) fn commands(&self) -> Result<Arc<ServerCommandTable>, ServerError> {
         let table = (self.commands).get_or_init(|| {
-            ServerCommandTable::query_server(&self.program, self.sanitizer_runtime.as_deref(), EPOCH)
-                .map(Arc::new)
+            ServerCommandTable::query_server(
+                &self.program,
+                self.sanitizer_runtime.as_deref(),
+                EPOCH,
+            )
+            .map(Arc::new)
         });
         table.clone().map_err(|why| {
             ServerError::new(format!(

@@ -67,7 +67,7 @@ fn parse_arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
         kind: field(fields, "type").unwrap_or_default(),
         token: field(fields, "token"),
         is_optional: to_strings(field_items(fields, "flags")).any(|flag| flag == "optional"),
-        children: arguments(fields),
+        children: parse_arguments(fields),
     };
     listed.iter().filter_map(Resp::items).map(parse).collect()
 }

@@ -217,7 +217,9 @@ impl RealServers {
     ) {
         let changes = self.plan.restart_changes().nth(restart);
         let version = changes.and_then(|(_, changes)| changes.version.as_ref());
-        if let Some(binary) = version.and_then(|version| self.binaries.nearest_to_version(&version.name)) {
+        if let Some(binary) =
+            version.and_then(|version| self.binaries.nearest_to_version(&version.name))
+        {
             let text = format!("(the next process runs {})", binary.build.label());
             context.effects.push(Effect::Log { text, hashed: true });
             self.servers[index].set_binary(Arc::clone(binary));

@@ -280,8 +280,9 @@ impl RealServerInstance {
         chooser: &mut RandomChooser,
     ) -> Result<StartedProcess, ServerError> {
         if !self.binary.is_unchanged() {
-            return Err(self
-                .server_error("has changed on disk since this command started; run the command again"));
+            return Err(self.server_error(
+                "has changed on disk since this command started; run the command again",
+            ));
         }
         let directory = run_directory.join(self.file_name());
         self.prepare_directory(plan, &directory)
@@ -504,7 +505,7 @@ impl RealServerInstance {
         ))
     }
 
-    /// Like [`failure`](Self::failure), with the end of the log.
+    /// Like [`server_error`](Self::server_error), with the end of the log.
     pub(crate) fn failure_with_log(&self, what: &str) -> ServerError {
         match self.log_tail() {
             tail if tail.is_empty() => self.server_error(what),

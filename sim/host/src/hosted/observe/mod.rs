@@ -68,7 +68,8 @@ impl Observers {
         self.ids = ReplIdAndShardMap::new(&self.plan);
         for ((node, _), process) in self.plan.addresses.nodes().zip(&self.processes) {
             if let Some(status) = process.status() {
-                self.ids.intern_replid(&status.replid, self.plan.root_of(node));
+                self.ids
+                    .intern_replid(&status.replid, self.plan.root_of(node));
             }
         }
     }

@@ -115,7 +115,7 @@ impl ClusterMember {
 }
 
 impl NodeStatus {
-    /// Parses the concatenated replies of node `me` to the [`queries`].
+    /// Parses the concatenated replies of node `me` to the [`status_queries`].
     pub(crate) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<NodeStatus> {
         let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();

@@ -14,7 +14,7 @@ use rebound_sim::valkey::{
 };
 
 use super::replies::{DecodedReplyBatch, ReplyOutcome};
-use super::translation::{can_write, is_refusal, to_repl_op, parse_push, translate, verdict};
+use super::translation::{can_write, is_refusal, parse_push, to_repl_op, translate, verdict};
 use crate::hosted::addresses;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};

@@ -82,7 +82,8 @@ impl ClientConnections {
 
     /// Forgets the connections of the server at `index`.
     pub(super) fn remove_all(&mut self, index: usize) {
-        self.connections.retain(|socket, _| owning_server(*socket) != index);
+        self.connections
+            .retain(|socket, _| owning_server(*socket) != index);
         self.open_requests[index] = OpenRequests::default();
     }
 
@@ -183,7 +184,11 @@ impl ClientConnections {
             return Vec::new();
         }
         (std::mem::take(waiting_pops).into_iter())
-            .filter_map(|socket| self.connections.get_mut(&socket)?.record_blocked(replication))
+            .filter_map(|socket| {
+                self.connections
+                    .get_mut(&socket)?
+                    .record_blocked(replication)
+            })
             .collect()
     }
 }

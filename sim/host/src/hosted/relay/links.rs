@@ -237,7 +237,10 @@ impl PeerLinks {
 
     /// Releases what an end has held back, now that the world has its connection.
     pub(super) fn attach(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
-        let held = self.ends.get_mut(&socket).and_then(|link| link.held_effects.take());
+        let held = self
+            .ends
+            .get_mut(&socket)
+            .and_then(|link| link.held_effects.take());
         effects.extend(held.into_iter().flatten());
     }
 
@@ -252,8 +255,10 @@ impl PeerLinks {
         effects: &mut Vec<Effect>,
     ) {
         let server = &servers[owning_server(socket)];
-        let failing_over =
-            observers[owning_server(socket)].replication_status().failover != FailoverState::NoFailover;
+        let failing_over = observers[owning_server(socket)]
+            .replication_status()
+            .failover
+            != FailoverState::NoFailover;
         for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
             let Some(link) = self.ends.get_mut(&socket) else {
                 return;
@@ -388,16 +393,21 @@ impl PeerLinks {
     pub(super) fn remove(&mut self, servers: &mut RealServers, socket: FileId) {
         let peer = self.ends.remove(&socket).and_then(|link| link.peer);
         // The network cannot tell a peer that it has no connection for.
-        if let Some(peer) =
-            peer.filter(|peer| self.ends.get(peer).is_some_and(|link| link.held_effects.is_some()))
-        {
+        if let Some(peer) = peer.filter(|peer| {
+            self.ends
+                .get(peer)
+                .is_some_and(|link| link.held_effects.is_some())
+        }) {
             servers.with_files(peer, |files| files.fail(peer, Errno::CONNRESET));
         }
     }
 
     /// Forgets all ends of the server at `index`.
     pub(super) fn remove_all(&mut self, servers: &mut RealServers, index: usize) {
-        let own = self.ends.keys().filter(|socket| owning_server(**socket) == index);
+        let own = self
+            .ends
+            .keys()
+            .filter(|socket| owning_server(**socket) == index);
         for socket in own.copied().collect::<Vec<_>>() {
             self.remove(servers, socket);
         }

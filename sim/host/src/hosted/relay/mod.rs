@@ -105,7 +105,12 @@ impl Relay {
             Some(id) => *servers[servers.index_of(id)].address().ip(),
             None => addresses::of_host(&self.plan, peer),
         };
-        let mut open = || servers[index].kernel_mut()?.files.queue_incoming(port, from);
+        let mut open = || {
+            servers[index]
+                .kernel_mut()?
+                .files
+                .queue_incoming(port, from)
+        };
         if self.plan.client_at(peer).is_none() {
             return self.links.accept(FileId(cookie), host, open);
         }

@@ -44,7 +44,8 @@ impl OperatorCommand {
         command: SentinelCommand,
     ) -> impl Iterator<Item = OperatorCommand> + use<> {
         let service = plan.sentinel_service();
-        let mut commands = vec![command.words(service, |addr| addresses::host_and_port(plan, addr))];
+        let mut commands =
+            vec![command.words(service, |addr| addresses::host_and_port(plan, addr))];
         // The new entry lacks the password that Rebound had configured for the old one.
         if matches!(command, SentinelCommand::Monitor(..))
             && plan.nodes.iter().any(|node| node.config.requirepass)
@@ -157,8 +158,8 @@ fn record_node_reply(
     frame: &Resp,
     context: &mut Context<'_>,
 ) {
-    let reply =
-        translate(plan, command, frame, observer.replication_status(), context).unwrap_or(Reply::Ok);
+    let reply = translate(plan, command, frame, observer.replication_status(), context)
+        .unwrap_or(Reply::Ok);
     if let (Reply::Error(ErrorKind::Other), Resp::Error(error)) = (reply, frame) {
         let text = format!(
             "(the reply to the operator's {} is -{error})",
@@ -169,7 +170,9 @@ fn record_node_reply(
     let event = ServerEvent::Operator {
         command,
         reply,
-        claim: observer.status().and_then(|status| status.claimed_slots(node)),
+        claim: observer
+            .status()
+            .and_then(|status| status.claimed_slots(node)),
     };
     context
         .effects

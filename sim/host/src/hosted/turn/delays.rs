@@ -17,7 +17,11 @@ use crate::hosted::observe::ProcessObserver;
 use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use crate::server_log::LogLine;
 
-fn meets_condition(plan: &Plan, condition: &RealServerTrigger, event: ServerDiskOrLogEvent<'_>) -> bool {
+fn meets_condition(
+    plan: &Plan,
+    condition: &RealServerTrigger,
+    event: ServerDiskOrLogEvent<'_>,
+) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]

@@ -102,7 +102,10 @@ impl Turn<'_> {
         let index = self.index;
         self.exercise
             .begin_turn(self.servers, self.observers, index, context.now);
-        let (before, was_primary) = (self.observer().replication_status(), self.observer().is_primary());
+        let (before, was_primary) = (
+            self.observer().replication_status(),
+            self.observer().is_primary(),
+        );
         let start = self
             .servers
             .clock()
@@ -351,7 +354,8 @@ impl Turn<'_> {
                     && let [_, Resp::Int(offset), ..] = fields[..]
                     && asked_offset
                 {
-                    self.checks.primary_offset(node, offset.unsigned_abs());
+                    self.checks
+                        .record_primary_offset(node, offset.unsigned_abs());
                 }
             }
             ObserverQuery::Status { last } => {
@@ -360,7 +364,7 @@ impl Turn<'_> {
                         .receive_status(node, &reply, last, context.effects)
                 {
                     self.checks
-                        .status(self.servers, self.observers, node, &status);
+                        .on_status(self.servers, self.observers, node, &status);
                     deferred
                         .statuses
                         .extend((!status.loading).then_some(status));
@@ -385,7 +389,7 @@ impl Turn<'_> {
             | ObserverQuery::ReplicaOffset
             | ObserverQuery::Snapshot { .. }
             | ObserverQuery::PromisedWrite(..) => {
-                self.checks.observer_reply(
+                self.checks.on_observer_reply(
                     self.servers,
                     self.observers,
                     node,
@@ -415,7 +419,7 @@ impl Turn<'_> {
         for (command, reply) in deferred.operator_replies.drain(..) {
             command.record_reply(self.plan, id, &self.observers[index], &reply, context);
             if let Some(node) = node {
-                self.checks.operator_reply(
+                self.checks.on_operator_reply(
                     self.servers,
                     self.observers,
                     node,

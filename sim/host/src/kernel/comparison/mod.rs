@@ -22,7 +22,8 @@ impl LoopbackNetwork {
         match output {
             KernelOutput::Log(line) => self.log.extend([&line, "\n"]),
             KernelOutput::Connect { to, .. } if files.is_backlog_full(to.port()) => {}
-            KernelOutput::Connect { socket, to } => match files.queue_incoming(to.port(), *to.ip()) {
+            KernelOutput::Connect { socket, to } => match files.queue_incoming(to.port(), *to.ip())
+            {
                 Some(accepted) => {
                     self.peers.extend([(socket, accepted), (accepted, socket)]);
                     files.complete_connect(socket);

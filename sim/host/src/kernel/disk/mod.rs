@@ -195,7 +195,10 @@ impl EmulatedDisk {
         descriptor: ProcessDescriptor,
         length: u64,
     ) -> Option<DiskEvent> {
-        let file = self.open_files.get_mut(&descriptor).filter(|_| length > 0)?;
+        let file = self
+            .open_files
+            .get_mut(&descriptor)
+            .filter(|_| length > 0)?;
         let offset = file.end?;
         file.end = Some(offset + length);
         let (inode, path) = (file.inode, Arc::clone(&file.path));
@@ -241,7 +244,11 @@ impl EmulatedDisk {
         let inode = self.inode(&from);
         self.inodes.remove(&from);
         self.inodes.insert(Arc::clone(&to), inode);
-        for file in self.open_files.values_mut().filter(|file| file.inode == inode) {
+        for file in self
+            .open_files
+            .values_mut()
+            .filter(|file| file.inode == inode)
+        {
             file.path = Arc::clone(&to);
         }
         let old = (replaced.as_ref()).filter(|file| file.contents.len() as u64 <= SMALL_FILE);

@@ -218,7 +218,9 @@ impl PageCache {
         };
         // The worst case finds the most, so it gets half of the draws.
         let survivors = usize::from(choices & 1) * usize::from(u16::from_be_bytes([high, low]));
-        let lost = self.unsynced.split_off(survivors % (damage.unsynced_changes + 1));
+        let lost = self
+            .unsynced
+            .split_off(survivors % (damage.unsynced_changes + 1));
         for (index, change) in lost.iter().enumerate().rev() {
             // Only the last write to reach the disk can have been interrupted.
             let tears = index == 0 && choices & 2 != 0 && self.newest_durable < Some(change.id);

@@ -24,7 +24,8 @@ impl DiskWithFiles {
         let mut options = fs::File::options();
         let real = self.directory.path().join(path);
         let mut file = options.append(true).create(true).open(real).unwrap();
-        self.disk.on_opened(Time::ZERO, (1, 3), path.into(), O_APPEND);
+        self.disk
+            .on_opened(Time::ZERO, (1, 3), path.into(), O_APPEND);
         file.write_all(text.as_bytes()).unwrap();
         self.disk.on_written(Time::ZERO, (1, 3), text.len() as u64);
     }

@@ -530,7 +530,11 @@ impl OpenFileTable {
         if !over && (stream.connecting || stream.free_capacity() == 0) {
             return Err(Errno::AGAIN);
         }
-        let room = if over { bytes.len() } else { stream.free_capacity() };
+        let room = if over {
+            bytes.len()
+        } else {
+            stream.free_capacity()
+        };
         let bytes = &bytes[..bytes.len().min(room)];
         let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
         self.update(id, |stream| {
@@ -647,7 +651,8 @@ impl OpenFileTable {
 
     /// Returns whether a socket has bytes that the server has not read.
     pub(crate) fn has_input(&self, id: FileId) -> bool {
-        self.stream(id).is_some_and(|stream| stream.readable_bytes() > 0)
+        self.stream(id)
+            .is_some_and(|stream| stream.readable_bytes() > 0)
     }
 
     /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input, or

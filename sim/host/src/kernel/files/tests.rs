@@ -7,7 +7,9 @@ fn connection() -> (OpenFileTable, FileId) {
     let listener = files.create(EmulatedFileKind::Socket);
     files.get(listener).local.set_port(6379);
     files.listen(listener, 511).unwrap();
-    let socket = files.queue_incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
+    let socket = files
+        .queue_incoming(6379, Ipv4Addr::new(192, 0, 2, 2))
+        .unwrap();
     files.output.clear();
     (files, socket)
 }

@@ -23,7 +23,10 @@ fn returned_count(operation: &Operation) -> Option<(u32, bool)> {
 
 /// Finds a contradiction that involves `history[last]`. Returns `None` if the key is no pure
 /// counter.
-pub(super) fn find_contradiction(history: &[Operation], last: usize) -> Option<IncrHistoryViolation> {
+pub(super) fn find_contradiction(
+    history: &[Operation],
+    last: usize,
+) -> Option<IncrHistoryViolation> {
     let counts = |operation: &Operation| {
         matches!(operation.action, Action::Increment(None)) || returned_count(operation).is_some()
     };

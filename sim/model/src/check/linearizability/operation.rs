@@ -34,7 +34,7 @@ impl OperationEffect {
 pub(super) struct ClientOperation {
     pub(super) key: u32,
     pub(super) invoked_at: Time,
-    /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked`, or
+    /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked_at`, or
     /// not at all.
     pub(super) returned_at: Time,
     pub(super) action: OperationEffect,

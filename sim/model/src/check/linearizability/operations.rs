@@ -23,9 +23,9 @@ pub(super) struct OperationCommandAndNode {
 pub(super) struct CheckedOperations {
     scope: HistoryCheckScope,
     pub(super) operations: Vec<ClientOperation>,
-    /// Parallel to `all`.
+    /// Parallel to `operations`.
     pub(super) origin: Vec<OperationCommandAndNode>,
-    /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
+    /// Indexed by [`WriteId`]: the index in `operations`, if the write is covered.
     writes: Vec<Option<u32>>,
 }
 
@@ -73,7 +73,8 @@ impl CheckedOperations {
             let key = keys.key(position);
             let action =
                 OperationEffect::of_write(command.2, write).filter(|_| self.scope.covers_key(key));
-            self.writes.push(action.map(|_| self.operations.len() as u32));
+            self.writes
+                .push(action.map(|_| self.operations.len() as u32));
             if let Some(action) = action {
                 self.operations.push(ClientOperation {
                     key,
@@ -152,7 +153,11 @@ impl OperationHistorySink {
 
     /// Formats the history as EDN, for `check-history` and third-party checkers.
     pub fn edn(&self) -> String {
-        let all = self.operations.operations.iter().zip(&self.operations.origin);
+        let all = self
+            .operations
+            .operations
+            .iter()
+            .zip(&self.operations.origin);
         let recorded = all.map(|(operation, origin)| {
             let (client, number, kind) = origin.command;
             LabelledRegisterOperation {

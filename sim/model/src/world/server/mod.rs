@@ -31,21 +31,21 @@ pub(super) struct ModelledServer {
     /// The accepted connections, indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
     /// The connections beyond `maxclients` that the stopped process rejects when it continues.
-    pub(super) excess: Vec<ConnId>,
+    pub(super) excess_conns: Vec<ConnId>,
     /// The outgoing connections: to its primary, and to the targets of slot migrations.
     pub(super) links: Vec<(PrimaryLinkId, ConnId)>,
     /// `None` for a standalone server.
     pub(super) bus: Option<BusLinks>,
     /// The random stream for the `run_id` of a standalone server.
-    pub(super) run_ids: StreamId,
+    pub(super) run_id_stream: StreamId,
     /// The random stream for the cron phase at the start of the run.
-    pub(super) phase: StreamId,
+    pub(super) phase_stream: StreamId,
     /// The random stream for the clock offset and the cron drift.
-    pub(super) clock: StreamId,
+    pub(super) clock_stream: StreamId,
     /// The connection with an unanswered `PSYNC FAILOVER`.
-    pub(super) handover: Option<ConnSlot>,
+    pub(super) handover_slot: Option<ConnSlot>,
     /// The operator's commands so far. A command's index determines its tag.
-    pub(super) operator: Vec<Command>,
+    pub(super) operator_commands: Vec<Command>,
     /// The key and the time of the operator's last acknowledged `SET`.
     pub(super) last_set: Option<(u32, Time)>,
     /// A stream entry that has arrived. Another replaces it once the server has applied it.
@@ -73,14 +73,14 @@ impl ModelledServer {
             wake_at: Time::NEVER,
             interrupted: false,
             slots: Vec::new(),
-            excess: Vec::new(),
+            excess_conns: Vec::new(),
             links: Vec::new(),
             bus: cluster.map(|_| BusLinks::new(plan.nodes.len(), stream("cluster"))),
-            run_ids: stream("run-id"),
-            phase: stream("phase"),
-            clock: stream("clock"),
-            handover: None,
-            operator: Vec::new(),
+            run_id_stream: stream("run-id"),
+            phase_stream: stream("phase"),
+            clock_stream: stream("clock"),
+            handover_slot: None,
+            operator_commands: Vec::new(),
             last_set: None,
             stream_arrival: None,
         }
@@ -93,38 +93,38 @@ impl ModelledServer {
             server,
             behaviour,
             busy_until,
-            wake_at: armed,
+            wake_at,
             interrupted,
             slots: _,
-            excess: _,
+            excess_conns: _,
             links: _,
             bus: _,
-            run_ids: _,
-            phase: _,
-            clock: _,
-            handover: _,
-            operator,
+            run_id_stream: _,
+            phase_stream: _,
+            clock_stream: _,
+            handover_slot: _,
+            operator_commands,
             last_set,
             stream_arrival,
         } = self;
         server.reset(root);
         *behaviour = initial;
         *busy_until = Time::ZERO;
-        *armed = Time::NEVER;
+        *wake_at = Time::NEVER;
         *interrupted = false;
-        operator.clear();
+        operator_commands.clear();
         *last_set = None;
         *stream_arrival = None;
     }
 
     fn forget_connections(&mut self) {
         self.slots.clear();
-        self.excess.clear();
+        self.excess_conns.clear();
         self.links.clear();
         if let Some(bus) = &mut self.bus {
             bus.forget();
         }
-        self.handover = None;
+        self.handover_slot = None;
     }
 }
 
@@ -151,7 +151,7 @@ impl Process for ServerHandle {
         let limit = run.state.effects_within_budget();
         let model = run.modelled_server(id);
         model.busy_until = now;
-        model.operator.clear();
+        model.operator_commands.clear();
         model.last_set = None;
         model.stream_arrival = None;
         // The first slot is the operator's, which has no connection.
@@ -170,11 +170,11 @@ impl Process for ServerHandle {
             real::Input::Command(command) => run.run_operator_command(id, command, sched),
             real::Input::Terminate => {
                 run.modelled_server(id).server.deliver(Input::Terminate);
-                run.node_ready(id, sched);
+                run.run_or_schedule_turn(id, sched);
             }
             real::Input::Continue => {
                 run.reject_excess_connections(id, sched);
-                run.node_ready(id, sched);
+                run.run_or_schedule_turn(id, sched);
             }
             real::Input::PowerLoss => run.modelled_server(id).server.lose_page_cache(sched.now()),
             real::Input::ChangeVersion(index) => {
@@ -232,23 +232,30 @@ impl ActiveRun<'_> {
     /// PINGs to replicas, its clock offset and its cron drift. On idle machines, ten cron ticks were
     /// measured to take 1.004 to 1.006 s.
     fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> ServerStartMode {
-        let ModelledServer { phase, clock, .. } = *self.modelled_server(id);
+        let ModelledServer {
+            phase_stream,
+            clock_stream,
+            ..
+        } = *self.modelled_server(id);
         let ping_period = u64::from(self.node_mut(id).config.repl_ping_replica_period);
         let cron = (sched.chooser).between(
-            phase,
+            phase_stream,
             "cron",
             Duration::ZERO,
             Duration::secs(1) - Duration(1),
         );
-        let cron_runs = sched.chooser.below(phase, "replica-ping", ping_period);
+        let cron_runs = sched
+            .chooser
+            .below(phase_stream, "replica-ping", ping_period);
         let mut below = |stream, topic, bound: Duration| {
             (sched.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
         ServerStartMode::Earlier {
             phase: cron + Duration::secs(cron_runs),
             clock: HostClock {
-                ahead: below(clock, "clock-ahead", Duration::secs(1)),
-                late: Duration::micros(400) + below(clock, "cron-late", Duration::micros(200)),
+                ahead: below(clock_stream, "clock-ahead", Duration::secs(1)),
+                late: Duration::micros(400)
+                    + below(clock_stream, "cron-late", Duration::micros(200)),
             },
             in_turn: true,
         }

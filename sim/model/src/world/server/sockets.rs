@@ -13,7 +13,7 @@ use rebound_server::valkey::{
     PrimaryLinkId, Reply, RequestTag,
 };
 
-/// The cookie of a connection in [`ModelledServer::excess`], which has no [`ConnSlot`].
+/// The cookie of a connection in [`ModelledServer::excess_conns`], which has no [`ConnSlot`].
 const EXCESS_COOKIE: u32 = u32::MAX;
 
 impl ModelledServer {
@@ -38,7 +38,7 @@ impl ModelledServer {
             | Input::Bus(..)
             | Input::Terminate => None,
         });
-        let mut unread: Vec<ConnId> = unread.chain(self.excess.iter().copied()).collect();
+        let mut unread: Vec<ConnId> = unread.chain(self.excess_conns.iter().copied()).collect();
         unread.dedup();
         unread
     }
@@ -70,7 +70,7 @@ impl ModelledServer {
                 let Command::Psync { failover: true, .. } = request.command else {
                     return None;
                 };
-                self.handover = Some(slot);
+                self.handover_slot = Some(slot);
                 Some(TriggerMessage::PsyncFailover)
             }
             ConnectionSide::Initiator => {
@@ -104,7 +104,7 @@ impl SocketOwner for ServerHandle {
             }
             // The kernel has completed the handshake, but only the process can reject a connection.
             None if node.stop_faults > 0 => {
-                model.excess.push(conn);
+                model.excess_conns.push(conn);
                 state.net.set_cookie(conn, side, EXCESS_COOKIE);
             }
             None => run.reject_connection(conn, sched),
@@ -153,15 +153,15 @@ impl SocketOwner for ServerHandle {
         let model = run.modelled_server(self.0);
         match end.side {
             ConnectionSide::Acceptor if end.cookie == EXCESS_COOKIE => {
-                model.excess.retain(|other| *other != end.conn);
+                model.excess_conns.retain(|other| *other != end.conn);
             }
             ConnectionSide::Acceptor => {
                 let slot = ConnSlot(end.cookie);
                 if let Some(conn) = model.slots.get_mut(end.cookie as usize) {
                     *conn = None;
                 }
-                if model.handover == Some(slot) {
-                    model.handover = None;
+                if model.handover_slot == Some(slot) {
+                    model.handover_slot = None;
                 }
                 model.server.deliver(Input::Closed(slot, how));
             }
@@ -175,7 +175,7 @@ impl SocketOwner for ServerHandle {
 
     #[inline(always)]
     fn poll(self, run: &mut ActiveRun<'_>, sched: &mut Scheduler) {
-        run.node_ready(self.0, sched);
+        run.run_or_schedule_turn(self.0, sched);
     }
 }
 
@@ -200,7 +200,7 @@ impl ActiveRun<'_> {
         if self.node_mut(id).stop_faults > 0 {
             return;
         }
-        for conn in std::mem::take(&mut self.modelled_server(id).excess) {
+        for conn in std::mem::take(&mut self.modelled_server(id).excess_conns) {
             if self.state.net.can_send(conn, ConnectionSide::Acceptor) {
                 self.reject_connection(conn, sched);
             }
@@ -219,7 +219,7 @@ impl ActiveRun<'_> {
         }
         for peer in (0..self.state.nodes.len() as u16).map(NodeId) {
             for way in [BusDirection::In, BusDirection::Out] {
-                self.bus_closes(id, (peer, way), at, sched);
+                self.close_bus_link(id, (peer, way), at, sched);
             }
         }
     }

@@ -47,7 +47,7 @@ impl ActiveRun<'_> {
 
     /// Runs a turn for newly queued input, or schedules one if the server is busy or loading.
     #[inline(always)]
-    pub(in crate::world) fn node_ready(&mut self, id: NodeId, sched: &mut Scheduler) {
+    pub(in crate::world) fn run_or_schedule_turn(&mut self, id: NodeId, sched: &mut Scheduler) {
         if !self.node_mut(id).is_running() {
             return;
         }
@@ -55,14 +55,14 @@ impl ActiveRun<'_> {
         let model = self.modelled_server(id);
         let until = model.server.next_poll(now.max(model.busy_until));
         if now < until {
-            self.arm_at(id, until, sched);
+            self.arm_timer_at(id, until, sched);
         } else {
             self.run_turn(id, sched);
         }
     }
 
     /// Handles a scheduled wake-up.
-    pub(in crate::world) fn node_wake(&mut self, id: NodeId, sched: &mut Scheduler) {
+    pub(in crate::world) fn wake_node(&mut self, id: NodeId, sched: &mut Scheduler) {
         let (now, is_running) = (sched.now(), self.node_mut(id).is_running());
         let model = self.modelled_server(id);
         // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
@@ -75,7 +75,7 @@ impl ActiveRun<'_> {
         }
         let until = model.server.next_poll(now.max(model.busy_until));
         if now < until {
-            self.arm_at(id, until, sched);
+            self.arm_timer_at(id, until, sched);
         } else if model.server.has_input() || model.server.next_wake() <= now {
             self.run_turn(id, sched);
         } else {
@@ -87,11 +87,11 @@ impl ActiveRun<'_> {
     fn arm_timer(&mut self, id: NodeId, sched: &mut Scheduler) {
         let model = self.modelled_server(id);
         let at = model.server.next_wake().max(model.busy_until);
-        self.arm_at(id, at, sched);
+        self.arm_timer_at(id, at, sched);
     }
 
     #[inline]
-    fn arm_at(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
+    fn arm_timer_at(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
         let model = self.modelled_server(id);
         if at < model.wake_at {
             model.wake_at = at;
@@ -110,13 +110,13 @@ impl ActiveRun<'_> {
         let now = sched.now();
         let state = &mut *self.state;
         let model = &mut state.modelled_servers[usize::from(id.0)];
-        let mut chance = NodeRandomSource::of(model, &mut sched.chooser);
+        let mut random = NodeRandomSource::of(model, &mut sched.chooser);
         let mut turn = state.payloads.turn(
             now,
             &mut state.nodes[usize::from(id.0)].config,
             model.behaviour,
             &state.addresses,
-            &mut chance,
+            &mut random,
             &mut state.node_effects,
         );
         turn.pops_until = state.plan.limits.load_until;
@@ -156,7 +156,7 @@ impl ActiveRun<'_> {
                 server.turn(turn)
             }
         });
-        let end = now + self.node_mut(id).slow_down(now, takes);
+        let end = now + self.node_mut(id).slowed_turn_length(now, takes);
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         self.modelled_server(id).busy_until = end;
@@ -165,8 +165,9 @@ impl ActiveRun<'_> {
         }
         self.apply_effects(id, before, end, sched);
         rebound_engine::memory::release_burst(&mut self.state.node_effects);
+        // An interrupted turn has read no input, so another follows as soon as it ends.
         if interrupted {
-            self.arm_at(id, end, sched);
+            self.arm_timer_at(id, end, sched);
         }
         self.arm_timer(id, sched);
     }
@@ -214,7 +215,7 @@ impl ActiveRun<'_> {
         while let [effect, rest @ ..] = left {
             if let Effect::Send(slot, message) = effect
                 && *slot != ConnSlot::OPERATOR
-                && model.handover.is_none()
+                && model.handover_slot.is_none()
                 && let Some(&Some(conn)) = model.slots.get(slot.0 as usize)
             {
                 let end = (conn, ConnectionSide::Acceptor);
@@ -235,8 +236,8 @@ impl ActiveRun<'_> {
     #[inline(never)]
     fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, sched: &mut Scheduler) {
         match self.state.node_effects[index] {
-            Effect::Send(ConnSlot::OPERATOR, message) => self.operator_reply(id, message, sched),
-            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, sched),
+            Effect::Send(ConnSlot::OPERATOR, message) => self.on_operator_reply(id, message, sched),
+            Effect::Send(slot, message) => self.send_from_node(id, slot, message, at, sched),
             Effect::Close(slot) => {
                 let slots = &mut self.modelled_server(id).slots;
                 if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
@@ -245,9 +246,9 @@ impl ActiveRun<'_> {
                         .close(sched, at, conn, ConnectionSide::Acceptor);
                 }
             }
-            Effect::Dial(link, address) => self.node_dials(id, link, address, at, sched),
+            Effect::Dial(link, address) => self.dial_from_node(id, link, address, at, sched),
             Effect::LinkSend(link, message) => {
-                self.hand_over_sends(id, message, sched);
+                self.fire_hand_over_triggers(id, message, sched);
                 if let Some(conn) = self.modelled_server(id).link(link) {
                     self.transmit(at, (conn, ConnectionSide::Initiator), message, sched);
                 }
@@ -259,11 +260,11 @@ impl ActiveRun<'_> {
                         .close(sched, at, conn, ConnectionSide::Initiator);
                 }
             }
-            Effect::BusDial(peer) => self.bus_dials(id, peer, at, sched),
+            Effect::BusDial(peer) => self.dial_bus(id, peer, at, sched),
             Effect::BusSend(peer, way, message) => {
-                self.bus_sends(id, (peer, way), message, at, sched);
+                self.send_on_bus(id, (peer, way), message, at, sched);
             }
-            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, sched),
+            Effect::BusClose(peer, way) => self.close_bus_link(id, (peer, way), at, sched),
             Effect::Panic => self.on_server_panicked(id, sched),
             Effect::Exit => {
                 self.close_connections(id, at, sched);
@@ -274,7 +275,7 @@ impl ActiveRun<'_> {
     }
 
     #[inline]
-    fn node_sends(
+    fn send_from_node(
         &mut self,
         id: NodeId,
         slot: ConnSlot,
@@ -283,8 +284,8 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let model = self.modelled_server(id);
-        if model.handover == Some(slot) {
-            model.handover = None;
+        if model.handover_slot == Some(slot) {
+            model.handover_slot = None;
             self.fire_trigger(
                 Trigger::Sends(id, TriggerMessage::PsyncFailoverReply),
                 sched,
@@ -298,7 +299,7 @@ impl ActiveRun<'_> {
     }
 
     /// Fires the triggers that wait for a message of the hand-over to be sent.
-    fn hand_over_sends(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
+    fn fire_hand_over_triggers(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
         if self.state.pending_steps.is_empty() {
             return;
         }
@@ -318,7 +319,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn node_dials(
+    fn dial_from_node(
         &mut self,
         id: NodeId,
         link: PrimaryLinkId,
@@ -332,7 +333,7 @@ impl ActiveRun<'_> {
             self.modelled_server(id)
                 .server
                 .deliver(Input::LinkFailed(link, ConnectFailure::Refused));
-            self.arm_at(id, at, sched);
+            self.arm_timer_at(id, at, sched);
             return;
         };
         let to = HostId(u32::from(target.0));
@@ -345,11 +346,15 @@ impl ActiveRun<'_> {
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
-    fn operator_reply(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
+    fn on_operator_reply(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
         let Message::Reply { tag, reply } = message else {
             return;
         };
-        let orders = self.modelled_server(id).operator.iter().enumerate();
+        let orders = self
+            .modelled_server(id)
+            .operator_commands
+            .iter()
+            .enumerate();
         let command = orders.rev().find(|(order, _)| operator_tag(*order) == tag);
         let command = command.map(|(_, command)| *command);
         let Some(command) = command else { return };
@@ -371,9 +376,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let model = self.modelled_server(id);
-        model.operator.push(command);
-        let tag = operator_tag(model.operator.len() - 1);
+        model.operator_commands.push(command);
+        let tag = operator_tag(model.operator_commands.len() - 1);
         model.server.operator(tag, command);
-        self.node_ready(id, sched);
+        self.run_or_schedule_turn(id, sched);
     }
 }

@@ -100,7 +100,9 @@ impl TimelineStepTracker {
         let steps = plan.timeline.iter();
         TimelineStepTracker {
             plan: Arc::clone(plan),
-            actions: steps.map(|step| text::describe_step(plan, step).into()).collect(),
+            actions: steps
+                .map(|step| text::describe_step(plan, step).into())
+                .collect(),
             statuses: vec![NOT_REACHED; plan.timeline.len()],
             requests: Vec::new(),
             operations: Vec::new(),
@@ -221,21 +223,21 @@ impl TimelineStepTracker {
 
     pub(super) fn observe(&mut self, event: &Event) {
         match *event {
-            Event::Node(node, ref note) => self.observe_node(node, note),
+            Event::Node(node, ref event) => self.observe_node(node, event),
             Event::Sentinel { by, what, .. } => self.observe_sentinel(by, what),
             Event::Fault { kind, from, .. } => {
                 self.mark_disturbed();
                 if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
-                    self.node_died(NodeId(from.0 as u16));
+                    self.on_node_died(NodeId(from.0 as u16));
                 }
             }
             Event::Net(_) | Event::Client(..) => {}
         }
     }
 
-    fn observe_node(&mut self, node: NodeId, note: &ServerEvent) {
+    fn observe_node(&mut self, node: NodeId, event: &ServerEvent) {
         let process = InstanceId::Node(node);
-        match *note {
+        match *event {
             ServerEvent::Operator { command, reply, .. } => self.on_reply(node, command, reply),
             ServerEvent::Role { role, .. } => {
                 let before = self.roles[usize::from(node.0)].replace(role);
@@ -309,7 +311,7 @@ impl TimelineStepTracker {
     }
 
     /// Records the reply to a command of a `send` step.
-    pub(super) fn raw_reply(&mut self, reply: &RawCommandReply) {
+    pub(super) fn on_raw_reply(&mut self, reply: &RawCommandReply) {
         let Some(error) = &reply.error else {
             // Rebound does not know what the command does.
             return self.mark_disturbed();
@@ -327,7 +329,7 @@ impl TimelineStepTracker {
     }
 
     /// Records a Sentinel's error reply to `command`, for the latest step that has sent it.
-    pub(super) fn sentinel_error(
+    pub(super) fn on_sentinel_error(
         &mut self,
         sentinel: SentinelId,
         command: SentinelCommand,
@@ -354,14 +356,15 @@ impl TimelineStepTracker {
         self.fail(step, StepOutcome::Rejected, problem);
     }
 
-    fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelEvent) {
+    fn observe_sentinel(&mut self, sentinel: SentinelId, event: SentinelEvent) {
         let process = InstanceId::Sentinel(sentinel);
-        if note.is_process_event() || matches!(note, SentinelEvent::Reset | SentinelEvent::Removed)
+        if event.is_process_event()
+            || matches!(event, SentinelEvent::Reset | SentinelEvent::Removed)
         {
             self.mark_disturbed();
         }
         if matches!(
-            note,
+            event,
             SentinelEvent::RefusedDuplicate | SentinelEvent::RefusedNoSuchName
         ) {
             if let Some(&(_, step)) = self.sentinel_steps.iter().rfind(|(by, _)| *by == sentinel) {
@@ -369,33 +372,33 @@ impl TimelineStepTracker {
                 self.fail(
                     step,
                     StepOutcome::Rejected,
-                    TimelineStepProblem::Refused(sentinel, note),
+                    TimelineStepProblem::Refused(sentinel, event),
                 );
             }
-        } else if note.is_refusal() {
+        } else if event.is_refusal() {
             // An earlier request may be in progress, so the refusal is of the latest one.
             if let Some(index) = self.operations.iter().rposition(|it| it.process == process) {
                 let step = self.operations.remove(index).step;
                 self.fail(
                     step,
                     StepOutcome::Rejected,
-                    TimelineStepProblem::Refused(sentinel, note),
+                    TimelineStepProblem::Refused(sentinel, event),
                 );
             }
-        } else if note.aborts_failover() {
+        } else if event.aborts_failover() {
             self.abandon(
                 process,
-                TimelineStepProblem::SentinelAborted(sentinel, note),
+                TimelineStepProblem::SentinelAborted(sentinel, event),
             );
-        } else if matches!(note, SentinelEvent::Dies | SentinelEvent::HostDown) {
+        } else if matches!(event, SentinelEvent::Dies | SentinelEvent::HostDown) {
             self.dead_sentinels.push(sentinel);
             self.abandon(process, TimelineStepProblem::Died(process));
-        } else if note == SentinelEvent::StartsAgain {
+        } else if event == SentinelEvent::StartsAgain {
             self.dead_sentinels.retain(|dead| *dead != sentinel);
         }
     }
 
-    fn node_died(&mut self, node: NodeId) {
+    fn on_node_died(&mut self, node: NodeId) {
         let process = InstanceId::Node(node);
         self.roles[usize::from(node.0)] = None;
         self.abandon(process, TimelineStepProblem::Died(process));
@@ -439,8 +442,9 @@ impl TimelineStepTracker {
         let report = |(index, (outcome, problem)): (usize, &TimelineStepStatus)| {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
             report.may_fail = self.plan.timeline[index].may_fail;
-            report.reason = problem
-                .map(|problem| text::describe_problem(&self.plan, index, problem, &self.error_replies));
+            report.reason = problem.map(|problem| {
+                text::describe_problem(&self.plan, index, problem, &self.error_replies)
+            });
             report
         };
         self.statuses.iter().enumerate().map(report).collect()
@@ -496,7 +500,7 @@ mod tests {
         steps.start(0, Some(sentinel), false);
         steps.start(1, Some(sentinel), false);
         let failover = SentinelCommand::Failover(FailoverMode::Coordinated);
-        steps.sentinel_error(sentinel, failover, "ERR syntax error".to_owned());
+        steps.on_sentinel_error(sentinel, failover, "ERR syntax error".to_owned());
         steps.end(std::iter::empty());
         let report = steps.report();
         assert_eq!(report[0].outcome, StepOutcome::Rejected);

@@ -45,7 +45,9 @@ pub(super) fn describe_problem(
             let error = error_replies[error].trim_end_matches('.');
             format!("{} answered \"{error}\".", process(by))
         }
-        TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
+        TimelineStepProblem::NeverTriggered => {
+            describe_never_triggered(plan, plan.timeline[index].occasion)
+        }
         TimelineStepProblem::NotReached
             if matches!(plan.timeline[index].occasion, StepTiming::Then(_)) =>
         {
@@ -82,9 +84,11 @@ pub(super) fn describe_problem(
         }
         TimelineStepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
         TimelineStepProblem::UnknownPrimary(address) => unknown_address(plan, address),
-        TimelineStepProblem::Rejected(node, command, reply) => describe_rejection(plan, node, command, reply),
-        TimelineStepProblem::Refused(sentinel, note) => {
-            let error = note.name().trim_start_matches('-');
+        TimelineStepProblem::Rejected(node, command, reply) => {
+            describe_rejection(plan, node, command, reply)
+        }
+        TimelineStepProblem::Refused(sentinel, event) => {
+            let error = event.name().trim_start_matches('-');
             format!("{} answered \"{error}\".", names.sentinel(sentinel))
         }
         TimelineStepProblem::Unanswered(node, command) => format!(
@@ -102,10 +106,10 @@ pub(super) fn describe_problem(
             "The target rejected PSYNC FAILOVER, or the link to it broke.".to_owned()
         }
         TimelineStepProblem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
-        TimelineStepProblem::SentinelAborted(sentinel, note) => format!(
+        TimelineStepProblem::SentinelAborted(sentinel, event) => format!(
             "{} aborted the failover ({}).",
             names.sentinel(sentinel),
-            note.name()
+            event.name()
         ),
         TimelineStepProblem::MigrationFailed(why) => {
             format!("The migration failed: {}.", why.describe())
@@ -117,7 +121,7 @@ pub(super) fn describe_problem(
     }
 }
 
-fn never_triggered(plan: &Plan, occasion: StepTiming) -> String {
+fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
     let StepTiming::When {
         trigger,
         not_before,
@@ -143,12 +147,12 @@ fn never_triggered(plan: &Plan, occasion: StepTiming) -> String {
             let (process, condition) = &plan.real.conditions[usize::from(index)];
             format!("{} never {condition}", plan.names().party(*process))
         }
-        Trigger::Says(None, note) => format!("no Sentinel logged {}", note.name()),
-        Trigger::Says(Some(sentinel), note) => {
+        Trigger::Says(None, event) => format!("no Sentinel logged {}", event.name()),
+        Trigger::Says(Some(sentinel), event) => {
             format!(
                 "{} never logged {}",
                 plan.names().sentinel(sentinel),
-                note.name()
+                event.name()
             )
         }
     };

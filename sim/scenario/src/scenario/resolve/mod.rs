@@ -25,7 +25,7 @@ mod sentinel;
 mod timeline;
 mod zones;
 
-pub(super) use self::check::require_identifier as check_identifier;
+pub(super) use self::check::require_identifier;
 pub(super) use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;

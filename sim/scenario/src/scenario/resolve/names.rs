@@ -93,7 +93,7 @@ impl<'s> ScenarioNameTable<'s> {
 
     /// Resolves a node's name.
     pub fn node(&self, path: impl Into<String>, name: &str) -> Result<NodeId> {
-        (self.find_node(name)).ok_or_else(|| FieldError::new(path, self.no_node(name)))
+        (self.find_node(name)).ok_or_else(|| FieldError::new(path, self.no_node_error(name)))
     }
 
     pub(super) fn node_name(&self, node: NodeId) -> &str {
@@ -106,7 +106,7 @@ impl<'s> ScenarioNameTable<'s> {
     }
 
     /// Returns the error message for a name that is not a node's.
-    fn no_node(&self, name: &str) -> String {
+    fn no_node_error(&self, name: &str) -> String {
         let sentinels: Vec<&str> = self.sentinels().collect();
         if self.sentinel(name).is_some() {
             format!("\"{name}\" is a Sentinel: expected a node")
@@ -229,7 +229,7 @@ impl<'s> ScenarioNameTable<'s> {
             return Ok(HostSelector::Sentinels);
         }
         if self.zones.find(name).is_some() {
-            return Err(FieldError::new(path, self.no_node(name)));
+            return Err(FieldError::new(path, self.no_node_error(name)));
         }
         let sentinels: Vec<&str> = self.sentinels.iter().map(String::as_str).collect();
         let sets = SETS.iter().filter(|set| self.cluster || **set != "bus");

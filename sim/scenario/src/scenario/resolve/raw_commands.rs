@@ -1,7 +1,7 @@
 //! Validation of the `send` action, whose commands go to a real server as they are written.
 
 use super::names::ScenarioNameTable;
-use super::real::{resolve_process, refusal};
+use super::real::{refusal, resolve_process};
 use super::{FieldError, Result};
 use crate::scenario::action::TimelineAction;
 use crate::scenario::format::RawCommandSpec;
@@ -52,7 +52,9 @@ pub(super) fn resolve_action(
             RawCommandSpec::Arguments(words) => words.iter().map(String::as_str).collect(),
         };
         check_allowed(&words).map_err(|message| FieldError::new(&path, message))?;
-        let arguments = words.iter().map(|word| resolve_argument(&path, word, names));
+        let arguments = words
+            .iter()
+            .map(|word| resolve_argument(&path, word, names));
         let command = RawCommand {
             arguments: arguments.collect::<Result<_>>()?,
             text: words.join(" "),

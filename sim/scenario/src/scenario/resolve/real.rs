@@ -187,7 +187,8 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         plan.node_settings.push([shared.clone(), own].concat());
     }
     if let Some(sentinel) = &scenario.sentinel {
-        plan.sentinel_settings = resolve_settings("sentinel.server_config", &sentinel.server_config)?;
+        plan.sentinel_settings =
+            resolve_settings("sentinel.server_config", &sentinel.server_config)?;
     }
     Ok(plan)
 }

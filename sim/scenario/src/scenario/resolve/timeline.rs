@@ -259,7 +259,12 @@ impl FaultDurationSource {
     }
 
     /// Returns the duration of an action for which it is optional.
-    fn optional_duration(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
+    fn optional_duration(
+        self,
+        path: &str,
+        field: &str,
+        own: Option<Duration>,
+    ) -> Result<Option<Duration>> {
         let at = format!("{path}.{field}");
         match (self, own) {
             (FaultDurationSource::Own, Some(lasts)) => {
@@ -327,7 +332,7 @@ fn single_action(
                 (FaultTargetProcess::Node(node), _) => {
                     TimelineAction::Operator(node, parse_commands(&path, run, context)?)
                 }
-                (FaultTargetProcess::Sentinel(_), None) => return Err(no_sentinel(path)),
+                (FaultTargetProcess::Sentinel(_), None) => return Err(no_sentinel_error(path)),
             }
         }
         ActionSpec::Point { name, to } => TimelineAction::Point(
@@ -336,7 +341,7 @@ fn single_action(
         ),
         ActionSpec::Sentinel { failover } => {
             let Some(sentinel) = context.sentinel else {
-                return Err(no_sentinel(path.clone()));
+                return Err(no_sentinel_error(path.clone()));
             };
             if *failover == FailoverMode::Coordinated {
                 sentinel::check_coordinated(&at("failover"), sentinel)?;
@@ -475,7 +480,7 @@ fn check_command_count(path: &str, count: usize) -> Result<()> {
     Ok(())
 }
 
-fn no_sentinel(path: String) -> FieldError {
+fn no_sentinel_error(path: String) -> FieldError {
     FieldError::new(
         path,
         "there is no Sentinel: expected a field \"sentinel\" of the scenario, such as {\"down_after\": \"30s\"}",
@@ -514,7 +519,11 @@ fn resolve_direction(heading: PathDirection) -> Direction {
     }
 }
 
-fn resolve_trigger(path: &str, when: &TriggerSpec, names: &ScenarioNameTable<'_>) -> Result<Trigger> {
+fn resolve_trigger(
+    path: &str,
+    when: &TriggerSpec,
+    names: &ScenarioNameTable<'_>,
+) -> Result<Trigger> {
     if let Some(event) = &when.says {
         return sentinel::resolve_log_trigger(path, when, event, names);
     }

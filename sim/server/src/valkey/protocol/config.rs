@@ -303,7 +303,12 @@ macro_rules! field {
         ConfigFieldValue::Number($field as u64)
     };
     (get SavePoints $field:expr) => {
-        ConfigFieldValue::Lines($field.iter().flat_map(SavePointList::config_lines).collect())
+        ConfigFieldValue::Lines(
+            $field
+                .iter()
+                .flat_map(SavePointList::config_lines)
+                .collect(),
+        )
     };
     (get BufferLimit $field:expr) => {
         ConfigFieldValue::Lines($field.config_lines())

@@ -10,7 +10,7 @@ use super::command::Shutdown;
 use crate::valkey::Behaviour;
 
 impl Shutdown {
-    /// The names of the options, in the order of [`flags`](Self::flags).
+    /// The names of the options, in the order of [`flags_mut`](Self::flags_mut).
     pub(super) const OPTIONS: [&'static str; 6] =
         ["NOSAVE", "SAVE", "NOW", "FORCE", "SAFE", "FAILOVER"];
 

@@ -140,7 +140,7 @@ impl Backlog {
 /// Stream entries in about four bytes each.
 #[derive(Clone, Debug, Default, Hash)]
 struct PackedReplStream {
-    /// The end offset, the index in `templates`, and the two [`operands`].
+    /// The end offset, the index in `templates`, and the two [`variable_fields_mut`].
     rows: PackedRows<4>,
     /// The distinct operations, with their operands set to zero.
     templates: Vec<ReplOp>,
@@ -148,7 +148,8 @@ struct PackedReplStream {
 
 impl PackedReplStream {
     fn push(&mut self, ReplStreamEntry { end, mut op }: ReplStreamEntry) {
-        let [first, second] = variable_fields_mut(&mut op).map(|operand| operand.map_or(0, std::mem::take));
+        let [first, second] =
+            variable_fields_mut(&mut op).map(|operand| operand.map_or(0, std::mem::take));
         let known = self.templates.iter().position(|template| *template == op);
         let template = known.unwrap_or_else(|| {
             self.templates.push(op);
@@ -167,7 +168,10 @@ impl PackedReplStream {
         let after = (0..self.rows.len()).rev().take_while(is_after).count();
         for [end, template, first, second] in self.rows.iter_from(self.rows.len() - after) {
             let mut op = self.templates[template as usize];
-            for (operand, value) in variable_fields_mut(&mut op).into_iter().zip([first, second]) {
+            for (operand, value) in variable_fields_mut(&mut op)
+                .into_iter()
+                .zip([first, second])
+            {
                 if let Some(operand) = operand {
                     *operand = value as u32;
                 }

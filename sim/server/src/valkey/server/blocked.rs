@@ -205,8 +205,8 @@ impl Server {
         let client = &self.clients[slot.0 as usize];
         let offset = client.write_offset;
         let acknowledged = self.count_acknowledged(offset);
-        let enough =
-            acknowledged >= u32::from(replicas) || turn.has_defect(InjectedDefect::WaitReturnsAtOnce);
+        let enough = acknowledged >= u32::from(replicas)
+            || turn.has_defect(InjectedDefect::WaitReturnsAtOnce);
         if enough || client.in_multi {
             return Some(Reply::Int(acknowledged));
         }

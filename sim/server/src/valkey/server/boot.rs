@@ -93,7 +93,7 @@ impl Server {
             cluster,
             primary,
             link,
-            cached_primary: cached,
+            cached_primary,
             replid2,
             second_replid_offset,
             replicas,
@@ -115,14 +115,14 @@ impl Server {
             loading,
             shutdown,
             shutdown_asap,
-            deferred_bus_input: unaccepted,
+            deferred_bus_input,
             held_stream,
             getack_pending,
             clients_cron_cursor,
             inbox,
-            closing_conns: closing,
-            commands_this_turn: handled,
-            extra_turn_time: stalled,
+            closing_conns,
+            commands_this_turn,
+            extra_turn_time,
             // `boot` loads or sets these.
             data: _,
             replid: _,
@@ -147,7 +147,7 @@ impl Server {
             cluster.clear_volatile_state();
         }
         *primary = None;
-        *cached = None;
+        *cached_primary = None;
         *replid2 = None;
         *second_replid_offset = 0;
         replicas.clear();
@@ -169,14 +169,14 @@ impl Server {
         *loading = None;
         *shutdown = None;
         *shutdown_asap = false;
-        unaccepted.clear();
+        deferred_bus_input.clear();
         held_stream.clear();
         *getack_pending = false;
         *clients_cron_cursor = 0;
         inbox.clear();
-        closing.clear();
-        *handled = 0;
-        *stalled = Duration::ZERO;
+        closing_conns.clear();
+        *commands_this_turn = 0;
+        *extra_turn_time = Duration::ZERO;
     }
 
     /// Starts the process. It loads the data on disk and takes the role in the configuration file.

@@ -33,7 +33,11 @@ impl Server {
             self.clients_cron(turn);
         }
         // `clientsCron` (8.0.1, server.c:1047) lets a soft limit expire while the stream is idle.
-        if !self.replicas.iter().all(|replica| replica.keeps_up_with_stream(turn.now)) {
+        if !self
+            .replicas
+            .iter()
+            .all(|replica| replica.keeps_up_with_stream(turn.now))
+        {
             self.limit_replica_buffers(turn);
         }
         self.active_expire(turn);

@@ -84,7 +84,11 @@ impl Server {
                 address: replica.address?,
                 online: replica.is_online(),
                 offset: replica.acked_offset,
-                lag: self.clock.elapsed_whole_seconds(replica.acked_at, turn.now).0 / 1_000_000_000,
+                lag: self
+                    .clock
+                    .elapsed_whole_seconds(replica.acked_at, turn.now)
+                    .0
+                    / 1_000_000_000,
             })
         });
         let open = self

@@ -369,7 +369,10 @@ impl Server {
         self.time_events(turn);
         self.before_sleep(turn);
         self.assert_invariants(before, turn.now);
-        let handled = turn.config.service_time.times(u64::from(self.commands_this_turn));
+        let handled = turn
+            .config
+            .service_time
+            .times(u64::from(self.commands_this_turn));
         turn.config.turn_time + handled + std::mem::take(&mut self.extra_turn_time)
     }
 
@@ -387,20 +390,20 @@ impl Server {
             | Input::LinkClosed(link)
                 if self.exports_by(link) =>
             {
-                self.export_input(input, turn);
+                self.handle_export_input(input, turn);
             }
             Input::LinkConnected(link) => self.link_connected(link, turn),
             Input::LinkFailed(link, why) => self.link_failed(link, why, turn),
             Input::LinkMessage(link, message) => {
                 self.commands_this_turn += 1;
-                self.link_message(link, message, turn);
+                self.handle_link_message(link, message, turn);
             }
             Input::LinkClosed(link) => self.link_lost(link, turn),
             Input::Terminate => self.handle_sigterm(turn),
             Input::Bus(..) if self.loads_from_disk() => self.deferred_bus_input.push_back(input),
             Input::Bus(peer, input) => {
                 self.commands_this_turn += 1;
-                self.bus_input(peer, input, turn);
+                self.handle_bus_input(peer, input, turn);
             }
         }
     }
@@ -611,7 +614,9 @@ impl Server {
 
     /// Returns the slots and epoch that the node advertises, in cluster mode.
     pub fn claim(&self) -> Option<AdvertisedSlotsAndEpoch> {
-        self.cluster.as_ref().map(|cluster| cluster.advertised_claim())
+        self.cluster
+            .as_ref()
+            .map(|cluster| cluster.advertised_claim())
     }
 
     pub(super) fn trace_role(&self, turn: &mut EventLoopTurn<'_>) {

@@ -160,7 +160,10 @@ impl ExternalCommandContext<'_, '_> {
     pub fn publish(&mut self, channel: u32) -> (MessageId, Vec<ConnSlot>) {
         let message = self.server.next_message();
         self.call(Command::Publish(channel));
-        (message, self.server.subscribers.clients_of(EVENTS).collect())
+        (
+            message,
+            self.server.subscribers.clients_of(EVENTS).collect(),
+        )
     }
 
     /// Returns the state that `INFO` and `ROLE` report.

@@ -18,7 +18,7 @@ const SOCKET_BUFFER: u64 = 4 << 20;
 pub(super) struct OutputBufferUsage {
     /// An upper bound of the bytes published to a subscriber that it has not received.
     published_bytes: u64,
-    /// `published` was exact at the start of this turn.
+    /// `published_bytes` was exact at the start of this turn.
     is_measured: bool,
     /// `obuf_soft_limit_reached_time`
     over_soft_limit_since: Option<Time>,
@@ -61,7 +61,9 @@ impl Server {
         for index in (0..self.replicas.len()).rev() {
             let replica = &self.replicas[index];
             let used = match replica.state {
-                ReplicaState::Saving { .. } | ReplicaState::WaitAck => self.offset - replica.sent_offset,
+                ReplicaState::Saving { .. } | ReplicaState::WaitAck => {
+                    self.offset - replica.sent_offset
+                }
                 ReplicaState::Online if !replica.keeps_up_with_stream(turn.now) => {
                     let received = replica.acked_offset.max(replica.stream_start);
                     self.offset.saturating_sub(received + SOCKET_BUFFER)

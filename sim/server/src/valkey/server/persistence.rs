@@ -179,7 +179,9 @@ impl Server {
             return;
         };
         let dirty = self.saves.changes - self.saves.saved_changes;
-        let age = self.clock.elapsed_whole_seconds(self.saves.last_save, turn.now);
+        let age = self
+            .clock
+            .elapsed_whole_seconds(self.saves.last_save, turn.now);
         let is_due = points.0.iter().any(|point| {
             dirty >= u64::from(point.changes) && age > Duration::secs(point.seconds.into())
         });

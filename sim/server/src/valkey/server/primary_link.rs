@@ -344,7 +344,7 @@ impl Server {
     }
 
     /// Handles a message from the primary.
-    pub(super) fn link_message(
+    pub(super) fn handle_link_message(
         &mut self,
         link: PrimaryLinkId,
         message: Message,
@@ -355,7 +355,7 @@ impl Server {
         }
         self.link.last_io = turn.now;
         match message {
-            Message::Reply { reply, .. } => self.handshake_reply(reply, turn),
+            Message::Reply { reply, .. } => self.handle_handshake_reply(reply, turn),
             Message::Stream(entry) => self.receive_stream(entry, turn),
             Message::Snapshot(id) => self.receive_snapshot(id, turn),
             Message::Bus(_) => unreachable!("the bus has links of its own"),
@@ -364,7 +364,7 @@ impl Server {
     }
 
     /// `syncWithPrimary` (8.0.1, replication.c:3333)
-    fn handshake_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
+    fn handle_handshake_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
         match self.link.repl_state {
             ReplState::ReceivePing => {
                 // -NOAUTH counts as a valid reply.
@@ -416,7 +416,7 @@ impl Server {
                 }
                 self.send_psync(turn);
             }
-            ReplState::ReceivePsync => self.psync_reply(reply, turn),
+            ReplState::ReceivePsync => self.handle_psync_reply(reply, turn),
             ReplState::Transfer(..) => self.receive_newline(turn),
             ReplState::None
             | ReplState::Connect
@@ -449,7 +449,7 @@ impl Server {
     }
 
     /// Handles the reply to PSYNC, which also decides a failover (8.0.1, replication.c:3564).
-    fn psync_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
+    fn handle_psync_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
         match reply {
             Reply::NewLine => {}
             Reply::Continue { replid, epoch } => {

@@ -232,7 +232,11 @@ impl Server {
         // Valkey checks the limits whenever the stream grows.
         if self.backlog.checked_offset != self.offset {
             self.backlog.checked_offset = self.offset;
-            if !self.replicas.iter().all(|replica| replica.keeps_up_with_stream(turn.now)) {
+            if !self
+                .replicas
+                .iter()
+                .all(|replica| replica.keeps_up_with_stream(turn.now))
+            {
                 self.limit_replica_buffers(turn);
             }
         }

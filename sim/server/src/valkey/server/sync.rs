@@ -164,8 +164,8 @@ impl Server {
                 && *first.get_or_insert(replica.format) == replica.format
             {
                 waiting += 1;
-                is_due |=
-                    self.clock.elapsed_whole_seconds(since, turn.now) >= turn.config.repl_diskless_sync_delay;
+                is_due |= self.clock.elapsed_whole_seconds(since, turn.now)
+                    >= turn.config.repl_diskless_sync_delay;
             }
         }
         is_due |= (1..=waiting).contains(&turn.config.repl_diskless_sync_max_replicas);
@@ -191,7 +191,9 @@ impl Server {
             if Some(replid) != self.replid2 {
                 return Resync::OtherHistory;
             }
-            if offset > self.second_replid_offset && !turn.has_defect(InjectedDefect::DivergenceAccepted) {
+            if offset > self.second_replid_offset
+                && !turn.has_defect(InjectedDefect::DivergenceAccepted)
+            {
                 return Resync::AheadOfHistory;
             }
         }

@@ -124,7 +124,11 @@ impl BlockedClientQueue {
     /// Returns the clients that have timed out, and those in `WAIT` that have enough replicas,
     /// newest first. `acknowledged` counts the replicas at an offset, and must not increase with
     /// the offset.
-    pub(super) fn due_clients(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
+    pub(super) fn due_clients(
+        &self,
+        now: Time,
+        acknowledged: impl Fn(u64) -> u32,
+    ) -> Vec<ConnSlot> {
         let over = self.deadlines.range(..=(now, WaitQueueTicket::LAST));
         let mut due: Vec<WaitQueueTicket> = over.map(|(_, ticket)| *ticket).collect();
         let mut next = self.acknowledgements.first();

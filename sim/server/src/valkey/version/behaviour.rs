@@ -517,7 +517,9 @@ pub static BEHAVIOURS: &[Behaviour] = &[
         aliases: &["8.0.0-rc1+combined"],
         summary: "state-check and pause-first together: writes wait, reads are served by a node that is no longer the primary",
         source: "proposed in issue 821; 8.0.0-rc1 with both changes",
-        ..RC1.with_remedy(Remedy::StateCheck).with_remedy(Remedy::PauseFirst)
+        ..RC1
+            .with_remedy(Remedy::StateCheck)
+            .with_remedy(Remedy::PauseFirst)
     },
     Behaviour {
         name: "merged",
@@ -604,7 +606,10 @@ mod tests {
     #[test]
     fn an_order_names_each_gate_once() {
         for base in BaseVersion::ALL {
-            for behaviour in [base.behaviour(), base.behaviour().with_remedy(Remedy::PauseFirst)] {
+            for behaviour in [
+                base.behaviour(),
+                base.behaviour().with_remedy(Remedy::PauseFirst),
+            ] {
                 let mut gates = behaviour.gates.to_vec();
                 gates.sort_unstable();
                 gates.dedup();

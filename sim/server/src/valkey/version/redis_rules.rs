@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn versions_differ_in_few_flags() {
-        let differs = |kind: &&CommandKind| LegacyRedisRules::V6_2.command_flags(**kind) != kind.flags();
+        let differs =
+            |kind: &&CommandKind| LegacyRedisRules::V6_2.command_flags(**kind) != kind.flags();
         let names: Vec<_> = CommandKind::ALL.iter().filter(differs).collect();
         assert_eq!(names.len(), 8, "{names:?}");
         for kind in CommandKind::ALL {

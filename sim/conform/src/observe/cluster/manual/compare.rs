@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_sim::valkey::ClusterFailover;
 
 use super::run::{CommandWithReplies, ManualFailoverHistory};
-use crate::agreement::{ComparedAspect, mismatch_at, not_compared, compared_aspect};
+use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at, not_compared_reason};
 use crate::observe::statistics::{Millis, min_and_max};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
@@ -201,7 +201,7 @@ impl RecordedAndModelRuns<'_> {
         differences: Vec<(String, String)>,
     ) -> ComparedAspect {
         if compared == 0 && differences.is_empty() {
-            return not_compared(what, "the recording has no data for it");
+            return not_compared_reason(what, "the recording has no data for it");
         }
         let at = self.recorded.first().map_or(0.0, |run| run.start);
         let timed = |(recorded, model)| mismatch_at(at, recorded, model);

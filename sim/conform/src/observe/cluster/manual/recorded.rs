@@ -26,7 +26,9 @@ pub(crate) fn is_cluster(recording: &[RecordingFileLine]) -> bool {
 }
 
 /// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
-fn find_manual_failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFailover)> {
+fn find_manual_failover(
+    recording: &[RecordingFileLine],
+) -> Option<(Millis, &str, ClusterFailover)> {
     recording.iter().find_map(|line| {
         let RecordedEvent::Tx { node, cmd } = &line.event else {
             return None;

@@ -93,7 +93,7 @@ impl DurabilityChecks {
         }
     }
 
-    pub(super) fn clock_jumped(&mut self, index: usize, nanos: i64) {
+    pub(super) fn on_clock_jump(&mut self, index: usize, nanos: i64) {
         self.servers[index].monitor.clock_went_back |= nanos < 0;
     }
 
@@ -139,7 +139,7 @@ impl DurabilityChecks {
 
     /// Stops judging the AOF of a process whose operator changes its settings, because the moment
     /// of the change is not known exactly.
-    pub(super) fn operator_sends(&mut self, index: usize, words: &[impl AsRef<str>]) {
+    pub(super) fn on_operator_command(&mut self, index: usize, words: &[impl AsRef<str>]) {
         let mut words = words.iter().map(|word| word.as_ref().to_ascii_lowercase());
         if words.by_ref().take(2).eq(["config", "set"]) && words.any(|word| word.contains("append"))
         {

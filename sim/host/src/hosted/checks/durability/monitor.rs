@@ -106,13 +106,13 @@ impl DurabilityMonitor {
                 at: now,
                 file_writes: self.file_writes,
             };
-            (self.connections.entry(*socket).or_default()).receive(bytes, arrival);
+            (self.connections.entry(*socket).or_default()).on_bytes_received(bytes, arrival);
         } else if let KernelOutput::Closed(socket) = output {
             self.connections.remove(socket);
         } else if let KernelOutput::Wrote { socket, bytes, .. } = output
             && let Some(connection) = self.connections.get_mut(socket)
         {
-            let mut claims = connection.send(bytes);
+            let mut claims = connection.on_bytes_sent(bytes);
             claims.retain(|claim| match *claim {
                 DurabilityClaim::Written(command, arrival) => {
                     self.judge_reply(command, arrival);
@@ -219,7 +219,11 @@ impl DurabilityMonitor {
                 )
             });
         }
-        let Some(log) = self.log.as_mut().filter(|log| log.unsynced_append.is_some()) else {
+        let Some(log) = self
+            .log
+            .as_mut()
+            .filter(|log| log.unsynced_append.is_some())
+        else {
             return;
         };
         let is_excused = is_disk_impaired || self.clock_went_back;

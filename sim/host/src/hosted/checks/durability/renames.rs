@@ -48,7 +48,9 @@ impl SavedEpochs {
     /// both to be synced before the node goes on. `CLUSTER SET-CONFIG-EPOCH`, which replaces an
     /// epoch of zero, is exempt.
     fn commits_to_more_than(self, old: SavedEpochs) -> bool {
-        let has_new_epoch = self.is_primary && self.own_config_epoch == self.current && self.own_config_epoch > old.own_config_epoch;
+        let has_new_epoch = self.is_primary
+            && self.own_config_epoch == self.current
+            && self.own_config_epoch > old.own_config_epoch;
         self.last_vote > old.last_vote || (has_new_epoch && old.own_config_epoch > 0)
     }
 }

@@ -95,7 +95,7 @@ impl ReplyPairing {
     }
 
     /// Handles bytes that have reached the server.
-    pub(super) fn receive(&mut self, bytes: &[u8], arrival: RequestArrival) {
+    pub(super) fn on_bytes_received(&mut self, bytes: &[u8], arrival: RequestArrival) {
         if self.is_lost {
             return;
         }
@@ -109,7 +109,7 @@ impl ReplyPairing {
     }
 
     /// Handles bytes that the server has sent, and returns the claims that they complete.
-    pub(super) fn send(&mut self, bytes: &[u8]) -> Vec<DurabilityClaim> {
+    pub(super) fn on_bytes_sent(&mut self, bytes: &[u8]) -> Vec<DurabilityClaim> {
         let mut claims = Vec::new();
         if !self.is_lost {
             self.replies.push(bytes);
@@ -181,9 +181,9 @@ mod tests {
     fn claims(requests: &[&str], replies: &str) -> Vec<DurabilityClaim> {
         let mut pairing = ReplyPairing::default();
         for request in requests {
-            pairing.receive(&encode(&request.split(' ').collect::<Vec<_>>()), ARRIVAL);
+            pairing.on_bytes_received(&encode(&request.split(' ').collect::<Vec<_>>()), ARRIVAL);
         }
-        pairing.send(replies.as_bytes())
+        pairing.on_bytes_sent(replies.as_bytes())
     }
 
     #[test]

@@ -54,7 +54,11 @@ fn causes(policy: &str, calls: &str) -> Vec<Cause> {
         };
         monitor.observe(now, &output);
     }
-    monitor.unreported_findings.iter().map(|(cause, _)| *cause).collect()
+    monitor
+        .unreported_findings
+        .iter()
+        .map(|(cause, _)| *cause)
+        .collect()
 }
 
 #[test]

@@ -52,11 +52,11 @@ impl FailoverCommandRules {
     }
 
     /// Notes that the node has accepted a `FAILOVER`.
-    pub(super) fn restart(&mut self) {
+    pub(super) fn on_failover_accepted(&mut self) {
         self.paused_at = None;
     }
 
-    pub(super) fn status(&mut self, status: &NodeStatus, context: &mut RuleContext) {
+    pub(super) fn on_status(&mut self, status: &NodeStatus, context: &mut RuleContext) {
         match status.replication.failover {
             FailoverState::WaitForSync => {
                 self.judge_offset(status.offset, context);

@@ -67,14 +67,20 @@ impl RoleChangeLogCoverage {
     }
 
     /// Handles a status of the node `me`. Returns the change in it that no line explains.
-    pub(super) fn status(&mut self, me: NodeId, status: &NodeStatus) -> Option<&'static str> {
+    pub(super) fn unlogged_change_in_status(
+        &mut self,
+        me: NodeId,
+        status: &NodeStatus,
+    ) -> Option<&'static str> {
         let (role, fails_over) = (
             status.replication.role,
             status.replication.failover != FailoverState::NoFailover,
         );
         let (old_role, failed_over) = self.node.replace((role, fails_over))?;
         // `CLUSTER RESET` makes a replica an empty primary, and older versions do not log that.
-        let is_empty = status.claimed_slots(me).is_some_and(|claim| claim.slots == 0);
+        let is_empty = status
+            .claimed_slots(me)
+            .is_some_and(|claim| claim.slots == 0);
         if fails_over && !failed_over && !consume(&mut self.failovers) {
             return Some("began a FAILOVER");
         }
@@ -88,7 +94,7 @@ impl RoleChangeLogCoverage {
     }
 
     /// Handles the primary in a Sentinel's file. Returns the change that no line explains.
-    pub(super) fn saved_primary(&mut self, primary: SocketAddrV4) -> Option<&'static str> {
+    pub(super) fn unlogged_switch_to(&mut self, primary: SocketAddrV4) -> Option<&'static str> {
         let has_changed = self
             .primary
             .replace(primary)

@@ -27,6 +27,7 @@ impl MinReplicasRule {
     }
 
     pub(super) fn on_log_line(&mut self, text: &str, now: Time) {
+        // The whole line is "Synchronization with replica <name> succeeded".
         if text.ends_with("succeeded") {
             self.synchronized_at = now;
         }

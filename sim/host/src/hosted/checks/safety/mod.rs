@@ -131,7 +131,9 @@ impl WatchedServerState {
             && let Ok(text) = fs::read_to_string(&self.file)
             && text != self.file_text
         {
-            self.cluster.iter_mut().for_each(|rules| rules.on_file_saved(&text));
+            self.cluster
+                .iter_mut()
+                .for_each(|rules| rules.on_file_saved(&text));
             self.sentinel
                 .iter_mut()
                 .for_each(|rules| rules.on_file_saved(&text));
@@ -162,7 +164,7 @@ impl WatchedServerState {
         self.log_coverage.on_log_line(text, event);
         self.min_replicas.on_log_line(text, context.now);
         if let Some(NodeLogEvent::Replication(ReplicationLogEvent::FailoverRequested(_))) = event {
-            self.failover.restart();
+            self.failover.on_failover_accepted();
         }
         if let Some(rules) = &mut self.cluster {
             if let Some(event) = event {
@@ -209,12 +211,12 @@ impl SafetyRuleMonitor {
         }
     }
 
-    pub(super) fn clock_jumped(&mut self) {
+    pub(super) fn on_clock_jump(&mut self) {
         self.clock_has_jumped = true;
     }
 
     /// Handles a command that the operator sends to the server at `index`.
-    pub(super) fn operator_sends(&mut self, index: usize, words: &[impl AsRef<str>]) {
+    pub(super) fn on_operator_command(&mut self, index: usize, words: &[impl AsRef<str>]) {
         let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
         let upper = |at: usize| {
             words
@@ -227,7 +229,7 @@ impl SafetyRuleMonitor {
             ("CLUSTER", "FAILOVER") => server
                 .cluster
                 .iter_mut()
-                .for_each(|rules| rules.request_failover(&words)),
+                .for_each(|rules| rules.on_failover_requested(&words)),
             (
                 "CLUSTER",
                 "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MEET" | "SAVECONFIG" | "REPLICATE",
@@ -243,7 +245,7 @@ impl SafetyRuleMonitor {
                 server
                     .sentinel
                     .iter_mut()
-                    .for_each(|rules| rules.request_failover(coordinated));
+                    .for_each(|rules| rules.on_failover_requested(coordinated));
             }
             // These commands change a Sentinel's timers, or pose as one of its peers.
             ("SENTINEL", "DEBUG" | "IS-MASTER-DOWN-BY-ADDR" | "IS-PRIMARY-DOWN-BY-ADDR")
@@ -428,14 +430,16 @@ impl SafetyRuleMonitor {
                 rules.record_link_up(context.now);
             }
             (_, Some(_)) => {}
-            (None, None) => watched
-                .failover
-                .on_bytes_written(peer, servers[peer].name(), bytes, context),
+            (None, None) => {
+                watched
+                    .failover
+                    .on_bytes_written(peer, servers[peer].name(), bytes, context)
+            }
         }
     }
 
     /// Handles a status of a node.
-    pub(super) fn status(&mut self, servers: &RealServers, node: NodeId, status: &NodeStatus) {
+    pub(super) fn on_status(&mut self, servers: &RealServers, node: NodeId, status: &NodeStatus) {
         let watched = &mut self.watched[usize::from(node.0)];
         let context = &mut watched.context;
         if status.loading {
@@ -444,8 +448,8 @@ impl SafetyRuleMonitor {
         }
         context.running_since.get_or_insert(context.now);
         watched.link_is_up = status.replication.link == LinkState::Up;
-        watched.failover.status(status, context);
-        if let Some(change) = watched.log_coverage.status(node, status) {
+        watched.failover.on_status(status, context);
+        if let Some(change) = watched.log_coverage.unlogged_change_in_status(node, status) {
             warn_of_unlogged(servers, usize::from(node.0), change);
         }
     }
@@ -481,7 +485,10 @@ impl SafetyRuleMonitor {
             rules.end_iteration(context);
         } else if let Some(rules) = watched.sentinel.as_mut().filter(|rules| !rules.is_lost) {
             rules.end_iteration(context);
-            if let Some(change) = watched.log_coverage.saved_primary(rules.saved_primary()) {
+            if let Some(change) = watched
+                .log_coverage
+                .unlogged_switch_to(rules.saved_primary())
+            {
                 warn_of_unlogged(servers, index, change);
             }
         }

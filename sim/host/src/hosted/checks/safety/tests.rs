@@ -20,7 +20,7 @@ fn failover_pauses_writes_and_waits_for_its_target() {
     let hand_over = |acknowledged, next, may_be_forced| {
         let (mut rules, mut context) = (FailoverCommandRules::default(), RuleContext::default());
         rules.may_be_forced = may_be_forced;
-        rules.status(
+        rules.on_status(
             &status(Role::Primary, FailoverState::WaitForSync),
             &mut context,
         );
@@ -108,7 +108,9 @@ fn a_change_of_role_needs_a_recognized_line() {
     let change = |roles: [Role; 2], line| {
         let mut coverage = RoleChangeLogCoverage::default();
         coverage.on_log_line(line, NodeLogEvent::parse(line));
-        roles.map(|role| coverage.status(NodeId(0), &status(role, FailoverState::NoFailover)))[1]
+        roles.map(|role| {
+            coverage.unlogged_change_in_status(NodeId(0), &status(role, FailoverState::NoFailover))
+        })[1]
     };
     let (up, down) = (
         [Role::Replica, Role::Primary],
@@ -122,7 +124,7 @@ fn a_change_of_role_needs_a_recognized_line() {
         let mut coverage = RoleChangeLogCoverage::default();
         coverage.on_log_line(line, NodeLogEvent::parse(line));
         ["192.0.2.1:1", "192.0.2.2:1"]
-            .map(|primary| coverage.saved_primary(primary.parse().unwrap()))
+            .map(|primary| coverage.unlogged_switch_to(primary.parse().unwrap()))
     };
     assert_eq!(switch("+switch-master m"), [None, None]);
     assert_eq!(

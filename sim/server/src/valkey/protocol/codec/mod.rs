@@ -135,7 +135,9 @@ impl CommandParser<'_> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let (name, arguments) = match words.as_slice() {
             [] => return Err("empty command".to_owned()),
-            [group, _, rest @ ..] if is_keyword(group, "CLIENT") || is_keyword(group, "CLUSTER") => {
+            [group, _, rest @ ..]
+                if is_keyword(group, "CLIENT") || is_keyword(group, "CLUSTER") =>
+            {
                 (&words[..2], rest)
             }
             [_, rest @ ..] => (&words[..1], rest),
@@ -150,7 +152,9 @@ impl CommandParser<'_> {
             ("LPUSH", [key, _]) => Command::LPush(self.parse_key(key)?, self.write()),
             ("RPUSH", [key, _]) => Command::RPush(self.parse_key(key)?, self.write()),
             ("XADD", [key, "*", _, _]) => Command::XAdd(self.parse_key(key)?, self.write()),
-            ("PEXPIRE", [key, ms]) => Command::PExpire(self.parse_key(key)?, parse_milliseconds(ms)?),
+            ("PEXPIRE", [key, ms]) => {
+                Command::PExpire(self.parse_key(key)?, parse_milliseconds(ms)?)
+            }
             ("PFCOUNT", [key]) => Command::PfCount(self.parse_key(key)?),
             ("OBJECT", [word, key]) if is_keyword(word, "ENCODING") => {
                 Command::ObjectEncoding(self.parse_key(key)?)
@@ -341,7 +345,9 @@ impl CommandParser<'_> {
             ("MIGRATING", [node]) => SetSlot::Migrating(self.parse_node(node)?),
             ("IMPORTING", [node]) => SetSlot::Importing(self.parse_node(node)?),
             ("NODE", [node]) => SetSlot::Node(self.parse_node(node)?),
-            ("MIGRATING" | "IMPORTING" | "NODE", _) => return Err(usage_error(&["CLUSTER", "SETSLOT"])),
+            ("MIGRATING" | "IMPORTING" | "NODE", _) => {
+                return Err(usage_error(&["CLUSTER", "SETSLOT"]));
+            }
             ("STABLE", []) => SetSlot::Stable,
             ("STABLE", _) => return Err("CLUSTER SETSLOT … STABLE takes no node".to_owned()),
             _ => {
@@ -434,7 +440,11 @@ fn client_kill(filter: &str, kind: &str, rest: &[&str]) -> Result<Command, Strin
     parse_keyword("CLIENT KILL filter", "filters", filter, &[("TYPE", ())])?;
     let kinds = [ClientType::Normal, ClientType::PubSub, ClientType::Replica];
     let kinds = kinds.map(|kind| (kind.name(), kind));
-    let kind = if is_keyword(kind, "slave") { "replica" } else { kind };
+    let kind = if is_keyword(kind, "slave") {
+        "replica"
+    } else {
+        kind
+    };
     let kill = Command::ClientKill(parse_keyword("client type", "types", kind, &kinds)?);
     let error = match rest {
         [] => return Ok(kill),
@@ -712,7 +722,9 @@ pub fn print(
         Command::ReplicaOf(primary) => out(&[name, primary.map_or(Keywords("NO ONE"), Address)]),
         Command::Shutdown(options) => {
             out(&[name]);
-            options.option_names().for_each(|word| out(&[Keywords(word)]));
+            options
+                .option_names()
+                .for_each(|word| out(&[Keywords(word)]));
         }
         Command::ClusterFailover(mode) => match FAILOVER_MODES.iter().find(|row| row.1 == mode) {
             Some((word, _)) => out(&[name, Keywords(word)]),

@@ -128,7 +128,9 @@ impl Cluster {
                 first: slots.first,
                 last: slots.last,
                 primary: turn.client_endpoint(owner),
-                replicas: own.map(|(_, replica)| turn.client_endpoint(*replica)).collect(),
+                replicas: own
+                    .map(|(_, replica)| turn.client_endpoint(*replica))
+                    .collect(),
             }
         });
         let ranges: Vec<ClusterSlotsEntry> = ranges.collect();

@@ -171,6 +171,7 @@ impl Cluster {
         if todo.broadcast {
             self.broadcast_pong(PongRecipients::All, turn);
         }
-        self.awake = std::mem::take(&mut self.sent_this_turn) && self.todo != ClusterTodoFlags::default();
+        self.awake =
+            std::mem::take(&mut self.sent_this_turn) && self.todo != ClusterTodoFlags::default();
     }
 }

@@ -302,14 +302,19 @@ impl Cluster {
     fn votes_within_reach(&self, rule: LostElectionRule) -> u32 {
         match rule {
             LostElectionRule::ByNumbers => {
-                let failed = self.nodes.iter().filter(|n| n.is_voting_primary() && n.is_failed());
+                let failed = self
+                    .nodes
+                    .iter()
+                    .filter(|n| n.is_voting_primary() && n.is_failed());
                 let lost = failed.count() + self.election.refusals_from.len();
                 self.size.saturating_sub(lost as u32)
             }
             LostElectionRule::ByVoter => {
                 let open = self.other_nodes().filter(|voter| {
                     let node = self.node(*voter);
-                    node.is_voting_primary() && !node.is_failed() && !self.election.has_answered(*voter)
+                    node.is_voting_primary()
+                        && !node.is_failed()
+                        && !self.election.has_answered(*voter)
                 });
                 (self.election.votes_from.len() + open.count()) as u32
             }

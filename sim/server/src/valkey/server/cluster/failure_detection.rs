@@ -14,7 +14,8 @@ impl Cluster {
     /// Returns whether the reports of `node` count towards a `FAIL`.
     fn reports_failures(&self, node: NodeId, turn: &EventLoopTurn<'_>) -> bool {
         let node = self.node(node);
-        node.is_voting_primary() || (node.is_primary() && turn.behaviour.cluster.empty_primaries_report)
+        node.is_voting_primary()
+            || (node.is_primary() && turn.behaviour.cluster.empty_primaries_report)
     }
 
     /// `clusterProcessGossipSection` (8.0.1, cluster_legacy.c:2211)
@@ -101,7 +102,9 @@ impl Cluster {
         let mut reports = self.node_mut(peer).count_reports(timeout, now);
         if turn.behaviour.cluster.failure_reports == FailureReportCountRule::OfVoters {
             let voters = self.node(peer).failure_reporters();
-            reports = voters.filter(|from| self.node(*from).is_voting_primary()).count() as u32;
+            reports = voters
+                .filter(|from| self.node(*from).is_voting_primary())
+                .count() as u32;
         }
         let failed = reports + u32::from(self.reports_failures(self.me, turn)) >= self.quorum();
         if !failed && !turn.has_defect(InjectedDefect::FailedByOne) {

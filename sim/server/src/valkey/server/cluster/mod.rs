@@ -354,7 +354,7 @@ impl Server {
     }
 
     /// Handles an event on the cluster bus.
-    pub(super) fn bus_input(
+    pub(super) fn handle_bus_input(
         &mut self,
         peer: NodeId,
         input: BusLinkEvent,

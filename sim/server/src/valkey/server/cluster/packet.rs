@@ -152,14 +152,14 @@ impl BusPacketStore {
         let BusPacketStore {
             places,
             stored: _,
-            used_places: used,
+            used_places,
             free,
             gossip_entries,
             draft,
             slots,
         } = self;
         places.clear();
-        *used = 0;
+        *used_places = 0;
         free.clear();
         *gossip_entries = 0;
         draft.number = 0;

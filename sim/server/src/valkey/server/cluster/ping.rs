@@ -33,7 +33,11 @@ fn gossip_entry(node: NodeId, about: CompactClusterNode) -> GossipEntry {
 
 impl Cluster {
     /// `clusterBuildMessageHdr`: a replica sends its primary's slots and epoch.
-    pub(super) fn build_packet(&mut self, body: PacketBody, turn: &mut EventLoopTurn<'_>) -> Packet {
+    pub(super) fn build_packet(
+        &mut self,
+        body: PacketBody,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Packet {
         let primary = self.my_primary();
         let slots = self.slots_id(primary, turn.packets);
         let forgotten = match body {

@@ -29,7 +29,8 @@ impl Cluster {
             if self.knows(peer) && (!sharded || self.in_my_shard(peer)) {
                 let header = self.publish_header(peer, turn);
                 let stored = *by_header[header as usize].get_or_insert_with(|| {
-                    let packet = self.build_packet(PacketBody::Publish(channel, message, header), turn);
+                    let packet =
+                        self.build_packet(PacketBody::Publish(channel, message, header), turn);
                     turn.packets.store(kind, packet)
                 });
                 self.send_message(peer, BusDirection::Out, stored, turn);

@@ -170,7 +170,12 @@ mod tests {
             |rules: &ClusterRules, secs| ElectionDelayTerms::new(rules, Duration::secs(secs));
         let of = |rules, secs| {
             let wait = wait(rules, secs).expect("no crash");
-            [wait.base_delay(), wait.delay_for_rank(second), wait.without_data(0)].map(|part| part.0 / 1_000_000)
+            [
+                wait.base_delay(),
+                wait.delay_for_rank(second),
+                wait.without_data(0),
+            ]
+            .map(|part| part.0 / 1_000_000)
         };
         assert_eq!(of(&ClusterRules::V8_1, 2), [500, 1_500, 0]);
         assert_eq!(of(&ClusterRules::V9_0, 2), [66, 198, 500]);

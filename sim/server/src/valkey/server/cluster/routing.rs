@@ -156,7 +156,8 @@ impl Server {
             };
         }
         let replica = !cluster.myself().is_primary();
-        let served = sharded || (client.readonly && !turn.has_defect(InjectedDefect::ReadersRedirected));
+        let served =
+            sharded || (client.readonly && !turn.has_defect(InjectedDefect::ReadersRedirected));
         let reads_here =
             served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
         if owner == cluster.me || reads_here {
@@ -171,7 +172,8 @@ impl Server {
     /// Returns the reply of `clusterRedirectClient`, or `None` if this node serves the command.
     fn redirect_reply(&self, routing: CommandRouting, turn: &EventLoopTurn<'_>) -> Option<Reply> {
         let redirect = |kind, node| {
-            let redirect = Redirect::new(kind, turn.client_endpoint(node), self.replication_status());
+            let redirect =
+                Redirect::new(kind, turn.client_endpoint(node), self.replication_status());
             Some(Reply::Redirect(redirect))
         };
         match routing {

@@ -160,7 +160,11 @@ impl SlotTable {
 impl Cluster {
     /// `clusterAddSlot`, for unassigned slots.
     pub(super) fn add_slots(&mut self, node: NodeId, slots: SlotRange) {
-        debug_assert!(self.owners.ranges_within(slots).all(|(_, owner)| owner.is_none()));
+        debug_assert!(
+            self.owners
+                .ranges_within(slots)
+                .all(|(_, owner)| owner.is_none())
+        );
         self.owners
             .set(slots, Some(SlotAssignment { node, claims: true }));
         let about = self.node_mut(node);

@@ -143,7 +143,11 @@ impl Cluster {
         self.last_vote_epoch = 0;
         self.migrating.clear();
         self.importing.clear();
-        self.size = self.nodes.iter().filter(|node| node.is_voting_primary()).count() as u32;
+        self.size = self
+            .nodes
+            .iter()
+            .filter(|node| node.is_voting_primary())
+            .count() as u32;
         self.save_config();
     }
 
@@ -164,7 +168,7 @@ impl Cluster {
             election,
             manual,
             todo,
-            sent_this_turn: written,
+            sent_this_turn,
             awake,
             role_broadcast_pending,
             actions,
@@ -174,9 +178,9 @@ impl Cluster {
             in_minority_at,
             writable_from,
             jobs,
-            migrated_slots: migrated,
+            migrated_slots,
             blacklist,
-            // `boot` loads these from `nodes.conf`, which `form` rewrites for each run.
+            // `boot` loads these from `nodes.conf`, which `form_initial_cluster` rewrites for each run.
             disk: _,
             nodes: _,
             summaries: _,
@@ -196,7 +200,7 @@ impl Cluster {
         *election = ReplicaElectionState::default();
         *manual = ManualFailover::default();
         *todo = ClusterTodoFlags::default();
-        *written = false;
+        *sent_this_turn = false;
         *awake = false;
         *role_broadcast_pending = false;
         actions.clear();
@@ -206,7 +210,7 @@ impl Cluster {
         *in_minority_at = None;
         *writable_from = None;
         jobs.clear();
-        migrated.clear();
+        migrated_slots.clear();
         blacklist.clear();
     }
 
@@ -242,7 +246,11 @@ impl Cluster {
                     ClusterHealth::Ok
                 };
                 self.writable_from = Some(now);
-                self.size = self.nodes.iter().filter(|node| node.is_voting_primary()).count() as u32;
+                self.size = self
+                    .nodes
+                    .iter()
+                    .filter(|node| node.is_voting_primary())
+                    .count() as u32;
                 self.role_broadcast_pending = !self.myself().is_primary();
                 if in_turn {
                     self.randomize_ping_ages(turn);
@@ -357,7 +365,8 @@ impl Server {
         let mut foreign = SlotSet::default();
         for key in self.data.keys() {
             let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
-            let is_foreign = (cluster.owners.owner_of(slot)).is_some_and(|owner| owner != cluster.me);
+            let is_foreign =
+                (cluster.owners.owner_of(slot)).is_some_and(|owner| owner != cluster.me);
             if is_foreign && cluster.importing_from(slot).is_none() {
                 foreign.insert_all(slot.into());
             }

@@ -90,10 +90,14 @@ impl Cluster {
         if !rules.restarted_votes && self.has_just_started(turn) {
             return Some(VoteRefusal::JustStarted);
         }
-        if request.current_epoch < self.current_epoch && !turn.has_defect(InjectedDefect::OldEpochVoted) {
+        if request.current_epoch < self.current_epoch
+            && !turn.has_defect(InjectedDefect::OldEpochVoted)
+        {
             return Some(VoteRefusal::OldEpoch);
         }
-        if self.last_vote_epoch == self.current_epoch && !turn.has_defect(InjectedDefect::SecondVote) {
+        if self.last_vote_epoch == self.current_epoch
+            && !turn.has_defect(InjectedDefect::SecondVote)
+        {
             return Some(VoteRefusal::AlreadyVoted);
         }
         let Some(primary) = self.node(sender).replicaof else {

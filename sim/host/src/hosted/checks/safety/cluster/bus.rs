@@ -203,6 +203,7 @@ impl BusFramer {
     /// [`ParsedBusMessage::parse`].
     pub(super) fn next_message(&mut self) -> Option<Option<ParsedBusMessage>> {
         let length = u32::from_be_bytes(read_field(&self.0, offset::LENGTH)?) as usize;
+        // A corrupt length must still consume bytes, or the caller's loop would never end.
         let message = ParsedBusMessage::parse(self.0.get(..length.max(8))?);
         self.0.drain(..length.max(8));
         Some(message)

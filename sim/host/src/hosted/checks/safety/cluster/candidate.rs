@@ -31,9 +31,9 @@ pub(super) struct CandidateState {
     /// The number of `paused_offsets` from before the latest manual failover.
     outdated_offsets: usize,
     /// The epoch of the latest election.
-    election: u64,
+    election_epoch: u64,
     /// The time at which the next election was planned, and the replicas that were ahead then.
-    plan: Option<(Time, BTreeSet<ClusterNodeName>)>,
+    planned_election: Option<(Time, BTreeSet<ClusterNodeName>)>,
     /// The votes that count for the latest election, each with its epoch.
     votes: BTreeSet<(ClusterNodeName, u64)>,
     /// The node's current epoch when its primary last stopped being `FAIL`.
@@ -47,7 +47,7 @@ impl CandidateState {
         self.requested = self.requested.max(Some(kind));
     }
 
-    pub(super) fn request_failover(&mut self, words: &[&str]) {
+    pub(super) fn on_failover_requested(&mut self, words: &[&str]) {
         self.request(if has_word(words, "TAKEOVER") {
             RequestedFailoverKind::Takeover
         } else if has_word(words, "FORCE") {
@@ -86,7 +86,7 @@ impl CandidateState {
         }
         // A late vote that arrives between planning and starting the next election counts in every
         // release. `unvoted-election` reports that.
-        if message.body == BusMessageBody::Vote && message.current_epoch >= self.election {
+        if message.body == BusMessageBody::Vote && message.current_epoch >= self.election_epoch {
             self.votes.insert((message.sender, message.current_epoch));
         }
     }
@@ -95,10 +95,10 @@ impl CandidateState {
 impl ClusterNodeRules {
     /// Returns the other replicas of the node's primary that can fail over and are beyond `offset`.
     fn replicas_ahead(&self, offset: u64) -> BTreeSet<ClusterNodeName> {
-        let primary = self.view.myself().primary;
+        let primary = self.previous_view.myself().primary;
         let ahead = self.headers.iter().filter(|(name, header)| {
             primary.is_some()
-                && [header.primary, self.view.primary_of(**name)] == [primary; 2]
+                && [header.primary, self.previous_view.primary_of(**name)] == [primary; 2]
                 && !header.no_failover
                 && header.offset > offset
         });
@@ -111,7 +111,7 @@ impl ClusterNodeRules {
         if let Some(other) = ahead.first()
             && rank < ahead.len() as u64
             && self.candidate.requested.is_none()
-            && self.view.myself().primary == self.saved.myself().primary
+            && self.previous_view.myself().primary == self.saved.myself().primary
         {
             let text = format!(
                 "took rank {rank} with offset {offset}, although {other} had announced offset {}.",
@@ -119,7 +119,7 @@ impl ClusterNodeRules {
             );
             context.report(Cause::RankIgnored, text);
         }
-        self.candidate.plan = Some((context.now, ahead));
+        self.candidate.planned_election = Some((context.now, ahead));
     }
 
     /// Judges the first copy of a request for votes.
@@ -129,14 +129,14 @@ impl ClusterNodeRules {
         context: &mut RuleContext,
     ) {
         let epoch = request.current_epoch;
-        if epoch <= self.candidate.election {
+        if epoch <= self.candidate.election_epoch {
             return;
         }
-        self.candidate.election = epoch;
+        self.candidate.election_epoch = epoch;
         let Some(primary) = request.primary else {
             return;
         };
-        let has_failed = self.view.has_failed(primary)
+        let has_failed = self.previous_view.has_failed(primary)
             || self.saved.has_failed(primary)
             || self.candidate.recovery_epoch >= epoch
             || context.cannot_save;
@@ -194,7 +194,7 @@ impl ClusterNodeRules {
         }
         // Valkey 9.0 has the shortest delay for each rank. Earlier versions wait a second.
         let step = Duration::millis((timeout.as_nanos() / 30_000_000).min(500) * 2);
-        if let Some((planned, ahead)) = self.candidate.plan.take()
+        if let Some((planned, ahead)) = self.candidate.planned_election.take()
             && let Some(other) = ahead
                 .intersection(&self.replicas_ahead(request.offset))
                 .next()
@@ -212,17 +212,28 @@ impl ClusterNodeRules {
 
     /// Judges the change between the two views if the node has taken its primary's place.
     pub(super) fn judge_promotion(&mut self, context: &mut RuleContext) {
-        if self.view.own_primary_has_failed() && !self.saved.own_primary_has_failed() {
+        if self.previous_view.own_primary_has_failed() && !self.saved.own_primary_has_failed() {
             self.candidate.recovery_epoch = self.saved.current_epoch;
         }
-        let (Some(primary), true) = (self.view.myself().primary, self.saved.myself().votes) else {
+        let (Some(primary), true) = (
+            self.previous_view.myself().primary,
+            self.saved.myself().is_voter,
+        ) else {
             return;
         };
-        let (requested, election) = (self.candidate.requested.take(), self.candidate.election);
+        let (requested, election) = (
+            self.candidate.requested.take(),
+            self.candidate.election_epoch,
+        );
         let votes = std::mem::take(&mut self.candidate.votes).len();
         // From 9.0 on, a node also takes the slots of a primary that declares itself its replica.
-        let follows = |header: &super::LatestBusHeader| header.primary == Some(self.view.me);
-        let inherited = &self.view.nodes.get(&primary).map(|node| &node.slots);
+        let follows =
+            |header: &super::LatestBusHeader| header.primary == Some(self.previous_view.me);
+        let inherited = &self
+            .previous_view
+            .nodes
+            .get(&primary)
+            .map(|node| &node.slots);
         if requested == Some(RequestedFailoverKind::Takeover)
             || self.headers.get(&primary).is_some_and(follows)
             || (context.resharded && *inherited != Some(&self.saved.myself().slots))

@@ -16,7 +16,7 @@ use crate::hosted::checks::safety::context::RuleContext;
 pub(super) struct EpochState {
     /// The highest current epoch from a known node.
     highest_heard_epoch: u64,
-    /// The value of `heard` when the node last saved its file.
+    /// The value of `highest_heard_epoch` when the node last saved its file.
     heard_at_save: u64,
     /// The latest slots that each primary was said to have.
     claims: BTreeMap<ClusterNodeName, SlotBitmap>,
@@ -39,9 +39,10 @@ impl EpochState {
 
 impl ClusterNodeRules {
     pub(super) fn read_epochs(&mut self, message: &ParsedBusMessage, context: &mut RuleContext) {
-        let is_known = self.view.nodes.contains_key(&message.sender);
+        let is_known = self.previous_view.nodes.contains_key(&message.sender);
         if is_known {
-            self.epochs.highest_heard_epoch = self.epochs.highest_heard_epoch.max(message.current_epoch);
+            self.epochs.highest_heard_epoch =
+                self.epochs.highest_heard_epoch.max(message.current_epoch);
         }
         if let BusMessageBody::Update(owner, slots) = &message.body {
             self.read_claim(*owner, slots);
@@ -58,7 +59,7 @@ impl ClusterNodeRules {
 
     fn read_claim(&mut self, owner: ClusterNodeName, slots: &SlotBitmap) {
         let earlier = self.epochs.claims.insert(owner, slots.clone());
-        let saved = self.view.nodes.get(&owner).map(|node| &node.slots);
+        let saved = self.previous_view.nodes.get(&owner).map(|node| &node.slots);
         for owned in earlier.iter().chain(saved).filter(|owned| *owned != slots) {
             self.disclaimed_slots.insert_difference(owned, slots);
         }
@@ -67,7 +68,7 @@ impl ClusterNodeRules {
     /// Checks that the node gives up a slot that another claims with a higher config epoch.
     fn judge_rival_claim(&mut self, claim: &ParsedBusMessage, context: &mut RuleContext) {
         let myself = self.saved.myself();
-        if myself.votes
+        if myself.is_voter
             && claim.config_epoch > myself.epoch
             && context.running_since.is_some()
             && !(context.resharded || context.cannot_save)
@@ -95,7 +96,7 @@ impl ClusterNodeRules {
         if message.is_from_voter()
             && message.sender == self.saved.me
             && message.config_epoch > saved.epoch
-            && message.config_epoch > self.view.myself().epoch
+            && message.config_epoch > self.previous_view.myself().epoch
             && (saved.is_primary || message.current_epoch >= self.saved.current_epoch)
             && context.running_since.is_some()
             && !context.cannot_save
@@ -109,7 +110,7 @@ impl ClusterNodeRules {
     }
 
     pub(super) fn judge_saved_epochs(&self, context: &mut RuleContext) {
-        let (old, new) = (&self.view, &self.saved);
+        let (old, new) = (&self.previous_view, &self.saved);
         let stays_primary = old.myself().is_primary && new.myself().is_primary;
         let epochs = [
             Some(("currentEpoch", old.current_epoch, new.current_epoch)),
@@ -141,7 +142,7 @@ impl ClusterNodeRules {
             return;
         }
         // A primary that declares itself a replica releases its slots.
-        let owners = self.view.voters();
+        let owners = self.previous_view.voters();
         for (loser, old) in owners.filter(|(name, _)| !self.epochs.replicas.contains(name)) {
             for (winner, new) in self.saved.voters() {
                 if ![*loser, self.saved.me].contains(winner)

@@ -48,7 +48,10 @@ impl ClusterNodeRules {
         now: Time,
     ) {
         // The node's own opinion of the sender is one of these two.
-        let votes = [message.is_from_voter(), self.view.is_voter(message.sender)];
+        let votes = [
+            message.is_from_voter(),
+            self.previous_view.is_voter(message.sender),
+        ];
         let may_report =
             votes.contains(&true) || (self.empty_primaries_report && message.primary.is_none());
         for entry in gossip {
@@ -71,7 +74,7 @@ impl ClusterNodeRules {
     pub(super) fn judge_fail_flags(&mut self, context: &mut RuleContext) {
         let undo_delay = self.config.cluster_node_timeout.times(2);
         for (name, new) in &self.saved.nodes {
-            let Some(old) = self.view.nodes.get(name) else {
+            let Some(old) = self.previous_view.nodes.get(name) else {
                 continue;
             };
             if new.failed && !old.failed {
@@ -84,8 +87,8 @@ impl ClusterNodeRules {
                 }
             } else if !new.failed
                 && let Some(marked) = self.failures.marked_at.remove(name)
-                && old.votes
-                && new.votes
+                && old.is_voter
+                && new.is_voter
                 && context.is_within(marked, undo_delay)
             {
                 let text = format!(
@@ -108,8 +111,8 @@ impl ClusterNodeRules {
             *about == failed
                 && (self.failures.was_interrupted || !context.is_past(report.at, validity))
         });
-        let reports_itself = [&self.view, &self.saved].iter().any(|view| {
-            view.myself().votes || (self.empty_primaries_report && view.myself().is_primary)
+        let reports_itself = [&self.previous_view, &self.saved].iter().any(|view| {
+            view.myself().is_voter || (self.empty_primaries_report && view.myself().is_primary)
         });
         let (count, voters) = (
             reports.count() + usize::from(reports_itself),

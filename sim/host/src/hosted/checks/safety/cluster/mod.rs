@@ -75,7 +75,7 @@ pub(super) struct ClusterNodeRules {
     /// The iteration in which the node last read from the bus.
     read_in: Option<u64>,
     /// The file at the end of the last iteration.
-    view: Arc<SavedClusterView>,
+    previous_view: Arc<SavedClusterView>,
     /// The file now.
     saved: Arc<SavedClusterView>,
     pub(super) promises: ClusterNodePromises,
@@ -116,7 +116,7 @@ impl ClusterNodeRules {
             epochs: EpochState::default(),
             failures: FailureReportState::default(),
             writes: WriteGateState::new(view.myself().is_primary),
-            view,
+            previous_view: view,
         };
         rules.judge_loaded_file(context);
         Some(rules)
@@ -124,6 +124,7 @@ impl ClusterNodeRules {
 
     /// Handles bytes that the node has read from a bus connection.
     pub(super) fn read(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+        // The connection leaves the map while its messages are judged, which borrows all of `self`.
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.input.push(bytes);
         self.read_in = Some(self.iteration);
@@ -166,7 +167,12 @@ impl ClusterNodeRules {
     }
 
     /// Handles bytes that the node has written to a bus connection.
-    pub(super) fn on_bytes_written(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+    pub(super) fn on_bytes_written(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        context: &mut RuleContext,
+    ) {
         let mut connection = self.connections.remove(&socket).unwrap_or_default();
         connection.output.push(bytes);
         while let Some(message) = connection.output.next_message() {
@@ -230,8 +236,8 @@ impl ClusterNodeRules {
     }
 
     /// Handles a `CLUSTER FAILOVER` that the operator sends to the node.
-    pub(super) fn request_failover(&mut self, words: &[&str]) {
-        self.candidate.request_failover(words);
+    pub(super) fn on_failover_requested(&mut self, words: &[&str]) {
+        self.candidate.on_failover_requested(words);
     }
 
     /// Records that the node's replication link is up, or has been until now.
@@ -243,26 +249,26 @@ impl ClusterNodeRules {
     pub(super) fn end_iteration(&mut self, context: &mut RuleContext) {
         self.iteration += 1;
         self.failures.was_interrupted |= context.running_since.is_none();
-        if !Arc::ptr_eq(&self.view, &self.saved) {
-            if self.view.me == self.saved.me {
+        if !Arc::ptr_eq(&self.previous_view, &self.saved) {
+            if self.previous_view.me == self.saved.me {
                 self.judge_saved_epochs(context);
                 self.judge_slot_moves(context);
                 self.judge_fail_flags(context);
                 self.judge_promotion(context);
             }
             self.writes
-                .advance_view(&self.view, &self.saved, context.now);
+                .advance_view(&self.previous_view, &self.saved, context.now);
             for request in &mut self.requests {
                 request.advance_view(&self.saved);
             }
             self.epochs.advance_view();
-            self.view = Arc::clone(&self.saved);
+            self.previous_view = Arc::clone(&self.saved);
         }
         self.track_minority(context);
     }
 
     /// Returns the smaller number of voters in the two views.
     fn voter_count(&self) -> usize {
-        (self.view.voters().count()).min(self.saved.voters().count())
+        (self.previous_view.voters().count()).min(self.saved.voters().count())
     }
 }

@@ -18,7 +18,7 @@ pub(super) struct SavedClusterNode {
     pub(super) epoch: u64,
     pub(super) slots: SlotBitmap,
     /// True for a primary with slots.
-    pub(super) votes: bool,
+    pub(super) is_voter: bool,
 }
 
 /// The contents of a `nodes.conf`.
@@ -48,7 +48,7 @@ impl SavedClusterView {
                 failed: line.has_flag("fail"),
                 has_address: !line.has_flag("noaddr"),
                 epoch: line.epoch()?,
-                votes: line.is_primary() && !slots.is_empty(),
+                is_voter: line.is_primary() && !slots.is_empty(),
                 slots,
             };
             nodes.insert(name, node);
@@ -70,11 +70,11 @@ impl SavedClusterView {
     }
 
     pub(super) fn voters(&self) -> impl Iterator<Item = (&ClusterNodeName, &SavedClusterNode)> {
-        self.nodes.iter().filter(|(_, node)| node.votes)
+        self.nodes.iter().filter(|(_, node)| node.is_voter)
     }
 
     pub(super) fn is_voter(&self, name: ClusterNodeName) -> bool {
-        self.nodes.get(&name).is_some_and(|node| node.votes)
+        self.nodes.get(&name).is_some_and(|node| node.is_voter)
     }
 
     pub(super) fn has_failed(&self, name: ClusterNodeName) -> bool {

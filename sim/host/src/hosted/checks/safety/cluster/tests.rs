@@ -150,7 +150,7 @@ impl TestClusterNode {
     }
 
     fn failover(self, option: &str) -> Self {
-        self.step(|rules, _| rules.request_failover(&["CLUSTER", "FAILOVER", option]))
+        self.step(|rules, _| rules.on_failover_requested(&["CLUSTER", "FAILOVER", option]))
     }
 
     fn acknowledge(self) -> Self {

@@ -38,15 +38,15 @@ impl ClusterNodeRules {
             follows_fail: (message.primary)
                 .is_some_and(|node| self.failures.has_fail_message(node)),
             message,
-            before: Arc::clone(&self.view),
+            before: Arc::clone(&self.previous_view),
             after: None,
         });
     }
 
     /// Checks that a starting node's file still has its last vote.
     pub(super) fn judge_loaded_file(&mut self, context: &mut RuleContext) {
-        let (promised, loaded) = (self.promises.saved_vote, self.view.last_vote_epoch);
-        if self.promises.name == Some(self.view.me) && loaded < promised {
+        let (promised, loaded) = (self.promises.saved_vote, self.previous_view.last_vote_epoch);
+        if self.promises.name == Some(self.previous_view.me) && loaded < promised {
             let text = format!(
                 "voted in epoch {promised}, but restarted with lastVoteEpoch {loaded} in nodes.conf."
             );
@@ -97,7 +97,9 @@ impl ClusterNodeRules {
             request.message.current_epoch == epoch
                 && candidate.is_none_or(|candidate| candidate == request.message.sender)
         });
-        let objections: Vec<_> = answered.map(|request| self.reason_to_refuse(request)).collect();
+        let objections: Vec<_> = answered
+            .map(|request| self.reason_to_refuse(request))
+            .collect();
         if objections.is_empty() {
             let text =
                 format!("voted in epoch {epoch} for a node that had not asked in that epoch.");
@@ -132,7 +134,9 @@ impl ClusterNodeRules {
                 .voters()
                 .filter(|(_, node)| node.epoch > message.config_epoch);
             newer.find_map(|(name, node)| {
-                let slot = node.slots.first_shared(&message.slots, &self.disclaimed_slots)?;
+                let slot = node
+                    .slots
+                    .first_shared(&message.slots, &self.disclaimed_slots)?;
                 Some((slot, *name, node.epoch))
             })
         });

@@ -91,20 +91,22 @@ impl WriteGateState {
 impl ClusterNodeRules {
     /// Notes whether the node must know by now that it cannot reach a majority of the primaries.
     pub(super) fn track_minority(&mut self, context: &RuleContext) {
-        let (Some(running_since), true) = (context.running_since, self.view.myself().votes) else {
+        let (Some(running_since), true) =
+            (context.running_since, self.previous_view.myself().is_voter)
+        else {
             return;
         };
         // A `PING` is due after half the timeout. It may wait for a new connection, and then has the
         // whole timeout to be answered.
         let timeout = self.config.cluster_node_timeout.as_nanos();
         let limit = (Duration(timeout / 5 * 8) + Duration::millis(500)).max(WRITABLE_DELAY);
-        let reachable = self.view.voters().filter(|(name, node)| {
+        let reachable = self.previous_view.voters().filter(|(name, node)| {
             let heard = self.writes.heard_at.get(name).copied().unwrap_or_default();
-            **name == self.view.me
+            **name == self.previous_view.me
                 || !node.has_address
                 || !context.is_past(heard.max(running_since), limit)
         });
-        if reachable.count() < majority(self.view.voters().count()) {
+        if reachable.count() < majority(self.previous_view.voters().count()) {
             self.writes.in_minority_at = Some(context.now);
         }
     }

@@ -7,7 +7,7 @@ use std::net::SocketAddrV4;
 use rebound_engine::Duration;
 
 /// Parses an address that is given as two words.
-pub(super) fn address(ip: &str, port: &str) -> Option<SocketAddrV4> {
+pub(super) fn parse_address(ip: &str, port: &str) -> Option<SocketAddrV4> {
     Some(SocketAddrV4::new(ip.parse().ok()?, port.parse().ok()?))
 }
 
@@ -28,7 +28,7 @@ pub(super) struct SavedSentinelState {
     pub(super) leader_epoch: u64,
     pub(super) replicas: BTreeSet<SocketAddrV4>,
     /// The number of known Sentinels, including this one.
-    pub(super) sentinels: usize,
+    pub(super) sentinel_count: usize,
 }
 
 impl SavedSentinelState {
@@ -52,11 +52,11 @@ impl SavedSentinelState {
             return None;
         };
         let replicas =
-            all("known-replica").filter_map(|words| address(words.get(2)?, words.get(3)?));
+            all("known-replica").filter_map(|words| parse_address(words.get(2)?, words.get(3)?));
         Some(SavedSentinelState {
             id: last_word("myid")?.to_owned(),
             service: service.trim_matches('"').to_owned(),
-            primary: address(ip, port)?,
+            primary: parse_address(ip, port)?,
             quorum: quorum.parse().ok()?,
             down_after: Duration::millis(number("down-after-milliseconds", 30_000)),
             failover_timeout: Duration::millis(number("failover-timeout", 180_000)),
@@ -67,7 +67,7 @@ impl SavedSentinelState {
             config_epoch: number("config-epoch", 0),
             leader_epoch: number("leader-epoch", 0),
             replicas: replicas.collect(),
-            sentinels: all("known-sentinel").count() + 1,
+            sentinel_count: all("known-sentinel").count() + 1,
         })
     }
 }

@@ -58,7 +58,7 @@ impl SentinelRules {
 
     /// Checks that the Sentinel has saved a new primary before it announces it.
     pub(super) fn judge_hello(&self, hello: &ParsedSentinelHello, context: &mut RuleContext) {
-        let is_unsaved = [&self.view, &self.saved]
+        let is_unsaved = [&self.previous_view, &self.saved]
             .iter()
             .all(|file| hello.primary != file.primary && hello.config_epoch > file.config_epoch);
         if is_unsaved && !context.cannot_save {
@@ -77,12 +77,17 @@ impl SentinelRules {
         let Some(to) = to.filter(|_| to != promoted) else {
             return;
         };
-        let announced = self.configuration.announced_epochs.get(&to).copied().unwrap_or(0);
-        if announced <= self.view.config_epoch {
+        let announced = self
+            .configuration
+            .announced_epochs
+            .get(&to)
+            .copied()
+            .unwrap_or(0);
+        if announced <= self.previous_view.config_epoch {
             let text = format!(
                 "had configuration epoch {} and switched to the primary {to}, for which it had read \
                  no higher epoch.",
-                self.view.config_epoch
+                self.previous_view.config_epoch
             );
             context.report(Cause::OlderConfigAdopted, text);
         }
@@ -90,7 +95,7 @@ impl SentinelRules {
 
     /// Judges the file at the end of an iteration.
     pub(super) fn judge_saved_state(&mut self, context: &mut RuleContext) {
-        let (old, new, state) = (&self.view, &self.saved, &mut self.configuration);
+        let (old, new, state) = (&self.previous_view, &self.saved, &mut self.configuration);
         let epochs = [
             ("current-epoch", old.current_epoch, new.current_epoch),
             ("leader-epoch", old.leader_epoch, new.leader_epoch),
@@ -117,7 +122,7 @@ impl SentinelRules {
             state.outdated_in.clear();
         }
         if old != new {
-            self.view = new.clone();
+            self.previous_view = new.clone();
         }
     }
 }

@@ -54,7 +54,7 @@ impl LeaderElectionState {
         }
     }
 
-    pub(super) fn request_failover(&mut self, coordinated: bool) {
+    pub(super) fn on_failover_requested(&mut self, coordinated: bool) {
         (self.is_requested, self.is_coordinated) = (true, coordinated);
         self.is_forced |= !coordinated;
         self.has_silent_sdown = true;
@@ -159,7 +159,7 @@ impl SentinelRules {
         let election = &mut self.election;
         match *words {
             ["Executing", "user", "requested", ..] => {
-                election.request_failover(election.is_coordinated)
+                election.on_failover_requested(election.is_coordinated)
             }
             ["+tilt", ..] => election.in_tilt = true,
             ["-tilt", ..] => election.in_tilt = false,
@@ -279,12 +279,12 @@ impl SentinelRules {
             + peers
                 .filter(|vote| vote.0 == *id && vote.1 >= epoch)
                 .count();
-        let needed = majority(self.saved.sentinels).max(self.saved.quorum);
+        let needed = majority(self.saved.sentinel_count).max(self.saved.quorum);
         if votes < needed && !self.election.is_forced && !context.cannot_save {
             let text = format!(
                 "became the leader of epoch {epoch} with the votes of {votes} of {} Sentinels. It \
                  needs {needed}.",
-                self.saved.sentinels
+                self.saved.sentinel_count
             );
             context.report(Cause::LeaderWithoutMajority, text);
         }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
-use super::config_file::address;
+use super::config_file::parse_address;
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
 
@@ -26,7 +26,7 @@ impl ParsedSentinelHello {
         Some(ParsedSentinelHello {
             sender: sender.to_owned(),
             service: service.to_owned(),
-            primary: address(ip, port)?,
+            primary: parse_address(ip, port)?,
             config_epoch: epoch.parse().ok()?,
         })
     }
@@ -96,7 +96,7 @@ impl SentinelLinkDecoder {
             self.is_established = true;
             self.replies.push(bytes);
             while let Some(frame) = self.replies.next_frame()? {
-                messages.extend(self.reply(&frame));
+                messages.extend(self.decode_reply(&frame));
             }
         }
         Ok(messages)
@@ -129,7 +129,7 @@ impl SentinelLinkDecoder {
         message
     }
 
-    fn reply(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
+    fn decode_reply(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
         if let Some([Resp::Bulk(kind), _, payload]) = frame.items()
             && kind == b"message"
         {

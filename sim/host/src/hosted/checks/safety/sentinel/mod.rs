@@ -17,7 +17,7 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::Time;
 
-use self::config_file::{SavedSentinelState, address};
+use self::config_file::{SavedSentinelState, parse_address};
 use self::configuration::ConfigurationState;
 use self::election::LeaderElectionState;
 use self::links::{SentinelLinkDecoder, SentinelLinkMessage};
@@ -38,7 +38,7 @@ pub(super) struct SentinelPromises {
 #[derive(Debug)]
 pub(super) struct SentinelRules {
     /// The file at the end of the last iteration.
-    view: SavedSentinelState,
+    previous_view: SavedSentinelState,
     /// The file now.
     saved: SavedSentinelState,
     pub(super) promises: SentinelPromises,
@@ -59,7 +59,7 @@ impl SentinelRules {
     ) -> Option<SentinelRules> {
         let saved = SavedSentinelState::parse(file)?;
         let rules = SentinelRules {
-            view: saved.clone(),
+            previous_view: saved.clone(),
             promises,
             links: BTreeMap::new(),
             instances: MonitoredInstanceState::default(),
@@ -78,7 +78,8 @@ impl SentinelRules {
     }
 
     pub(super) fn on_dialed(&mut self, socket: FileId, to: SocketAddrV4) {
-        self.links.insert(socket, SentinelLinkDecoder::for_outgoing_link(to));
+        self.links
+            .insert(socket, SentinelLinkDecoder::for_outgoing_link(to));
     }
 
     pub(super) fn on_closed(&mut self, socket: FileId) {
@@ -121,7 +122,12 @@ impl SentinelRules {
     }
 
     /// Handles bytes that the Sentinel has written to another server.
-    pub(super) fn on_bytes_written(&mut self, socket: FileId, bytes: &[u8], context: &mut RuleContext) {
+    pub(super) fn on_bytes_written(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        context: &mut RuleContext,
+    ) {
         let (dialed, messages) = self.decode(socket, bytes, true);
         for message in messages {
             match (message, dialed) {
@@ -146,8 +152,8 @@ impl SentinelRules {
     }
 
     /// Handles a `SENTINEL FAILOVER` that the operator sends.
-    pub(super) fn request_failover(&mut self, coordinated: bool) {
-        self.election.request_failover(coordinated);
+    pub(super) fn on_failover_requested(&mut self, coordinated: bool) {
+        self.election.on_failover_requested(coordinated);
     }
 
     /// Notes that the process has not run between `since` and now.
@@ -161,13 +167,13 @@ impl SentinelRules {
         self.judge_election_event(&words, context);
         match words[..] {
             ["+switch-master", _, _, _, ip, port] => {
-                self.judge_switch(address(ip, port), context);
+                self.judge_switch(parse_address(ip, port), context);
                 self.reset();
             }
             ["+reset-master", ..] => self.reset(),
             ["-monitor", ..] => self.is_lost = true,
             [event, kind, _, ip, port, ..] => {
-                if let Some(node) = address(ip, port) {
+                if let Some(node) = parse_address(ip, port) {
                     self.judge_instance_event(event, kind, node, context);
                 }
             }

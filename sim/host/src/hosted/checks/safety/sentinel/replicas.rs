@@ -25,8 +25,8 @@ struct ReportedInstanceInfo {
     at: Time,
     run_id: String,
     is_primary: bool,
-    follows: String,
-    /// The time at which `is_primary` or `follows` last changed.
+    primary_host: String,
+    /// The time at which `is_primary` or `primary_host` last changed.
     changed_at: Time,
     priority: u64,
     offset: u64,
@@ -89,13 +89,13 @@ impl MonitoredInstanceState {
                 changed_at: now,
                 ..ReportedInstanceInfo::default()
             });
-        let before = (info.is_primary, info.follows.clone());
+        let before = (info.is_primary, info.primary_host.clone());
         (info.at, info.link_down_for) = (now, 0);
         for (name, value) in text.lines().filter_map(|line| line.split_once(':')) {
             match name {
                 "run_id" => value.clone_into(&mut info.run_id),
                 "role" => info.is_primary = value == "master",
-                "master_host" => value.clone_into(&mut info.follows),
+                "master_host" => value.clone_into(&mut info.primary_host),
                 "master_link_status" => info.link_up = value == "up",
                 "master_link_down_since_seconds" => info.link_down_for = value.parse().unwrap_or(0),
                 "master_failover_state" => info.in_failover = value != "no-failover",
@@ -104,7 +104,7 @@ impl MonitoredInstanceState {
                 _ => {}
             }
         }
-        if (info.is_primary, &info.follows) != (before.0, &before.1) {
+        if (info.is_primary, &info.primary_host) != (before.0, &before.1) {
             info.changed_at = now;
         }
     }
@@ -203,6 +203,7 @@ impl SentinelRules {
         info: &ReportedInstanceInfo,
         context: &RuleContext,
     ) -> bool {
+        // A replica counts as connected only with both its command and its Pub/Sub connection.
         let links = self.links.values();
         let links = links.filter(|link| link.dialed_address == Some(node) && link.is_established);
         let is_recent = |at: Time| context.is_within(at, REPLY_VALIDITY);

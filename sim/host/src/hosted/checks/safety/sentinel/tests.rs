@@ -114,7 +114,9 @@ impl TestSentinel {
     }
 
     fn reply(self, down: u8, leader: &str) -> Self {
-        self.step(|rules, context| rules.on_bytes_written(ACCEPTED, answer(down, leader).as_bytes(), context))
+        self.step(|rules, context| {
+            rules.on_bytes_written(ACCEPTED, answer(down, leader).as_bytes(), context)
+        })
     }
 
     fn vote(self, leader: &str, edits: &[(&str, &str)]) -> Self {

@@ -192,7 +192,7 @@ impl Server {
     }
 
     /// Handles an event on the connection to a target.
-    pub(in crate::valkey::server) fn export_input(
+    pub(in crate::valkey::server) fn handle_export_input(
         &mut self,
         input: Input,
         turn: &mut EventLoopTurn<'_>,
@@ -322,7 +322,8 @@ impl Server {
         if export.state != ExportState::WaitingToPause || unsent > OWN_BUFFER {
             return;
         }
-        let until = turn.now + manual_failover::manual_failover_timeout(turn).times(manual_failover::PAUSE_MULT);
+        let until = turn.now
+            + manual_failover::manual_failover_timeout(turn).times(manual_failover::PAUSE_MULT);
         export.paused_until = Some(until);
         export.state = ExportState::FailoverPaused;
         export.flush(turn);
