@@ -73,7 +73,7 @@ pub fn run(
         let items: Vec<LiveRandomScenarioJob<'_>> = items.collect();
         let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
-            catch(name, || item.run_job(arguments.out.as_deref()))?
+            catch(name, || item.run(arguments.out.as_deref()))?
         });
         return Ok(ConformResults {
             runs,

@@ -52,7 +52,8 @@ impl TimeSeriesAccumulator {
         self.postponed.merge(&other.postponed);
     }
 
-    /// Returns the series with bins no narrower than `exponent` says; see [`TimeSeriesAccumulator::bin_width_exponent`].
+    /// Returns the series with bins no narrower than `exponent` says; see
+    /// [`TimeSeriesAccumulator::bin_width_exponent`].
     pub(super) fn report(&self, exponent: u32) -> RedirectPostponeTimeSeries {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);

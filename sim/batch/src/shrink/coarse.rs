@@ -290,9 +290,9 @@ impl ClientNamedInFinding {
         group
     }
 
-    /// Returns variants of [`ClientNamedInFinding::reduced_group`], the simplest first: a client that issues only
-    /// the command at its original time, or that arrives then. Each comes with its number of
-    /// commands, or 0 if that is unchanged.
+    /// Returns variants of [`ClientNamedInFinding::reduced_group`], the simplest first: a client
+    /// that issues only the command at its original time, or that arrives then. Each comes with its
+    /// number of commands, or 0 if that is unchanged.
     fn group_variants(&self, scenario: &Value) -> Vec<(Value, u32)> {
         let group = self.reduced_group(scenario);
         let mut groups = Vec::new();

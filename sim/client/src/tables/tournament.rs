@@ -103,7 +103,8 @@ mod tests {
             for (entrant, key, most) in steps {
                 keys[entrant] = key.unwrap_or(TournamentTree::ABSENT);
                 tree.lower_bound_to(entrant, keys[entrant]);
-                let found = std::iter::successors(tree.first_at_most(0, most), |one| tree.first_at_most(one + 1, most));
+                let next = |one: &usize| tree.first_at_most(one + 1, most);
+                let found = std::iter::successors(tree.first_at_most(0, most), next);
                 let is_low = |one: &usize| keys[*one] <= most;
                 prop_assert!(found.filter(is_low).eq((0..keys.len()).filter(is_low)));
                 let all = (0..keys.len()).filter(|one| keys[*one] != TournamentTree::ABSENT);

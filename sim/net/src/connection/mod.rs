@@ -35,8 +35,8 @@ pub(super) struct SegmentTiming {
     pub arrives_at: Time,
     /// The one-way delay.
     pub latency: Duration,
-    /// The time from `first_transmitted_at` to the transmission from which the timeouts count. It is zero
-    /// unless an early retransmission was lost.
+    /// The time from `first_transmitted_at` to the transmission from which the timeouts count. It
+    /// is zero unless an early retransmission was lost.
     timer_start_micros: u32,
     /// The number of lost transmissions from that one on.
     losses: u8,

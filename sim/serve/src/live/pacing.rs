@@ -154,7 +154,7 @@ impl RealClientIo for SocketClientIo<'_> {
         let action = self.sockets.actions.pop_front().expect("it was announced");
         match action {
             ClientAction::Send { on: conn, .. } => {
-                drop(self.progress.waiting_since.insert(conn, now))
+                self.progress.waiting_since.insert(conn, now);
             }
             ClientAction::End(_) => self.line_sink.set(None),
             ClientAction::Open { .. }

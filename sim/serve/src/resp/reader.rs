@@ -88,8 +88,8 @@ impl RequestReader {
         }
     }
 
-    /// Parses an array header such as `*3`. Like `read_bulk` and `read_inline`, returns the bytes consumed,
-    /// or `None` if the input is incomplete.
+    /// Parses an array header such as `*3`. Like `read_bulk` and `read_inline`, returns the bytes
+    /// consumed, or `None` if the input is incomplete.
     fn count(&mut self) -> Result<Option<usize>, String> {
         let Some(line) = self.read_line((b'\r', 1), "mbulk count string")? else {
             return Ok(None);

@@ -68,12 +68,8 @@ pub(super) fn build(
                         });
                         let arrived = matches!(arrow.fate, ArrowOutcome::Arrived(_));
                         if !(arrived && is_slow(arrow)) {
-                            let what = DiagramRowContent::Arrow(index);
-                            drafts.push(UnsortedDiagramRow {
-                                at,
-                                order,
-                                content: what,
-                            });
+                            let content = DiagramRowContent::Arrow(index);
+                            drafts.push(UnsortedDiagramRow { at, order, content });
                             continue;
                         }
                         if arrow.sent_at >= builder.filter.from {
@@ -84,12 +80,8 @@ pub(super) fn build(
                             });
                         }
                         if at < builder.filter.until {
-                            let what = DiagramRowContent::Arrives(index);
-                            drafts.push(UnsortedDiagramRow {
-                                at,
-                                order,
-                                content: what,
-                            });
+                            let content = DiagramRowContent::Arrives(index);
+                            drafts.push(UnsortedDiagramRow { at, order, content });
                         }
                     }
                 }

@@ -53,7 +53,8 @@ impl ClientSetCommandTracker {
         (self.keys.iter()).filter_map(|(key, only_set)| only_set.then_some(*key))
     }
 
-    /// Like [`proves_write_lost`](Self::proves_write_lost), for a key that the clients may also have deleted.
+    /// Like [`proves_write_lost`](Self::proves_write_lost), for a key that the clients may also
+    /// have deleted.
     pub(super) fn proves_loss(&self, key: u32, value: &Resp, write: WriteId) -> bool {
         self.keys.get(&key) == Some(&true) && self.proves_write_lost(value, write)
     }

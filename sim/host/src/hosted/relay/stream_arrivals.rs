@@ -13,7 +13,8 @@ const RESOLUTION: Duration = Duration::millis(100);
 pub(super) struct StreamArrivals {
     /// A lower bound of the replication offset that has been delivered.
     delivered_offset: u64,
-    /// The values of `delivered_offset` at the ends of commands, with their times, in ascending order.
+    /// The values of `delivered_offset` at the ends of commands, with their times, in ascending
+    /// order.
     checkpoints: Vec<(Time, u64)>,
 }
 

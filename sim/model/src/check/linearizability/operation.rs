@@ -34,8 +34,8 @@ impl OperationEffect {
 pub(super) struct ClientOperation {
     pub(super) key: u32,
     pub(super) invoked_at: Time,
-    /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked_at`, or
-    /// not at all.
+    /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked_at`,
+    /// or not at all.
     pub(super) returned_at: Time,
     pub(super) action: OperationEffect,
 }

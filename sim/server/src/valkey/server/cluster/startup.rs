@@ -180,7 +180,8 @@ impl Cluster {
             jobs,
             migrated_slots,
             blacklist,
-            // `boot` loads these from `nodes.conf`, which `form_initial_cluster` rewrites for each run.
+            // `boot` loads these from `nodes.conf`, which `form_initial_cluster` rewrites for each
+            // run.
             disk: _,
             nodes: _,
             summaries: _,
