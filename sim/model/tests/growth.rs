@@ -4,9 +4,6 @@
 //! A few operations take linear time. The cost of a server's turn grows with its replicas, and that
 //! of a client's reconnection or Sentinel switch grows with its open commands.
 
-#[path = "isolated_server/mod.rs"]
-mod isolated_server;
-
 use std::process::Command;
 use std::sync::Arc;
 
@@ -16,7 +13,7 @@ use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{self, WriteId};
 
-use isolated_server::{ServerEnvironment, behaviour};
+use crate::isolated_server::{ServerEnvironment, behaviour};
 
 /// The environment variable that names the run to count: a shape and a number of clients.
 const ASKED: &str = "REBOUND_COUNTED_RUN";

@@ -7,6 +7,7 @@ mod defects;
 mod determinism;
 mod growth;
 mod healthy;
+mod isolated_server;
 mod orchestration;
 mod phases;
 mod scenarios;
