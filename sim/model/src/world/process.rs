@@ -63,8 +63,8 @@ pub(super) trait SocketOwner: Copy {
         sched: &mut Scheduler,
     );
 
-    /// Follows the last event of one socket. A program with an event loop queues the events and
-    /// takes its turn here, so that it reads them all at once.
+    /// Runs after a socket's pending events have been delivered. A server only queues each event,
+    /// and processes the whole batch here in one iteration of its event loop.
     #[inline]
     fn poll(self, _run: &mut ActiveRun<'_>, _sched: &mut Scheduler) {}
 }
@@ -77,8 +77,8 @@ pub(super) trait Process {
     /// Starts the process. Unless it is `restarted`, it has been running since before time zero.
     fn start(&self, run: &mut ActiveRun<'_>, restarted: bool, sched: &mut Scheduler);
 
-    /// Hands over a command, a signal or a change of the machine. The model ignores the inputs that
-    /// it does not simulate.
+    /// Delivers a command, a signal, or an event of the host such as a power loss. A modelled
+    /// process ignores the inputs that it does not simulate.
     fn handle(&self, run: &mut ActiveRun<'_>, input: Input, sched: &mut Scheduler);
 
     /// Reacts to `SIGSTOP`. The process takes no turn until [`Input::Continue`].

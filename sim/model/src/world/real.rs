@@ -114,7 +114,8 @@ impl Process for RealProcess {
         run.deliver_real_input(self.0, input, sched);
     }
 
-    /// A real turn has already changed the server's files, so its pending output stands too.
+    /// Pending output is still sent, because the event-loop iteration that produced it has already
+    /// changed the server's files.
     fn close_sockets(&self, run: &mut ActiveRun<'_>, host: HostId, sched: &mut Scheduler) {
         let WorldState { net, real, .. } = &mut *run.state;
         let servers = real.as_mut().and_then(|real| real.servers());

@@ -31,8 +31,8 @@ impl BinaryAssignment {
         }
     }
 
-    /// Names the default binary for every process without an override. Once restarts have a choice
-    /// of binaries, such a process would start on the one nearest to the scenario's version.
+    /// Assigns the default binary to every process that has no override. Otherwise the process
+    /// would start with whichever of the restarts' binaries is nearest to the scenario's version.
     fn pin_default(&mut self, plan: &Plan) {
         let nodes = plan.nodes.iter().map(|node| node.name.as_str());
         for name in nodes.chain(plan.sentinel.as_ref().map(|_| SENTINEL)) {
@@ -133,9 +133,9 @@ impl VirtualTimeServerBinaries {
         Ok((self.behaviour(assignment)?, left_out))
     }
 
-    /// Gives each restart that names a version a binary of that version on which a node starts.
-    /// If there is none, the version is removed from `plan` and reported as ignored, because only
-    /// the model's side would change.
+    /// Chooses a binary for each restart that changes the server version, among the binaries that
+    /// the nodes start with. If no binary matches, the node keeps its version in the model too, so
+    /// that both sides run the same scenario. Returns the restarts that have no match.
     fn assign_restarts(
         &self,
         plan: &mut Plan,

@@ -65,8 +65,8 @@ impl SummaryOpening {
         SummaryOpening::of_explained_sweep(report, None)
     }
 
-    /// Like [`of_sweep`](Self::of_sweep), but gives no length of outages if the `example` that
-    /// follows never ended. That length would only be the rest of the run.
+    /// Like [`of_sweep`](Self::of_sweep), but omits the outage lengths if `example` never ended,
+    /// because they would only measure the rest of the run.
     pub fn of_explained_sweep(
         report: &SweepReport,
         example: Option<&ExplainedOutage>,
