@@ -82,13 +82,11 @@ pub fn check_model_can_run(
     check_modelled(&plan.overrides, advice)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
     plan.check_shutdown_options(behaviour).map_err(refuse)?;
-    let Some(place) = plan.needs_real_servers() else {
+    let Some((place, why)) = plan.unsimulated_step() else {
         return Ok(());
     };
     let advice = advice.unwrap_or("run this scenario with --server PATH");
-    Err(refuse(format!(
-        "{place}: the model has no logs, files, wall clock or raw commands; {advice}"
-    )))
+    Err(refuse(format!("{place}: {why}; {advice}")))
 }
 
 /// The input that a scenario argument refers to.

@@ -7,7 +7,7 @@ use itertools::Itertools;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{CheckId, Finding, FindingsOfCause, RunReport, StepReport, Verdict};
+use rebound_sim::results::{Finding, FindingsOfCause, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
@@ -266,7 +266,7 @@ fn add_causes(
 ) {
     let mut causes = report.by_cause();
     // The opening has already said that the run is incomplete.
-    causes.retain(|group| group.findings[0].check != CheckId::BudgetExceeded);
+    causes.retain(|group| !group.findings[0].check.is_inconclusive());
     let Some((main, others)) = causes.split_first() else {
         return add_outages(layout, out, context);
     };

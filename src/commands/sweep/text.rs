@@ -8,7 +8,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{
-    ChainLengthBucket, CheckId, MODEL, RunReport, SweepReport, TruncatedSeedList, Verdict,
+    ChainLengthBucket, MODEL, RunReport, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
 
@@ -132,7 +132,7 @@ impl FeaturedRun {
     /// Returns the phases of the outage, and the most harmful finding.
     fn text(&self, out: &Output, names: &Abbreviations) -> String {
         let mut findings = self.report.worst_first().into_iter();
-        let finding = findings.find(|it| it.check != CheckId::BudgetExceeded);
+        let finding = findings.find(|it| !it.check.is_inconclusive());
         let outranks_outage = finding.is_some_and(|it| !it.check.description().follows_outage);
         let finding = finding.map_or(String::new(), |it| run::explain(out, it, names));
         let outage = self.outage.as_ref().map_or(String::new(), |outage| {

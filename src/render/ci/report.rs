@@ -230,7 +230,7 @@ impl CiCase {
             subject: CiAssertionKind::Check(check),
             status: match found {
                 None => CiCaseStatus::Passed,
-                Some(_) if check == CheckId::BudgetExceeded => CiCaseStatus::Inconclusive,
+                Some(_) if check.is_inconclusive() => CiCaseStatus::Inconclusive,
                 Some(_) => CiCaseStatus::Failed,
             },
             expected: "no finding".to_owned(),

@@ -62,9 +62,9 @@ impl CiRule {
 
     pub const fn level(self) -> Severity {
         match self {
-            CiRule::Check(CheckId::BudgetExceeded) | CiRule::Drift | CiRule::Inconclusive => {
-                Severity::Warning
-            }
+            CiRule::Check(CheckId::BudgetExceeded | CheckId::NotSimulated)
+            | CiRule::Drift
+            | CiRule::Inconclusive => Severity::Warning,
             CiRule::Check(_)
             | CiRule::Regression
             | CiRule::Expectation

@@ -102,7 +102,7 @@ impl DeploymentState<'_> {
         let running = || self.sentinels.iter().filter(|it| it.is_running);
         let attempts = || running().filter_map(|it| it.attempt);
         let (count, all) = (running().count(), self.sentinels.len());
-        let quorum = plan.config.quorum as usize;
+        let quorum = self.plan.lowest_quorum() as usize;
         let needed = quorum.max(all / 2 + 1);
         for attempt in attempts() {
             match attempt {
@@ -116,6 +116,10 @@ impl DeploymentState<'_> {
                 }
                 FailoverAttempt::Electing | FailoverAttempt::Aborted(..) => {}
             }
+        }
+        if all < quorum {
+            let why = format!("the quorum of {quorum} exceeds the number of Sentinels, {all}");
+            return Obstacle::describe_no_primary(why).governed_by("quorum");
         }
         if count < needed {
             let why = format!("only {count} of {all} Sentinels were running");

@@ -95,7 +95,7 @@ pub(super) fn required_steps(
     for group in report.by_cause().iter().take(CAUSES) {
         let finding = group.findings[0];
         let may_cost = (subsets.reports.len() + count) as u64;
-        if count == 0 || may_cost > affordable || finding.check == CheckId::BudgetExceeded {
+        if count == 0 || may_cost > affordable || finding.check.is_inconclusive() {
             break;
         }
         // A much shorter outage is another finding.

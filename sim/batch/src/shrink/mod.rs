@@ -184,7 +184,7 @@ pub(crate) fn select_finding(
 ) -> Result<&Finding, Error> {
     let is_meant = |finding: &&Finding| match check {
         Some(check) => finding.check == check,
-        None => finding.check != CheckId::BudgetExceeded,
+        None => !finding.check.is_inconclusive(),
     };
     report.findings.iter().find(is_meant).ok_or_else(|| {
         let found: Vec<&str> = report.found().collect();

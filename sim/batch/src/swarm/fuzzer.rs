@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rebound_generate::Draw;
 use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, SwarmFaultKind};
-use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
+use rebound_sim::results::{FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -48,7 +48,7 @@ pub(crate) struct ExecutedFaultTrial {
 /// Returns the signatures of a run's findings, except exceeded budgets.
 pub(super) fn finding_signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
     let findings = report.findings.iter();
-    let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
+    let findings = findings.filter(|finding| !finding.check.is_inconclusive());
     findings.map(FindingSignature::of).collect()
 }
 

@@ -30,13 +30,10 @@ impl ModelVsRealPlan {
     /// # Errors
     /// The reason, if the scenario uses something that only real servers have.
     pub fn new(plan: &Plan, version: &str) -> Result<ModelVsRealPlan, String> {
-        if let Some(place) = plan.needs_real_servers() {
-            return Err(format!(
-                "{place}: the model has no logs, files or wall clock"
-            ));
+        if let Some((place, why)) = plan.unsimulated_step() {
+            return Err(format!("{place}: {why}"));
         }
-        let settings = plan.real.node_settings.iter().flatten();
-        if let Some((name, _)) = settings.chain(&plan.real.sentinel_settings).next() {
+        if let Some((name, _)) = plan.real.all_settings().next() {
             return Err(format!("server_config: the model ignores {name}"));
         }
         let begins = warm_up_end(plan) + CONNECT;

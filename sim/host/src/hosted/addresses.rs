@@ -91,19 +91,33 @@ pub(super) fn resolve_destination(
     (to.port() == port).then_some((destination, false))
 }
 
-/// Returns the index behind a 40-digit ID that Rebound has assigned to a node or Sentinel.
+/// Returns the 40-digit ID of the node or Sentinel with this index, after it has lost its volume
+/// `incarnation` times.
+pub(super) fn process_id(index: u16, incarnation: u32) -> String {
+    format!("{incarnation:08x}{}", &cluster_id(NodeId(index))[8..])
+}
+
+/// Returns the index and the incarnation behind a [`process_id`].
+fn parse_id(id: &str) -> Option<(u16, u32)> {
+    let (incarnation, number) = id.split_at_checked(8).filter(|_| id.len() == 40)?;
+    let index = u16::from_str_radix(number, 16).ok()?.checked_sub(1)?;
+    Some((index, u32::from_str_radix(incarnation, 16).ok()?))
+}
+
+/// Returns the index behind a [`process_id`].
 pub(super) fn index_of_id(id: &str) -> Option<u16> {
-    let digits = Some(id).filter(|id| id.len() == 40)?;
-    u16::from_str_radix(digits, 16).ok()?.checked_sub(1)
+    parse_id(id).map(|(index, _)| index)
 }
 
-/// Returns the cluster node with this ID.
+/// Returns the cluster node that has or had this ID.
 pub(super) fn node_with_id(plan: &Plan, id: &str) -> Option<NodeId> {
-    let node = NodeId(index_of_id(id)?);
-    (usize::from(node.0) < plan.nodes.len() && cluster_id(node) == id).then_some(node)
+    index_of_id(id)
+        .filter(|index| usize::from(*index) < plan.nodes.len())
+        .map(NodeId)
 }
 
-/// Replaces the IP addresses and cluster node IDs in a log line with the scenario's names.
+/// Replaces the IP addresses and cluster node IDs in a log line with the scenario's names. The second
+/// ID of node `a` becomes `a#2`.
 pub(super) fn with_names(plan: &Plan, line: &str) -> String {
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '.';
     let mut named = String::with_capacity(line.len());
@@ -112,6 +126,9 @@ pub(super) fn with_names(plan: &Plan, line: &str) -> String {
         let node = plan.cluster.as_ref().and_then(|_| node_with_id(plan, word));
         let addr = lookup(plan, word).or(node.map(AddressBook::of));
         named += addr.map_or(word, |addr| &plan.addresses.entry(addr).host);
+        if let Some((_, incarnation @ 1..)) = node.and_then(|_| parse_id(word)) {
+            named += &format!("#{}", u64::from(incarnation) + 1);
+        }
         named += &part[word.len()..];
     }
     named

@@ -3,14 +3,17 @@
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
+use super::command_names::CommandNames;
 use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
-use crate::resp::{RespDecoder, encode, encode_bytes};
+use crate::resp::RespDecoder;
 
 /// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
 pub(super) struct AdminConnection<T> {
     port: u16,
-    password: Option<String>,
+    /// The `AUTH` command, if the server needs one.
+    login: Option<Vec<String>>,
+    names: CommandNames,
     socket: Option<FileId>,
     decoder: RespDecoder,
     unsent: Vec<u8>,
@@ -24,10 +27,11 @@ pub(super) struct AdminConnection<T> {
 }
 
 impl<T> AdminConnection<T> {
-    pub(super) fn new(port: u16, password: Option<String>) -> AdminConnection<T> {
+    pub(super) fn new(port: u16, login: Option<Vec<String>>) -> AdminConnection<T> {
         AdminConnection {
             port,
-            password,
+            login,
+            names: CommandNames::default(),
             socket: None,
             decoder: RespDecoder::default(),
             unsent: Vec::new(),
@@ -35,6 +39,10 @@ impl<T> AdminConnection<T> {
             monitors: None,
             stays_open: false,
         }
+    }
+
+    pub(super) fn with_names(self, names: CommandNames) -> AdminConnection<T> {
+        AdminConnection { names, ..self }
     }
 
     pub(super) fn socket(&self) -> Option<FileId> {
@@ -48,14 +56,14 @@ impl<T> AdminConnection<T> {
 
     /// Queues a command for the next [`flush`](Self::flush).
     pub(super) fn send(&mut self, words: &[impl AsRef<str>], purpose: T) {
-        self.unsent.extend(encode(words));
+        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+        self.unsent.extend(self.names.encode(&words));
         self.awaited_replies.push_back(Some(purpose));
     }
 
     /// Like [`send`](Self::send), for arguments that need not be text.
     pub(super) fn send_bytes(&mut self, words: &[Vec<u8>], purpose: T) {
-        self.unsent
-            .extend(encode_bytes(words.iter().map(Vec::as_slice)));
+        self.unsent.extend(self.names.encode(words));
         self.awaited_replies.push_back(Some(purpose));
     }
 
@@ -66,7 +74,7 @@ impl<T> AdminConnection<T> {
 
     /// Queues a command to which the server does not reply.
     pub(super) fn send_without_reply(&mut self, words: &[&str]) {
-        self.unsent.extend(encode(words));
+        self.unsent.extend(self.names.encode(words));
     }
 
     /// Exempts the connection from `CLIENT PAUSE`, or ends that. A monitor counts as a replica
@@ -76,11 +84,13 @@ impl<T> AdminConnection<T> {
             return;
         }
         self.monitors = Some(exempt);
-        self.unsent
-            .extend(encode(&[if exempt { "MONITOR" } else { "RESET" }]));
+        self.unsent.extend(
+            self.names
+                .encode(&[if exempt { "MONITOR" } else { "RESET" }]),
+        );
         self.awaited_replies.push_back(None);
-        if let (false, Some(password)) = (exempt, &self.password) {
-            self.unsent.extend(encode(&["AUTH", password]));
+        if let (false, Some(login)) = (exempt, &self.login) {
+            self.unsent.extend(self.names.encode(login));
             self.awaited_replies.push_back(None);
         }
     }
@@ -92,8 +102,8 @@ impl<T> AdminConnection<T> {
         }
         if self.socket.is_none() {
             self.socket = files.queue_incoming(self.port, Ipv4Addr::LOCALHOST);
-            if let (Some(socket), Some(password)) = (self.socket, &self.password) {
-                files.receive(socket, &encode(&["AUTH", password]), None);
+            if let (Some(socket), Some(login)) = (self.socket, &self.login) {
+                files.receive(socket, &self.names.encode(login), None);
                 // `AUTH` goes out before the queued commands, so its reply comes first.
                 self.awaited_replies.push_front(None);
             }
@@ -133,7 +143,8 @@ impl<T> AdminConnection<T> {
     pub(super) fn reset(&mut self) {
         *self = AdminConnection {
             stays_open: self.stays_open,
-            ..AdminConnection::new(self.port, self.password.take())
+            names: std::mem::take(&mut self.names),
+            ..AdminConnection::new(self.port, self.login.take())
         };
     }
 }

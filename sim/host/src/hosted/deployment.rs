@@ -227,7 +227,7 @@ impl RealServerDeployment {
                 );
             }
             Input::SentinelCommand(command) => {
-                for command in OperatorCommand::for_sentinel(&self.plan, command) {
+                for command in OperatorCommand::for_sentinel(&self.plan, server.id(), command) {
                     self.run_operator_command(index, command);
                 }
             }
@@ -267,7 +267,10 @@ impl RealServerDeployment {
         self.relay.redial(index, effects);
     }
 
-    fn run_operator_command(&mut self, index: usize, command: OperatorCommand) {
+    fn run_operator_command(&mut self, index: usize, mut command: OperatorCommand) {
+        command.update_node_ids(&self.plan, |node| {
+            self.servers[usize::from(node.0)].incarnation()
+        });
         self.checks.on_operator_command(index, &command);
         if let Some(kernel) = self.servers[index].kernel_mut() {
             self.operators[index].send(command, &mut self.observers[index], &mut kernel.files);

@@ -4,7 +4,7 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`addresses`], [`admin`] | IP addresses, and loopback connections to a server |
+//! | [`addresses`], [`command_names`], [`admin`] | IP addresses, and loopback connections to a server |
 //! | [`launch`] | Probes binaries, writes their configuration, and starts and kills processes |
 //! | [`observe`] | Derives each process's state and trace events from its log and from `INFO` |
 //! | [`relay`] | Carries bytes between the servers' kernels and the simulated network |
@@ -18,6 +18,7 @@
 mod addresses;
 mod admin;
 mod checks;
+mod command_names;
 mod deployment;
 mod exercise;
 mod inspection;

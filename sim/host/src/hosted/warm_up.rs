@@ -4,6 +4,9 @@
 //! some virtual seconds to get there, so they run before the scenario's time zero, over a network
 //! without delay or faults. Their connections are then made again in the simulated network, which
 //! the servers do not notice.
+//!
+//! If passwords, ACL rules or renamed commands keep replicas from synchronizing, the scenario begins
+//! in that state.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -71,6 +74,10 @@ pub(super) fn run(
         let indices = plan.nodes.len()..warm_up.deployment.servers().len();
         warm_up.start(indices, timers.info_period)?;
         warm_up.advance(ready.since(warm_up.context.now))?;
+        if plan.access_restriction().is_some() {
+            // These Sentinels start without knowing each other.
+            warm_up.advance(timers.publish_period.times(2))?;
+        }
     }
 
     // The scenario starts at a random phase of the crons.
@@ -197,6 +204,10 @@ impl WarmUpScheduler<'_, '_> {
                 return Ok(());
             };
             if self.context.now > Time::ZERO + limit {
+                let is_observed = |index| self.deployment.observer(index).status().is_some();
+                if plan.access_restriction().is_some() && (0..plan.nodes.len()).all(is_observed) {
+                    return Ok(());
+                }
                 let what = format!(
                     "did not {lacking} within {limit} of virtual time before the scenario's start"
                 );
@@ -209,6 +220,22 @@ impl WarmUpScheduler<'_, '_> {
     /// above zero, and its links are not idle. A cluster does not replicate `PUBLISH`.
     fn feed_streams(&mut self) -> Result<(), ServerError> {
         let plan = self.deployment.plan().clone();
+        // A replica would reject a command that it knows by another name.
+        let command = if plan.cluster.is_some() {
+            "FLUSHALL"
+        } else {
+            "PUBLISH"
+        };
+        let name_at = |index: usize| {
+            self.deployment.servers()[index]
+                .access()
+                .settings()
+                .renamed_commands
+                .get(command)
+        };
+        if (1..plan.nodes.len()).any(|index| name_at(index) != name_at(0)) {
+            return Ok(());
+        }
         for (index, node) in plan.nodes.iter().enumerate() {
             if node.replica_of.is_some() {
                 continue;

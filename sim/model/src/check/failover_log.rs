@@ -218,6 +218,7 @@ impl FailoverLog {
         if matches!(
             check,
             CheckId::BudgetExceeded
+                | CheckId::NotSimulated
                 | CheckId::TwoInOneEpoch
                 | CheckId::UnvotedElection
                 | CheckId::UndoneMigration

@@ -39,7 +39,7 @@ impl Check for FalseQuorumCheck {
     fn new(plan: &Arc<Plan>) -> FalseQuorumCheck {
         FalseQuorumCheck {
             plan: plan.clone(),
-            quorum: (plan.sentinel.as_ref()).map_or(0, |all| all.config.quorum as usize),
+            quorum: plan.lowest_quorum() as usize,
             sdown_views: BTreeSet::new(),
             last_quorum: BTreeMap::new(),
             objectively_down: BTreeMap::new(),

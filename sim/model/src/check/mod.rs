@@ -485,12 +485,12 @@ macro_rules! checks {
         }
 
         /// Fails to compile if the model should judge a `CheckId` that has no check. The runner and
-        /// undecided checks report `BudgetExceeded`.
+        /// undecided checks report the inconclusive ones.
         const _: () = {
             let mut index = 0;
             while index < CheckId::ALL.len() {
                 let check = CheckId::ALL[index];
-                let is_listed = matches!(check, $(CheckId::$Id)|* | CheckId::BudgetExceeded);
+                let is_listed = matches!(check, $(CheckId::$Id)|*) || check.is_inconclusive();
                 assert!(is_listed || check.needs_real_servers(), "`checks!` lacks a check");
                 index += 1;
             }
@@ -554,6 +554,17 @@ impl Checks {
     /// Sets the number of findings that are kept in full for each cause, until the next run.
     pub(crate) fn set_kept_findings(&mut self, findings: u64) {
         self.findings.max_kept = findings;
+    }
+
+    /// Replaces all findings with the statement that the model does not simulate `setting`. They are
+    /// about a different deployment than the scenario's.
+    pub(crate) fn report_unsimulated(&mut self, setting: &str) {
+        let why = format!(
+            "{setting}, which the model does not simulate. Run the scenario with --server PATH."
+        );
+        let found = RawFinding::of_nodes(Cause::UnsimulatedSetting, Time::ZERO, why);
+        self.findings = Findings::default();
+        self.findings.add(found.cause, || found);
     }
 
     /// Returns the number of findings of `check`.

@@ -244,7 +244,9 @@ impl ActiveRun<'_> {
             }
             TimelineAction::HostDown(id, own) => {
                 self.power_off(id, sched);
-                self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
+                if own != TimelineAction::FOR_GOOD {
+                    self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
+                }
             }
             TimelineAction::Restart(node) => self.restart(node, sched),
             TimelineAction::Send(process, ref commands) => {

@@ -96,7 +96,15 @@ impl ActiveRun<'_> {
                 }
                 self.restart(id, sched);
             }
-            InstanceId::Sentinel(id) => self.restart_sentinel(id, sched),
+            InstanceId::Sentinel(id) => {
+                if let Some((to, old)) = changes.address {
+                    let first = self.state.plan.sentinel_address(id);
+                    let from = self.sentinel_host(id).moved_to.replace(to).unwrap_or(first);
+                    self.vacate(from, to, old);
+                    self.send_input(process, Input::Move(to), sched);
+                }
+                self.restart_sentinel(id, sched);
+            }
         }
     }
 
@@ -107,12 +115,17 @@ impl ActiveRun<'_> {
         version.expect("the index was taken from changes with a version")
     }
 
-    fn move_node(&mut self, id: NodeId, to: Addr, old: VacatedAddressMode, sched: &mut Scheduler) {
-        let state = &mut *self.state;
-        if old == VacatedAddressMode::Refuses {
-            state.refusing_addresses.push(state.addresses.current(id));
+    fn vacate(&mut self, from: Addr, to: Addr, mode: VacatedAddressMode) {
+        let refusing = &mut self.state.refusing_addresses;
+        if mode == VacatedAddressMode::Refuses {
+            refusing.push(from);
         }
-        state.refusing_addresses.retain(|address| *address != to);
+        refusing.retain(|address| *address != to);
+    }
+
+    fn move_node(&mut self, id: NodeId, to: Addr, old: VacatedAddressMode, sched: &mut Scheduler) {
+        self.vacate(self.state.addresses.current(id), to, old);
+        let state = &mut *self.state;
         state.addresses.move_node(id, to);
         for model in &mut state.modelled_sentinels {
             model.sentinel.set_replica_address(id, to);
@@ -123,12 +136,16 @@ impl ActiveRun<'_> {
 
     /// Makes a new connection to `address` fail if its node listens elsewhere.
     pub(super) fn miss_if_vacated(&mut self, conn: ConnId, address: Addr, sched: &mut Scheduler) {
-        let state = &mut *self.state;
-        let addresses = &state.addresses;
+        let addresses = &self.state.addresses;
         if (addresses.node(address)).is_some_and(|node| addresses.current(node) != address) {
-            let refuses = state.refusing_addresses.contains(&address);
-            state.net.miss_host(sched, conn, refuses);
+            self.miss_vacated(conn, address, sched);
         }
+    }
+
+    /// Makes a new connection to `address`, which a process has left, fail.
+    pub(super) fn miss_vacated(&mut self, conn: ConnId, address: Addr, sched: &mut Scheduler) {
+        let refuses = self.state.refusing_addresses.contains(&address);
+        self.state.net.miss_host(sched, conn, refuses);
     }
 
     /// Returns the process behind one of Sentinel's instances, which stand for addresses.

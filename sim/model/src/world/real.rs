@@ -447,7 +447,7 @@ impl ActiveRun<'_> {
                 };
                 let conn = self.state.net.connect(sched, at, from, to, socket.0);
                 if let Some(address) = vacated {
-                    self.miss_if_vacated(conn, address, sched);
+                    self.miss_vacated(conn, address, sched);
                 }
                 let end = (process, conn, ConnectionSide::Initiator);
                 self.real_driver().connections.insert(socket, end);

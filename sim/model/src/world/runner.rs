@@ -370,6 +370,11 @@ impl ScenarioRunner {
             state.recorder.counters.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
+        if state.real.is_none()
+            && let Some(setting) = self.plan.unsimulated_setting()
+        {
+            state.recorder.checks.report_unsimulated(&setting);
+        }
         let untriggered = state
             .pending_steps
             .iter()
@@ -417,11 +422,12 @@ impl ScenarioRunner {
         };
         let findings_total = by_check(&|check| state.recorder.checks.total(check));
         let findings_clients = by_check(&|check| state.recorder.checks.clients(check));
-        let flagged = CheckId::ALL.iter().any(|check| {
-            *check != CheckId::BudgetExceeded && state.recorder.checks.total(*check) > 0
-        });
-        // An undecided check reports itself as an exceeded budget.
-        let undecided = state.recorder.checks.total(CheckId::BudgetExceeded) > 0;
+        let flagged = CheckId::ALL
+            .iter()
+            .any(|check| !check.is_inconclusive() && state.recorder.checks.total(*check) > 0);
+        let undecided = CheckId::ALL
+            .iter()
+            .any(|check| check.is_inconclusive() && state.recorder.checks.total(*check) > 0);
         let steps = state.recorder.steps.report();
         let verdict = match (flagged, undecided || steps.iter().any(StepReport::failed)) {
             (true, _) => Verdict::Flagged,

@@ -5,13 +5,16 @@ use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
 use crate::trace::Event as TraceEvent;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::{SentinelAction, SentinelTarget};
+use rebound_scenario::scenario::{SentinelAction, SentinelTarget, TimelineAction};
 use rebound_server::sentinel::{InstanceId, Note, SentinelId};
+use rebound_server::valkey::Addr;
 
 /// The host of a Sentinel, and the life cycle of its process.
 #[derive(Clone, Default)]
 pub(super) struct SentinelHost {
     pub(super) alive: bool,
+    /// The address that a restart has given it.
+    pub(super) moved_to: Option<Addr>,
     /// The generation of the process. Faults and wake-ups of an earlier generation are void.
     pub(super) generation: u16,
     /// The number of faults that keep the process stopped (`SIGSTOP`).
@@ -111,8 +114,10 @@ impl ActiveRun<'_> {
                 self.state.net.abort_all(sched, host, |_, _| {});
                 self.discard_sentinel_process(id);
                 self.send_input(InstanceId::Sentinel(id), Input::PowerLoss, sched);
-                let undo = FaultUndo::SentinelHostUp(id);
-                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
+                if own != TimelineAction::FOR_GOOD {
+                    let undo = FaultUndo::SentinelHostUp(id);
+                    self.schedule_undo(undo, lasts.unwrap_or(own), sched);
+                }
             }
             SentinelAction::Restart => self.restart_sentinel(id, sched),
         }

@@ -123,7 +123,8 @@ fn modelled_sentinels(
         let nodes = replicas.iter().copied().map(InstanceId::Node);
         let known = nodes.chain(others.map(InstanceId::Sentinel));
         let known = known.filter(|_| !watching.new);
-        let mut sentinel = ModelledSentinel::new(id, watching, known, chooser);
+        let own = plan.sentinel_plan(id).expect("the plan has Sentinels");
+        let mut sentinel = ModelledSentinel::new(id, &own, known, chooser);
         sentinel.apply_behaviour(behaviour, !plan.written["sentinel"]["version"].is_null());
         sentinel
     };

@@ -280,6 +280,9 @@ pub enum Cause {
     MissingAfterRestart,
     /// Loading a node's append-only file gave other data than the node had in memory.
     DifferentAfterReload,
+
+    /// The model lacks a setting that can decide the outcome.
+    UnsimulatedSetting,
 }
 
 impl Cause {
@@ -387,6 +390,7 @@ impl Cause {
             | Cause::UnsyncedRename
             | Cause::MissingAfterRestart
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
+            Cause::UnsimulatedSetting => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,

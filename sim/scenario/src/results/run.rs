@@ -40,7 +40,7 @@ pub enum Verdict {
     Clean,
     /// At least one finding.
     Flagged,
-    /// No finding, but a step did not take effect or a budget ran out.
+    /// No finding, but a step did not take effect, a budget ran out or the model lacks something.
     Inconclusive,
 }
 

@@ -326,6 +326,9 @@ impl ActionDescription {
 }
 
 impl TimelineAction {
+    /// The duration of a `host_down` whose machine never returns, even when the other faults heal.
+    pub const FOR_GOOD: Duration = Duration(u64::MAX);
+
     /// Returns the action on each node of a [`TimelineAction::Zone`], and otherwise this action.
     pub fn parts(&self) -> &[TimelineAction] {
         if let TimelineAction::Zone(_, parts) = self {
@@ -360,7 +363,9 @@ impl TimelineAction {
     /// Returns the time until the action's effect is undone, if it ever is.
     #[doc(hidden)]
     pub fn duration(&self) -> Option<Duration> {
-        self.fields().2
+        self.fields()
+            .2
+            .filter(|lasts| self.kind() != ActionKind::HostDown || *lasts != Self::FOR_GOOD)
     }
 
     /// Returns the description of the action's kind, without the drivers that lack this form of it.
@@ -377,6 +382,8 @@ impl TimelineAction {
         } else if let TimelineAction::Sentinel(_, SentinelAction::HostDown(_)) = self {
             description.real_time =
                 Err("Sentinels run on this machine, which cannot be taken down");
+        } else if let TimelineAction::HostDown(_, Self::FOR_GOOD) = *self {
+            description.real_time = Err("a host is lost for good only in virtual time");
         }
         description
     }
@@ -388,7 +395,9 @@ impl TimelineAction {
             parts
                 .iter_mut()
                 .for_each(|part| part.set_duration(duration));
-        } else if let (_, Some(own)) = self.fields_mut() {
+        } else if self.duration().is_some()
+            && let (_, Some(own)) = self.fields_mut()
+        {
             *own = duration;
         }
     }

@@ -84,6 +84,8 @@ pub enum CheckId {
     StillBlocked,
     /// A real server did not sync what its configuration promises.
     BrokenDurability,
+    /// The run depends on something that the model lacks, and is therefore inconclusive.
+    NotSimulated,
 }
 
 /// The properties of a check that reports, audits and drivers depend on.
@@ -160,6 +162,11 @@ impl CheckId {
     /// Returns the name in scenarios and reports.
     pub fn name(self) -> &'static str {
         self.into()
+    }
+
+    /// Returns `true` if a finding makes a run inconclusive instead of flagging it.
+    pub const fn is_inconclusive(self) -> bool {
+        matches!(self, CheckId::BudgetExceeded | CheckId::NotSimulated)
     }
 
     /// Returns `true` if the check can have findings only on real servers.
@@ -414,6 +421,14 @@ impl CheckId {
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
                 real_time: Err("needs the action exercise, which runs only in virtual time"),
+            },
+            CheckId::NotSimulated => CheckDescription {
+                summary: "A run depended on something that the model does not simulate.",
+                class: CheckClass::Clients,
+                harm: Harm::Unnoticed,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("it concerns only the model's limits"),
             },
             CheckId::BrokenDurability => CheckDescription {
                 summary: "A real server did not sync what its configuration promises.",

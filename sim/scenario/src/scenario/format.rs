@@ -60,7 +60,7 @@ pub struct ScenarioFile {
     /// Configuration of all nodes, by the names of valkey.conf.
     pub config: Option<ConfigOverrides>,
     /// Further valkey.conf settings for all nodes when they are real (`--server`). The model
-    /// ignores them.
+    /// ignores them, and is inconclusive if passwords, ACL users or renamed commands can matter.
     #[serde(default)]
     pub server_config: ServerConfig,
     /// The password that nodes with `requirepass` require from real clients in `rebound serve`.
@@ -325,6 +325,39 @@ pub struct SentinelSection {
     /// `{"sentinel resolve-hostnames": "no"}`.
     #[serde(default)]
     pub server_config: ServerConfig,
+    /// Whether a Sentinel keeps its file, and so its ID, when it restarts. Default: only at the same
+    /// address. Losing the file needs real servers.
+    pub volume: Option<bool>,
+    /// The settings of `sentinel/0`, `sentinel/1` and so on, where they differ from the above.
+    #[serde(default)]
+    pub instances: Vec<SentinelInstanceSection>,
+}
+
+/// The settings of one Sentinel. Each defaults to that of all Sentinels.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    default,
+    expecting = "a Sentinel, which is an object"
+)]
+#[serde(rename = "SentinelInstance")]
+pub struct SentinelInstanceSection {
+    /// The number of Sentinels that must consider the primary down before this one acts.
+    pub quorum: Option<u32>,
+    /// `down-after-milliseconds`.
+    pub down_after: Option<Duration>,
+    /// `failover-timeout`.
+    pub failover_timeout: Option<Duration>,
+    /// `parallel-syncs`.
+    pub parallel_syncs: Option<u32>,
+    /// `master-reboot-down-after-period`.
+    pub reboot_down_after: Option<Duration>,
+    /// Further sentinel.conf settings for this Sentinel when it is real. They follow the shared ones.
+    pub server_config: ServerConfig,
+    /// Whether it keeps its file, and so its ID, when it restarts.
+    pub volume: Option<bool>,
+    /// Its availability zone. Default: none.
+    pub zone: Option<String>,
 }
 
 /// A timeline step: `do` an action `at` a time, `when` a trigger fires, or `then`, after the
@@ -519,9 +552,10 @@ pub enum ActionSpec {
     },
     /// A machine goes silent, and comes back with its process restarted.
     HostDown {
-        /// The node, or `zone/ZONE` for all nodes of a zone.
+        /// The node or Sentinel, or `zone/ZONE` for all of a zone.
         node: String,
-        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        /// The duration. Absent if the machine is lost for good. Not allowed in a fault, which has
+        /// its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A dead process is started. It accepts connections after `boot`.
@@ -530,7 +564,7 @@ pub enum ActionSpec {
         node: String,
         /// The version that it runs from now on. Default: unchanged.
         behaviour: Option<BehaviourName>,
-        /// A node's new host name or IP address. Default: unchanged.
+        /// Its new host name or IP address. Default: unchanged.
         address: Option<String>,
         /// With `address`: the fate of connections to the old one. Default `silent`.
         old_address: Option<VacatedAddressMode>,

@@ -87,7 +87,7 @@ pub struct RestartVersion {
 pub struct RestartChanges {
     /// The new version.
     pub version: Option<RestartVersion>,
-    /// A node's new address, and the fate of the old one.
+    /// The new address, and the fate of the old one.
     pub address: Option<(Addr, VacatedAddressMode)>,
 }
 

@@ -48,17 +48,12 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
                    unassigned slots";
         refuse("cluster.uncovered".to_owned(), why);
     }
-    if let Some(sentinel) = &plan.sentinel {
-        let config = &sentinel.config;
-        for (name, span) in [
-            ("down_after", config.down_after),
-            ("failover_timeout", config.failover_timeout),
-        ] {
-            if !is_whole(span, Duration::millis(1)) {
-                let why = "real Sentinels take whole milliseconds";
-                refuse(format!("sentinel.{name}"), why);
-            }
-        }
+    check_sentinels(plan, &mut refuse);
+    if let Some(setting) = plan.unsimulated_setting() {
+        refuse(
+            "nodes".to_owned(),
+            &format!("{setting}, which the model does not simulate"),
+        );
     }
     if plan.sentinel_service() != MONITORED {
         refuse(
@@ -138,6 +133,30 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         }
     }
     found
+}
+
+fn check_sentinels(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
+    if let Some(sentinel) = &plan.sentinel {
+        let config = &sentinel.config;
+        for (name, span) in [
+            ("down_after", config.down_after),
+            ("failover_timeout", config.failover_timeout),
+        ] {
+            if !is_whole(span, Duration::millis(1)) {
+                let why = "real Sentinels take whole milliseconds";
+                refuse(format!("sentinel.{name}"), why);
+            }
+        }
+    }
+    if plan
+        .sentinels()
+        .any(|id| plan.sentinel_plan(id) != plan.sentinel)
+    {
+        refuse(
+            "sentinel.instances".to_owned(),
+            "in a live run, all Sentinels have the same settings",
+        );
+    }
 }
 
 /// Returns `true` if a cluster starts with unassigned slots and a node requires full coverage.

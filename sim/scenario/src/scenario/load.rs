@@ -197,6 +197,7 @@ const LISTS: &[&str] = &[
     "findings",
     "from",
     "ignore",
+    "instances",
     "lasts",
     "leads_to",
     "may",

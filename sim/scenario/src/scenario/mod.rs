@@ -4,16 +4,19 @@
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
 //! [`Plan`].
 
+mod access;
 mod action;
 mod action_text;
 mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
+mod config_line;
 mod error;
 mod exercise;
 pub mod external_clients;
 mod fault_names;
 mod format;
+mod identity;
 mod json_path;
 mod lifecycle;
 mod live_support;
@@ -22,6 +25,7 @@ mod memory;
 mod names;
 mod normalize;
 mod overrides;
+mod passwords;
 mod plan;
 mod real;
 mod recovery;
@@ -38,11 +42,13 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
+pub use access::{AccessSettings, RESERVED_NAME_PREFIX};
 pub use action::{
     ActionClass, ActionDescription, ActionKind, ActionTarget, RequiredProcessState, SentinelAction,
     SentinelTarget, TimelineAction, UntimedForm,
 };
 pub use budget::EventBudgetRates;
+pub use config_line::{quote_config_word, split_config_line};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
 pub use fault_names::fault_names;
@@ -52,6 +58,7 @@ pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_error
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
+pub use passwords::mask_passwords;
 pub use plan::{
     ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, HostSelector, NetworkPathPlan,
     NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, SENTINEL,
@@ -68,7 +75,7 @@ pub use rebound_server::text::{
     shell_word, truncate,
 };
 pub use replay_command::{replay_command, scenario_arguments};
-pub use resolve::{MAX_NODES, server_config_refusal};
+pub use resolve::{MAX_NODES, is_access_setting, server_config_refusal};
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
 pub use syntax::{

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::error::FieldError;
 use super::json_path::{join, strip_key};
+use super::passwords::mask_passwords;
 use super::shards::{self, NodeSourceIndices};
 use rebound_server::sentinel::SentinelRelease;
 use rebound_server::text::quoted;
@@ -49,7 +50,10 @@ pub(super) struct NormalizationResult {
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
 pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
-    let mut state = NormalizationResult::default();
+    let mut state = NormalizationResult {
+        removed_password: mask_passwords(document),
+        ..NormalizationResult::default()
+    };
     let Some(root) = document.as_object_mut() else {
         return state;
     };
@@ -80,7 +84,10 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
             .for_each(|steps| state.normalize_step_versions(list, steps));
     }
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
-        state.normalize_sentinel(sentinel);
+        state.normalize_sentinel("sentinel", sentinel);
+        for (path, instance) in list_entries(sentinel, "instances") {
+            state.normalize_sentinel(&join("sentinel", &path), instance);
+        }
     }
     match shards::expand(root) {
         Ok(origins) => state.node_origins = origins,
@@ -157,14 +164,7 @@ impl NormalizationResult {
     /// Normalizes the fields that a scenario and a node have in common.
     fn normalize_server_fields(&mut self, path: &str, section: &mut JsonObject) {
         self.normalize_behaviour(path, section);
-        for key in ["config", "server_config"] {
-            // Validation would quote the text, which is probably a valkey.conf with its passwords.
-            if section.get(key).is_some_and(Value::is_string) {
-                section.remove(key);
-                let message = "found a string, expected an object with keys of valkey.conf";
-                self.errors.push(FieldError::new(join(path, key), message));
-            }
-        }
+        self.reject_pasted_files(path, section);
         let Some(Value::Object(config)) = section.get_mut("config") else {
             return;
         };
@@ -187,7 +187,19 @@ impl NormalizationResult {
         }
     }
 
-    fn normalize_sentinel(&mut self, sentinel: &mut JsonObject) {
+    fn reject_pasted_files(&mut self, path: &str, section: &mut JsonObject) {
+        for key in ["config", "server_config"] {
+            // Validation would quote the text, which is probably a valkey.conf with its passwords.
+            if section.get(key).is_some_and(Value::is_string) {
+                section.remove(key);
+                let message = "found a string, expected an object with keys of valkey.conf";
+                self.errors.push(FieldError::new(join(path, key), message));
+            }
+        }
+    }
+
+    fn normalize_sentinel(&mut self, path: &str, sentinel: &mut JsonObject) {
+        self.reject_pasted_files(path, sentinel);
         for (setting, field, is_millis) in SENTINEL_SETTINGS {
             if let Some(value) = sentinel.get_mut(setting)
                 && let Some(number) = scalar_text(value).and_then(|it| it.parse::<u64>().ok())
@@ -199,7 +211,7 @@ impl NormalizationResult {
                     _ => number.into(),
                 };
             }
-            self.rename("sentinel", sentinel, setting, field);
+            self.rename(path, sentinel, setting, field);
         }
         (sentinel.get_mut("version").into_iter()).for_each(normalize_sentinel_version);
     }

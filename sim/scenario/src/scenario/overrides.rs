@@ -13,6 +13,7 @@ use super::load::validate;
 use super::normalize::{
     PASSWORD_SETTINGS, SENTINEL_SETTINGS, normalize, sets_password, setting_name,
 };
+use super::passwords::mask_passwords;
 use super::plan::{Plan, SENTINEL};
 use super::resolve::default_preset;
 use super::syntax::plain_scalar;
@@ -28,7 +29,7 @@ const SENTINEL_SUBCOMMANDS: [&str; 3] =
 ///
 /// `KEY` is a setting of valkey.conf or sentinel.conf, a field of `config` or `sentinel`, or a field
 /// of a client group, its policy or its workload. Dots reach nested fields. `TARGET` is a node, a
-/// client group or `sentinel`; without it, the change applies to all nodes or all groups.
+/// client group, `sentinel` or one Sentinel; without it, the change applies to all of them.
 ///
 /// It never holds a password: `requirepass=secret` parses as `requirepass=yes`.
 ///
@@ -145,7 +146,7 @@ impl ScenarioOverride {
 
     fn field(&self) -> OverrideField {
         let key = self.key.as_str();
-        if self.target.as_deref() == Some(SENTINEL) {
+        if self.targets_sentinels() {
             return sentinel_field(key).unwrap_or(OverrideField::RealServer);
         }
         let setting = setting_name(key).replace('_', "-");
@@ -220,34 +221,67 @@ impl ScenarioOverride {
             OverrideField::Behaviour => self.set_on_nodes(document, &["behaviour"], value)?,
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {
-                let sentinel = self.sentinel_section(document)?;
-                if let Some((_, field, _)) = SENTINEL_SETTINGS.iter().find(|it| it.0 == key) {
-                    remove(sentinel, &[field]);
-                }
-                set(sentinel, &[&key], value);
+                let setting = SENTINEL_SETTINGS.iter().find(|it| it.0 == key);
+                let field = setting.map_or(&*key, |(_, field, _)| field);
+                set(
+                    self.sentinel_section_without(document, &[field])?,
+                    &[&key],
+                    value,
+                );
             }
-            OverrideField::RealServer
-                if is_subcommand || self.target.as_deref() == Some(SENTINEL) =>
-            {
+            OverrideField::RealServer if is_subcommand || self.targets_sentinels() => {
                 let prefix = if is_subcommand { "sentinel " } else { "" };
-                let key = format!("{prefix}{}", self.key);
-                let sentinel = self.sentinel_section(document)?;
-                set(sentinel, &["server_config", &key], value);
+                let path = ["server_config", &format!("{prefix}{}", self.key)];
+                set(
+                    self.sentinel_section_without(document, &path)?,
+                    &path,
+                    value,
+                );
             }
             OverrideField::RealServer => {
                 self.set_on_nodes(document, &["server_config", &self.key], value)?;
             }
         }
+        if mask_passwords(document) {
+            return Err("replay commands would show this password: expected a placeholder, such as password-1".to_owned());
+        }
         let error = normalize(document).errors.into_iter().next();
         error.map_or(Ok(()), |error| Err(error.message))
     }
 
-    fn sentinel_section<'d>(&self, document: &'d mut Value) -> Result<&'d mut Value, String> {
-        if self.target.as_deref().is_some_and(|it| it != SENTINEL) {
-            return Err("all Sentinels share this setting: expected it without a name".to_owned());
-        }
+    fn targets_sentinels(&self) -> bool {
+        self.target
+            .as_deref()
+            .is_some_and(|it| it.split('/').next() == Some(SENTINEL))
+    }
+
+    /// Returns the settings of the targeted Sentinel, or those of all, with `path` removed.
+    fn sentinel_section_without<'d>(
+        &self,
+        document: &'d mut Value,
+        path: &[&str],
+    ) -> Result<&'d mut Value, String> {
         let section = document.get_mut(SENTINEL).filter(|it| it.is_object());
-        section.ok_or_else(|| "the scenario has no Sentinels".to_owned())
+        let section = section.ok_or("the scenario has no Sentinels")?;
+        let Some(target) = self.target.as_deref().filter(|it| *it != SENTINEL) else {
+            // A Sentinel's own value would hide the shared one.
+            let instances = section.get_mut("instances").and_then(Value::as_array_mut);
+            instances
+                .into_iter()
+                .flatten()
+                .for_each(|own| remove(own, path));
+            remove(section, path);
+            return Ok(section);
+        };
+        let index = target
+            .strip_prefix("sentinel/")
+            .and_then(|it| it.parse::<u8>().ok());
+        let index = usize::from(index.ok_or("this is a setting of Sentinels: expected it without a name, or with one such as sentinel/0")?);
+        let mut instances = section["instances"].as_array().cloned().unwrap_or_default();
+        instances.resize(instances.len().max(index + 1), json!({}));
+        remove(&mut instances[index], path);
+        section["instances"] = instances.into();
+        Ok(&mut section["instances"][index])
     }
 
     /// Returns the entries of the document's `list` that the target selects.

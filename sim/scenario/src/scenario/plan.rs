@@ -132,7 +132,7 @@ pub const SENTINEL: &str = "sentinel";
 pub struct SentinelPlan {
     /// The number of Sentinels.
     pub count: u8,
-    /// The configuration of each.
+    /// The configuration that they share. See [`Plan::sentinel_plan`].
     pub config: SentinelConfig,
     /// The primary that they monitor at the start.
     pub primary: NodeId,
@@ -446,14 +446,20 @@ impl Plan {
         Addr(before as u16 + u16::from(sentinel.0))
     }
 
-    /// Returns the Sentinel that listens at an address.
+    /// Returns the Sentinel that listens at an address, from the start or after a restart.
     #[inline]
     pub fn sentinel_listening(&self, address: Addr) -> Option<SentinelId> {
         let count = self.sentinel.as_ref()?.count;
         let index = address
             .0
             .checked_sub(self.sentinel_address(SentinelId(0)).0)?;
-        (index < u16::from(count)).then_some(SentinelId(index as u8))
+        if index < u16::from(count) {
+            return Some(SentinelId(index as u8));
+        }
+        let mut later = self.real.sentinel_addresses.iter();
+        later
+            .find(|(own, _)| *own == address)
+            .map(|(_, sentinel)| *sentinel)
     }
 
     /// Returns the number of hosts.
@@ -598,6 +604,9 @@ impl Plan {
     }
 
     fn zone_of(&self, host: HostId) -> Option<ZoneId> {
+        if let Some(sentinel) = self.sentinel_at(host) {
+            return self.zones.of_sentinel(sentinel);
+        }
         match self.node_at(host) {
             Some(node) => self.zones.of_node(node),
             None => (self.zones).of_group(self.group_of(self.client_at(host)?.0).0),

@@ -1,11 +1,14 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
+use std::collections::BTreeSet;
+
+use super::identity::SentinelInstancePlan;
 use super::{
     ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger,
 };
 use rebound_engine::Duration;
-use rebound_server::sentinel::InstanceId;
-use rebound_server::valkey::NodeId;
+use rebound_server::sentinel::{InstanceId, SentinelId};
+use rebound_server::valkey::{Addr, NodeId};
 
 /// A line of a configuration file: a name and its value as the server will parse it.
 pub type ServerSetting = (String, String);
@@ -16,7 +19,7 @@ pub type ServerSetting = (String, String);
 pub struct RealServerPlan {
     /// For each node, the scenario's `server_config` followed by its own.
     pub node_settings: Vec<Vec<ServerSetting>>,
-    /// The `server_config` of the Sentinels.
+    /// The `server_config` that all Sentinels share.
     pub sentinel_settings: Vec<ServerSetting>,
     /// The conditions that [`Trigger::Real`] refers to, each with its process.
     pub conditions: Vec<(InstanceId, RealServerTrigger)>,
@@ -26,6 +29,43 @@ pub struct RealServerPlan {
     pub expectations: Vec<ServerExpectation>,
     /// The workloads that [`TimelineAction::Exercise`] refers to.
     pub exercises: Vec<ExercisePlan>,
+    /// By Sentinel.
+    pub(super) sentinel_instances: Vec<SentinelInstancePlan>,
+    /// The addresses to which restarts move Sentinels.
+    pub(super) sentinel_addresses: Vec<(Addr, SentinelId)>,
+    pub(super) nodes_without_volume: BTreeSet<NodeId>,
+    /// True if a `server_config` has passwords, ACL users or renamed commands.
+    pub(super) has_access_settings: bool,
+    /// See [`Plan::access_restriction`].
+    pub(super) access_restriction: Option<String>,
+}
+
+impl RealServerPlan {
+    /// Returns the `server_config` of a process: the shared lines, and then its own.
+    pub fn settings_of(&self, process: InstanceId) -> impl Iterator<Item = &ServerSetting> {
+        let lists = match process {
+            InstanceId::Node(node) => [self.node_settings.get(usize::from(node.0)), None],
+            InstanceId::Sentinel(id) => [
+                Some(&self.sentinel_settings),
+                self.sentinel_instance(id).map(|own| &own.settings),
+            ],
+        };
+        lists.into_iter().flatten().flatten()
+    }
+
+    /// Returns the lines of every `server_config`.
+    pub fn all_settings(&self) -> impl Iterator<Item = &ServerSetting> {
+        let own = self.sentinel_instances.iter().flat_map(|it| &it.settings);
+        self.node_settings
+            .iter()
+            .flatten()
+            .chain(&self.sentinel_settings)
+            .chain(own)
+    }
+
+    pub(super) fn sentinel_instance(&self, id: SentinelId) -> Option<&SentinelInstancePlan> {
+        self.sentinel_instances.get(usize::from(id.0))
+    }
 }
 
 /// A command that goes to a real server uninterpreted.
@@ -149,18 +189,44 @@ impl Plan {
     /// Returns the JSON path of the first step that the model cannot perform, such as
     /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
-        let is_real_only = |action: &TimelineAction| action.description().needs_real_servers;
-        let step = self
+        self.unsimulated_step().map(|(place, _)| place)
+    }
+
+    /// Returns the path of [`needs_real_servers`](Self::needs_real_servers), and the reason.
+    pub fn unsimulated_step(&self) -> Option<(String, String)> {
+        self.placed_actions()
+            .enumerate()
+            .find_map(|(index, (place, action))| {
+                let waits = self
+                    .timeline
+                    .get(index)
+                    .is_some_and(TimelineStep::waits_for_real_server);
+                let why = if waits || action.description().needs_real_servers {
+                    "the model has no logs, files, wall clock or raw commands".to_owned()
+                } else {
+                    let change = action
+                        .parts()
+                        .iter()
+                        .find_map(|part| self.identity_change(part))?;
+                    format!("{change}, which the model does not simulate")
+                };
+                Some((place, why))
+            })
+    }
+
+    /// Returns the action of each step and then of each random fault, with its JSON path.
+    pub(super) fn placed_actions(&self) -> impl Iterator<Item = (String, &TimelineAction)> {
+        let steps = self
             .timeline
             .iter()
-            .position(|item| item.waits_for_real_server() || is_real_only(&item.action));
-        let fault = || {
-            self.faults
-                .specs
-                .iter()
-                .position(|spec| is_real_only(&spec.action))
-        };
-        (step.map(|index| format!("timeline[{index}]")))
-            .or_else(|| fault().map(|index| format!("faults.may[{index}]")))
+            .enumerate()
+            .map(|(index, step)| (format!("timeline[{index}]"), &step.action));
+        let faults = self
+            .faults
+            .specs
+            .iter()
+            .enumerate()
+            .map(|(index, fault)| (format!("faults.may[{index}]"), &fault.action));
+        steps.chain(faults)
     }
 }

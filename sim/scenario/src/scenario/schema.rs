@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::format::ScenarioFile;
+use super::identity::NO_VOLUME;
 use super::normalize::{PASSWORD_SETTINGS, SENTINEL_SETTINGS};
 use rebound_server::valkey::Parameter;
 
@@ -24,13 +25,17 @@ pub fn schema() -> Value {
     let version = json!({"type": ["string", "number"], "pattern": pattern});
     add_alternative(&mut types["Behaviour"], version.clone());
     add_alternative(&mut types["Release"], version);
-    for (setting, field, _) in SENTINEL_SETTINGS {
-        add_alias(&mut types["Sentinel"], field, setting);
-        add_alternative(
-            &mut types["Sentinel"]["properties"][setting],
-            digits_schema(),
-        );
+    for section in ["Sentinel", "SentinelInstance"] {
+        for (setting, field, _) in SENTINEL_SETTINGS {
+            add_alias(&mut types[section], field, setting);
+            add_alternative(&mut types[section]["properties"][setting], digits_schema());
+        }
     }
+    let description = "No file at all: the node also loses its ID and its rewritten configuration.";
+    add_alternative(
+        &mut types["Persistence"],
+        json!({"const": NO_VOLUME, "description": description}),
+    );
     widen_config(&mut types["Config"]);
     schema
 }

@@ -1,5 +1,6 @@
-//! Availability zones: named sets of nodes and client groups that faults can target together.
+//! Availability zones: named sets of nodes, Sentinels and clients that faults can target together.
 
+use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::NodeId;
 
 /// The prefix of a zone's name in faults and paths, as in `zone/a`.
@@ -17,6 +18,8 @@ pub struct ZoneLayout {
     pub(super) names: Vec<String>,
     /// By node.
     pub(super) nodes: Vec<Option<ZoneId>>,
+    /// By Sentinel.
+    pub(super) sentinels: Vec<Option<ZoneId>>,
     /// By client group.
     pub(super) groups: Vec<Option<ZoneId>>,
 }
@@ -40,6 +43,11 @@ impl ZoneLayout {
     /// Returns the zone of a node, if it has one.
     pub fn of_node(&self, node: NodeId) -> Option<ZoneId> {
         *self.nodes.get(usize::from(node.0))?
+    }
+
+    /// Returns the zone of a Sentinel, if it has one.
+    pub fn of_sentinel(&self, sentinel: SentinelId) -> Option<ZoneId> {
+        *self.sentinels.get(usize::from(sentinel.0))?
     }
 
     /// Returns the zone of the client group at this index, if it has one.

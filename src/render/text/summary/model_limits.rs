@@ -5,7 +5,7 @@
 
 use itertools::Itertools;
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction};
+use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, is_access_setting};
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind, Config, Persistence};
 
@@ -106,13 +106,16 @@ pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String>
     if behaviours.iter().all(|it| it.binaries().is_some()) {
         return None;
     }
-    let real = &plan.real;
-    let settings = real
-        .node_settings
-        .iter()
-        .flatten()
-        .chain(&real.sentinel_settings);
-    let ignored = settings.map(|(name, _)| name).unique().join(", ");
+    if let Some(setting) = plan.unsimulated_setting() {
+        return Some(format!(
+            "The model's figures do not apply: {setting}, which it does not simulate. Use --server."
+        ));
+    }
+    let names = plan.real.all_settings().map(|(name, _)| name);
+    let ignored = names
+        .filter(|name| !is_access_setting(name))
+        .unique()
+        .join(", ");
     let ignored = (!ignored.is_empty()).then(|| format!("it ignores {ignored}"));
     let met = LIMITS.iter().filter(|(_, applies)| applies(plan));
     let all = ignored

@@ -33,7 +33,12 @@ impl SummaryOpening {
     /// Like [`of_run`](Self::of_run), but leaves the outages to their explanation if they have one.
     pub fn of_explained_run(report: &RunReport, explanation: &RunExplanation) -> SummaryOpening {
         let is_explained = !outages::notable(explanation).is_empty();
-        let mut caveats = Vec::new();
+        let unsimulated = report
+            .findings
+            .iter()
+            .find(|it| it.check == CheckId::NotSimulated);
+        let mut caveats =
+            Vec::from_iter(unsimulated.map(|it| format!("The result is unknown. {}", it.why)));
         if let Some(stop) = &report.stopped {
             caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
         } else {

@@ -3,28 +3,22 @@
 
 use rebound_engine::Duration;
 use rebound_sim::real::simulated_ip;
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
-use rebound_sim::scenario::{Plan, SentinelPlan, ServerSetting};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{
     AddressBook, Command, Config, ConfigSetting, NodeId, Parameter, Persistence,
 };
 
+use super::access::server_config_lines;
 use super::binary::VerifiedServerBinary;
 use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
-use crate::config_files::{
-    cluster_settings, monitor_settings, node_settings, nodes_conf, sentinel_id,
-};
+use crate::config_files::{cluster_settings, monitor_settings, node_settings, nodes_conf};
 use crate::hosted::addresses::{self, bus_port};
 
 pub(crate) const CONFIG_FILE: &str = "server.conf";
 /// The observer and the operator each hold a connection, which counts towards `maxclients`.
 const ADMIN_CONNECTIONS: u32 = 2;
-
-/// Returns the password of the nodes that have `requirepass`.
-pub(crate) fn password(plan: &Plan) -> &str {
-    plan.password.as_deref().unwrap_or("rebound")
-}
 
 /// Returns whether the runs of `plan` end with a reload, which needs the `DEBUG` command. Only
 /// `exercise` makes data that are varied enough to be worth it.
@@ -44,10 +38,12 @@ fn quote(text: &str) -> String {
     format!("\"{}\"", text.bytes().map(escape).collect::<String>())
 }
 
-/// Returns the name and the contents of each file with which a process first starts.
+/// Returns the name and the contents of each file with which a process starts on an empty volume.
+/// `incarnation` counts the volumes that it has lost.
 pub(crate) fn initial_files(
     plan: &Plan,
     process: InstanceId,
+    incarnation: u32,
     binary: &VerifiedServerBinary,
 ) -> Vec<(&'static str, String)> {
     let address = addresses::of_process(plan, process);
@@ -65,30 +61,33 @@ pub(crate) fn initial_files(
         lines.push("rename-command MODULE \"\"".to_owned());
     }
     let mut files = Vec::new();
-    let own: &[ServerSetting] = match (process, &plan.sentinel) {
-        (InstanceId::Node(node), _) => {
+    match process {
+        InstanceId::Node(node) => {
             lines.extend(node_lines(plan, node, binary));
             files.extend(plan.cluster.as_ref().map(|cluster| {
-                let text = nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
-                    let address = addresses::of_process(plan, InstanceId::Node(other));
-                    format!("{address}@{}", bus_port(address.port()))
-                });
+                let text = if incarnation == 0 {
+                    nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
+                        let address = addresses::of_process(plan, InstanceId::Node(other));
+                        format!("{address}@{}", bus_port(address.port()))
+                    })
+                } else {
+                    blank_nodes_conf(node, incarnation)
+                };
                 ("nodes.conf", text)
             }));
-            plan.real
-                .node_settings
-                .get(usize::from(node.0))
-                .map_or(&[], Vec::as_slice)
         }
-        (InstanceId::Sentinel(id), Some(sentinels)) => {
-            lines.extend(sentinel_lines(plan, sentinels, id));
-            &plan.real.sentinel_settings
-        }
-        (InstanceId::Sentinel(_), None) => &[],
-    };
-    lines.extend(own.iter().map(|(name, value)| format!("{name} {value}")));
+        InstanceId::Sentinel(id) => lines.extend(sentinel_lines(plan, id, incarnation)),
+    }
+    lines.extend(server_config_lines(plan, process));
     files.push((CONFIG_FILE, lines.join("\n") + "\n"));
     files
+}
+
+/// Returns the `nodes.conf` that a server without one would create, but with an ID from which Rebound
+/// can tell the node.
+fn blank_nodes_conf(node: NodeId, incarnation: u32) -> String {
+    let id = addresses::process_id(node.0, incarnation);
+    format!("{id} :0@0 myself,master - 0 0 0 connected\nvars currentEpoch 0 lastVoteEpoch 0\n")
 }
 
 /// Raises the value of `CONFIG SET maxclients` as in the configuration file. Other commands are
@@ -128,7 +127,7 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         ("requirepass", config.requirepass),
         ("masterauth", config.primaryauth),
     ] {
-        lines.extend(on.then(|| format!("{name} {}", quote(password(plan)))));
+        lines.extend(on.then(|| format!("{name} {}", quote(plan.shared_password()))));
     }
     if config.dual_channel_replication_enabled {
         lines.push("dual-channel-replication-enabled yes".to_owned());
@@ -162,7 +161,10 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     lines
 }
 
-fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<String> {
+fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> {
+    let mut sentinels = plan.sentinel_plan(id).expect("the plan has Sentinels");
+    // A Sentinel that may be locked out must know only what it can discover.
+    sentinels.new |= incarnation > 0 || plan.access_restriction().is_some();
     let at = |process| {
         let address = addresses::of_process(plan, process);
         format!("{} {}", address.ip(), address.port())
@@ -171,10 +173,13 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
     let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
-    let password = has_password.then(|| quote(password(plan)));
-    let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
+    let password = has_password.then(|| quote(plan.shared_password()));
+    let mut lines = vec![format!(
+        "sentinel myid {}",
+        addresses::process_id(id.0.into(), incarnation)
+    )];
     lines.extend(monitor_settings(
-        (sentinels, plan.sentinel_service()),
+        (&sentinels, plan.sentinel_service()),
         id,
         replicas,
         password,

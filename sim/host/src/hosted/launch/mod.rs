@@ -1,5 +1,6 @@
 //! Starts and kills the server processes of a run, and owns their directories and clocks.
 
+mod access;
 mod affinity;
 mod binary;
 mod clock;

@@ -14,6 +14,7 @@ use rebound_sim::valkey::{Config, NodeId, Persistence};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use super::access::ServerAccess;
 use super::binary::VerifiedServerBinary;
 use super::clock::RunClock;
 use super::config::{self, CONFIG_FILE};
@@ -77,7 +78,7 @@ pub(crate) struct RealServerInstance {
     /// True if a restart has set the address, which then overrides the configuration file.
     has_moved: bool,
     config: Config,
-    password: Option<String>,
+    access: ServerAccess,
     streams: ServerRandomStreams,
     process: Option<ServerProcess>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
@@ -93,6 +94,10 @@ pub(crate) struct RealServerInstance {
     /// still name a socket of a dead process.
     next_file: FileId,
     starts: u32,
+    /// The number of times that it has lost its volume.
+    incarnation: u32,
+    /// The address of its last process.
+    last_address: SocketAddrV4,
 }
 
 impl RealServerInstance {
@@ -123,9 +128,7 @@ impl RealServerInstance {
             initial: (address, Arc::clone(&binary)),
             has_moved: false,
             binary,
-            password: config
-                .requirepass
-                .then(|| config::password(plan).to_owned()),
+            access: ServerAccess::new(plan, id),
             config,
             streams,
             process: None,
@@ -138,6 +141,8 @@ impl RealServerInstance {
             first_file,
             next_file: first_file,
             starts: 0,
+            incarnation: 0,
+            last_address: address,
         }
     }
 
@@ -150,7 +155,7 @@ impl RealServerInstance {
         self.has_moved = false;
         (self.idle_disk, self.disk_faults) = Default::default();
         (self.clock_error, self.has_listened) = (0, false);
-        (self.next_file, self.starts) = (self.first_file, 0);
+        (self.next_file, self.starts, self.incarnation) = (self.first_file, 0, 0);
     }
 
     pub(crate) fn id(&self) -> InstanceId {
@@ -221,7 +226,21 @@ impl RealServerInstance {
 
     /// Returns a loopback connection to it, which opens when it is first flushed.
     pub(crate) fn admin_connection<T>(&self) -> AdminConnection<T> {
-        AdminConnection::new(self.address.port(), self.password.clone())
+        self.access.operator_connection(self.address.port())
+    }
+
+    /// Like [`admin_connection`](Self::admin_connection), but it can also use disabled commands.
+    pub(crate) fn observer_connection<T>(&self) -> AdminConnection<T> {
+        self.access.observer_connection(self.address.port())
+    }
+
+    pub(crate) fn access(&self) -> &ServerAccess {
+        &self.access
+    }
+
+    /// Returns the number of times that it has lost its volume, and with it its ID.
+    pub(crate) fn incarnation(&self) -> u32 {
+        self.incarnation
     }
 
     /// Gives its next process a new address.
@@ -239,12 +258,22 @@ impl RealServerInstance {
         rebound_sim::scenario::portable_file_name(&self.name.replace('/', "."))
     }
 
-    /// Writes the configuration before the first start. Before a later one, deletes the data if the
+    /// Writes the configuration on an empty volume. Before any other start, deletes the data if the
     /// scenario says that none persist. A node without data gets the padding.
-    fn prepare_directory(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
-        if self.starts == 0 {
+    fn prepare_directory(&mut self, plan: &Plan, directory: &Path) -> io::Result<()> {
+        let changes_address =
+            std::mem::replace(&mut self.last_address, self.address) != self.address;
+        let loses_volume = self.starts > 0 && plan.loses_volume(self.id, changes_address);
+        if loses_volume {
+            // A later power loss must not bring back the old files.
+            self.idle_disk.write_back();
+            fs::remove_dir_all(directory)?;
+            self.incarnation += 1;
+        }
+        if self.starts == 0 || loses_volume {
             fs::create_dir(directory)?;
-            for (name, text) in config::initial_files(plan, self.id, &self.binary) {
+            for (name, text) in config::initial_files(plan, self.id, self.incarnation, &self.binary)
+            {
                 fs::write(directory.join(name), text)?;
             }
         } else if self.config.persistence == Persistence::None {
@@ -299,6 +328,9 @@ impl RealServerInstance {
             }
             InstanceId::Node(_) if self.has_moved => &[CONFIG_FILE, "--bind", &ip],
             InstanceId::Node(_) => &[CONFIG_FILE],
+            InstanceId::Sentinel(_) if self.has_moved => {
+                &[CONFIG_FILE, "--bind", &ip, "--sentinel"]
+            }
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
         let polls_while_loading = self.node().is_some()

@@ -53,7 +53,7 @@ pub(crate) struct ProcessObserver {
 
 impl ProcessObserver {
     pub(super) fn new(server: &RealServerInstance) -> ProcessObserver {
-        let mut connection = server.admin_connection();
+        let mut connection = server.observer_connection();
         connection.stays_open = server.node().is_some();
         ProcessObserver {
             id: server.id(),

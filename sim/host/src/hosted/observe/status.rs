@@ -75,8 +75,7 @@ pub(crate) struct ClusterMember {
 }
 
 impl ClusterMember {
-    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, ClusterMember)> {
-        let line = ClusterNodesLine::parse(line)?;
+    fn parse(plan: &Plan, line: &ClusterNodesLine<'_>) -> Option<(NodeId, ClusterMember)> {
         let ranges = line.slot_ranges().flatten();
         let member = ClusterMember {
             possibly_failing: line.has_flag("fail?"),
@@ -120,8 +119,17 @@ impl NodeStatus {
         let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
-        let members: BTreeMap<NodeId, ClusterMember> = text
-            .lines()
+        let mut lines: Vec<_> = text.lines().filter_map(ClusterNodesLine::parse).collect();
+        // A node that has lost its volume can be listed under several IDs, and the last line counts.
+        lines.sort_by_key(|line| {
+            (
+                line.has_flag("myself"),
+                line.slot_words().next().is_some(),
+                line.id,
+            )
+        });
+        let members: BTreeMap<NodeId, ClusterMember> = lines
+            .iter()
             .filter_map(|line| ClusterMember::parse(plan, line))
             .collect();
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.

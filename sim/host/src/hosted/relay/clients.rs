@@ -13,7 +13,7 @@ use super::blocked_pops::{OtherBlockedClients, count_blocked_pops};
 use super::client_connection::ServerSideClientConnection;
 use super::replies::DecodedReplyBatch;
 use super::translation::{can_write, command_words};
-use crate::hosted::launch::{RealServers, config, owning_server};
+use crate::hosted::launch::{RealServers, owning_server};
 use crate::kernel::FileId;
 use crate::resp::encode;
 
@@ -65,8 +65,10 @@ impl ClientConnections {
         let server = &servers[owning_server(socket)];
         let mut connection = ServerSideClientConnection::new(socket, server.node(), client, slot);
         // Real clients authenticate themselves.
-        if server.config().requirepass && self.plan.visit.is_none() {
-            let bytes = encode(&["AUTH", config::password(&self.plan)]);
+        if let Some(login) = server.access().client_login()
+            && self.plan.visit.is_none()
+        {
+            let bytes = encode(login);
             connection.add_auth(bytes.len());
             servers.with_files(socket, |files| files.receive(socket, &bytes, None));
         }

@@ -163,10 +163,10 @@ impl PeerLinks {
         let Some((mut to, on_bus)) = addresses::resolve_destination(&self.plan, to) else {
             return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
-        // A node that has moved no longer answers at its old address.
+        // A process that has moved no longer answers at its old address.
         if let ConnectDestination::Host(host) = to
-            && let Some(node) = self.plan.node_at(host)
-            && *servers[usize::from(node.0)].address().ip() != ip
+            && let Some(process) = addresses::process_at(&self.plan, host)
+            && *servers[servers.index_of(process)].address().ip() != ip
             && let Some(address) = addresses::addr_of(&self.plan, ip)
         {
             to = ConnectDestination::Vacated(host, address);

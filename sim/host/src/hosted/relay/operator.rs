@@ -2,7 +2,7 @@
 
 use rebound_sim::inspection::RawCommandReply;
 use rebound_sim::real::{Context, Effect};
-use rebound_sim::scenario::{Plan, is_unprintable, truncate};
+use rebound_sim::scenario::{Plan, is_unprintable, split_config_line, truncate};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
@@ -10,7 +10,7 @@ use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
 use super::translation::translate;
 use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
-use crate::hosted::launch::{RealServerInstance, config};
+use crate::hosted::launch::RealServerInstance;
 use crate::hosted::observe::ProcessObserver;
 use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
@@ -41,28 +41,52 @@ impl OperatorCommand {
     /// Returns the commands that carry out a step on a Sentinel.
     pub(crate) fn for_sentinel(
         plan: &Plan,
+        sentinel: InstanceId,
         command: SentinelCommand,
     ) -> impl Iterator<Item = OperatorCommand> + use<> {
         let service = plan.sentinel_service();
         let mut commands =
             vec![command.words(service, |addr| addresses::host_and_port(plan, addr))];
-        // The new entry lacks the password that Rebound had configured for the old one.
-        if matches!(command, SentinelCommand::Monitor(..))
-            && plan.nodes.iter().any(|node| node.config.requirepass)
-        {
-            let words = [
-                "SENTINEL",
-                "SET",
-                service,
-                "auth-pass",
-                config::password(plan),
-            ];
-            commands.push(words.map(str::to_owned).to_vec());
+        // The new entry lacks the credentials and command names of the old one.
+        if matches!(command, SentinelCommand::Monitor(..)) {
+            let set = |option: &str| {
+                ["SENTINEL", "SET", service, option]
+                    .map(str::to_owned)
+                    .to_vec()
+            };
+            if plan.nodes.iter().any(|node| node.config.requirepass) {
+                commands.push([set("auth-pass"), vec![plan.shared_password().to_owned()]].concat());
+            }
+            for (name, value) in plan.real.settings_of(sentinel) {
+                if let Some(option @ ("auth-pass" | "auth-user" | "rename-command")) =
+                    name.strip_prefix("sentinel ")
+                {
+                    let arguments = split_config_line(value).into_iter().flatten().skip(1);
+                    commands.push(set(option).into_iter().chain(arguments).collect());
+                }
+            }
         }
         let source = OperatorCommandSource::Sentinel(command);
         commands
             .into_iter()
             .map(move |words| OperatorCommand::new(source, words))
+    }
+
+    /// Updates the IDs of cluster nodes that have lost their volumes. `CLUSTER FORGET` gets a node's
+    /// previous ID, and any other command its current one.
+    pub(crate) fn update_node_ids(&mut self, plan: &Plan, incarnation_of: impl Fn(NodeId) -> u32) {
+        let forgets = self
+            .words
+            .get(1)
+            .is_some_and(|word| word.eq_ignore_ascii_case("FORGET"));
+        for word in &mut self.words {
+            if let Some(node) = addresses::node_with_id(plan, word) {
+                *word = addresses::process_id(
+                    node.0,
+                    incarnation_of(node).saturating_sub(forgets.into()),
+                );
+            }
+        }
     }
 
     pub(crate) fn words(&self) -> &[String] {

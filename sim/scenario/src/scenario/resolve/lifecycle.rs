@@ -2,6 +2,7 @@
 
 use super::names::{self, ScenarioNameTable};
 use super::process::FaultTargetProcess;
+use super::timeline::ActionResolveContext;
 use super::{FieldError, Result, check, nodes};
 use crate::scenario::action::{SentinelTarget, TimelineAction};
 use crate::scenario::format::{ActionSpec, RunPhasesSection, ScenarioFile, WaitSpec};
@@ -10,9 +11,9 @@ use crate::scenario::lifecycle::{
 };
 use crate::scenario::string_or_object::BehaviourName;
 use rebound_engine::Duration;
-use rebound_server::sentinel::InstanceId;
+use rebound_server::sentinel::{self, InstanceId};
 use rebound_server::text::quoted;
-use rebound_server::valkey::{Addr, AddressBook, NodeId, split_host_and_port};
+use rebound_server::valkey::{Addr, AddressBook, split_host_and_port};
 
 /// Kubernetes' default `terminationGracePeriodSeconds`.
 const DEFAULT_GRACE: Duration = Duration::secs(30);
@@ -48,11 +49,10 @@ fn resolve_instance(path: String, name: &str, names: &ScenarioNameTable<'_>) -> 
     }
 }
 
-/// Adds the addresses to which nodes move, so that any command can name them.
+/// Adds the addresses to which processes move, so that any command can name them.
 pub(super) fn reserve_addresses(
     scenario: &ScenarioFile,
-    names: &ScenarioNameTable<'_>,
-    addresses: &mut AddressBook,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<()> {
     let steps = (scenario.timeline.iter().enumerate())
         .filter_map(|(index, step)| Some((format!("timeline[{index}]"), step.action.as_ref()?)));
@@ -65,29 +65,31 @@ pub(super) fn reserve_addresses(
             ..
         } = action
         {
-            let node = names.node(format!("{path}.do.restart.node"), node)?;
+            let process = resolve_instance(format!("{path}.do.restart.node"), node, context.names)?;
             reserve(
                 &format!("{path}.do.restart.address"),
-                node,
+                process,
                 address,
-                names,
-                addresses,
+                context,
             )?;
         }
     }
     Ok(())
 }
 
-/// Returns the address that `text` stands for, and reserves it for `node`.
+/// Returns the address that `text` stands for, and reserves it for `process`.
 fn reserve(
     path: &str,
-    node: NodeId,
+    process: InstanceId,
     text: &str,
-    names: &ScenarioNameTable<'_>,
-    addresses: &mut AddressBook,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<Addr> {
     check::require_identifier(path, text)?;
-    let (found, port) = (quoted(text), addresses.entry(AddressBook::of(node)).port);
+    let (found, addresses) = (quoted(text), &mut *context.addresses);
+    let port = match process {
+        InstanceId::Node(node) => addresses.entry(AddressBook::of(node)).port,
+        InstanceId::Sentinel(_) => sentinel::PORT,
+    };
     let host = split_host_and_port(text).filter(|(_, own)| own.is_none_or(|own| own == port));
     let Some((host, _)) = host else {
         bail!(
@@ -96,9 +98,14 @@ fn reserve(
         );
     };
     let addr = (addresses.intern(host, port)).map_err(|why| FieldError::new(path, why))?;
-    let is_taken = match addresses.node(addr) {
-        Some(owner) => owner != node,
-        None => addr < names.first_free_address(),
+    let of_sentinels = &mut context.real.sentinel_addresses;
+    let sentinel = of_sentinels
+        .iter()
+        .find(|(own, _)| *own == addr)
+        .map(|(_, id)| InstanceId::Sentinel(*id));
+    let is_taken = match addresses.node(addr).map(InstanceId::Node).or(sentinel) {
+        Some(owner) => owner != process,
+        None => addr < context.names.first_free_address(),
     };
     if is_taken {
         bail!(
@@ -106,7 +113,10 @@ fn reserve(
             "{found} belongs to another node or to a name: expected an unused address"
         );
     }
-    addresses.reserve(addr, node);
+    match process {
+        InstanceId::Node(node) => addresses.reserve(addr, node),
+        InstanceId::Sentinel(id) => of_sentinels.extend(sentinel.is_none().then_some((addr, id))),
+    }
     Ok(addr)
 }
 
@@ -116,11 +126,10 @@ pub(super) fn restart_with(
     name: &str,
     behaviour: Option<&BehaviourName>,
     (address, old_address): (Option<&str>, Option<VacatedAddressMode>),
-    names: &ScenarioNameTable<'_>,
-    addresses: &mut AddressBook,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<TimelineAction> {
     let at = |field: &str| format!("{path}.{field}");
-    let process = resolve_instance(at("node"), name, names)?;
+    let process = resolve_instance(at("node"), name, context.names)?;
     let version = behaviour.map(|name| -> Result<RestartVersion> {
         let behaviour = match process {
             InstanceId::Node(_) => nodes::node_behaviour(at("behaviour"), name)?,
@@ -132,13 +141,10 @@ pub(super) fn restart_with(
         })
     });
     let address = match (address, old_address) {
-        (Some(text), old) => {
-            let node = names.node(at("node"), name)?;
-            Some((
-                reserve(&at("address"), node, text, names, addresses)?,
-                old.unwrap_or_default(),
-            ))
-        }
+        (Some(text), old) => Some((
+            reserve(&at("address"), process, text, context)?,
+            old.unwrap_or_default(),
+        )),
         (None, Some(_)) => bail!(
             at("old_address"),
             "the address does not change: expected \"address\" as well"

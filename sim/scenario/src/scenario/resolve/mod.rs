@@ -9,6 +9,7 @@ macro_rules! bail {
     };
 }
 
+mod access;
 mod check;
 mod clients;
 mod cluster;
@@ -25,6 +26,7 @@ mod sentinel;
 mod timeline;
 mod zones;
 
+pub use self::access::is_access_setting;
 pub(super) use self::check::require_identifier;
 pub(super) use self::clients::default_preset;
 pub use self::names::MAX_NODES;
@@ -61,12 +63,6 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     let limits = resolve_limits(&lifecycle::phases(scenario))?;
     let names = ScenarioNameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
-    if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
-        bail!(
-            "password",
-            "no node requires a password: expected \"requirepass\": true in \"config\""
-        );
-    }
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
     cluster::check_no_failover(scenario, &nodes, behaviour)?;
@@ -84,16 +80,20 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         let added = addresses.intern(name, rebound_server::sentinel::PORT);
         added.map_err(|message| FieldError::new("sentinel.count", message))?;
     }
-    lifecycle::reserve_addresses(scenario, &names, &mut addresses)?;
+    let service = sentinel::service_name(scenario)?;
     let mut real = real::plan(scenario)?;
+    if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
+        real.sentinel_instances = sentinel::instances(written, all, service)?;
+    }
     let mut context = timeline::ActionResolveContext {
         real: &mut real,
         names: &names,
         addresses: &mut addresses,
         sentinel: sentinel.as_ref(),
         limits: &limits,
-        service: sentinel::service_name(scenario)?,
+        service,
     };
+    lifecycle::reserve_addresses(scenario, &mut context)?;
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;
     check::require_positive(
@@ -134,6 +134,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         zones: names.zones,
     };
     plan.real.expectations = server_expectations;
+    access::resolve(&mut plan)?;
     zones::check_action_count(plan.actions())?;
     apply_budget(&mut plan, &scenario.budget)?;
     check_memory(&plan)?;

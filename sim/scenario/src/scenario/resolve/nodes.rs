@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{FieldError, Result, check, names};
 use crate::scenario::format::{NodeSection, ScenarioFile};
+use crate::scenario::identity::NO_VOLUME;
 use crate::scenario::plan::NodePlan;
 use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
 use rebound_engine::Duration;
@@ -67,6 +68,17 @@ pub fn named(
         .collect()
 }
 
+/// Returns the nodes whose `persistence` is `no-volume`. Their [`Config`] has [`Persistence::None`].
+pub(super) fn without_volume(scenario: &ScenarioFile) -> impl Iterator<Item = NodeId> {
+    (0..)
+        .map(NodeId)
+        .zip(&scenario.nodes)
+        .filter_map(|(id, node)| {
+            let mut configs = node.config.iter().chain(&scenario.config);
+            (configs.find_map(|config| config.0.get("persistence"))? == NO_VOLUME).then_some(id)
+        })
+}
+
 /// Returns the first node that starts as a primary.
 pub(super) fn first_primary(nodes: &[NodePlan]) -> NodeId {
     let index = nodes.iter().position(|node| node.replica_of.is_none());
@@ -120,7 +132,20 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     let Some(ConfigOverrides(changes)) = changes else {
         return Ok(base.clone());
     };
-    let config = super::cluster::config_with_changes(path, base, changes)?;
+    let mut changes = changes.clone();
+    if let Some(persistence) = changes.get_mut("persistence") {
+        let known = ["none", NO_VOLUME, "last-sync", "everything"];
+        if let Some(unknown) = persistence.as_str().filter(|it| !known.contains(it)) {
+            return Err(FieldError::new(
+                format!("{path}.persistence"),
+                no_such("value", "values", unknown, &known),
+            ));
+        }
+        if persistence == NO_VOLUME {
+            *persistence = "none".into();
+        }
+    }
+    let config = super::cluster::config_with_changes(path, base, &changes)?;
     let at = |key: &str| format!("{path}.{key}");
     // These are the simulator's limits, which differ from those of `CONFIG SET`.
     for (parameter, value, max) in [

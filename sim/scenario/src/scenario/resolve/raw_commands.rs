@@ -1,5 +1,6 @@
 //! Validation of the `send` action, whose commands go to a real server as they are written.
 
+use super::access::is_access_setting;
 use super::names::ScenarioNameTable;
 use super::real::{refusal, resolve_process};
 use super::{FieldError, Result};
@@ -120,6 +121,11 @@ fn check_allowed(words: &[&str]) -> std::result::Result<(), String> {
     let step = if prefix.is_empty() { 2 } else { 1 };
     for pair in settings.windows(2).step_by(step) {
         let name = format!("{prefix}{}", pair[0]);
+        if is_access_setting(&name) {
+            return Err(format!(
+                "{name:?} could lock out the clients: set it in \"server_config\""
+            ));
+        }
         if let Some(reason) = refusal(&name, pair[1]) {
             return Err(format!("{name:?} {reason}: remove it"));
         }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::names::ScenarioNameTable;
-use super::{FieldError, Result, check};
+use super::{FieldError, Result, access, check, nodes, sentinel};
 use crate::scenario::action::TimelineAction;
 use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
@@ -14,7 +14,7 @@ use rebound_server::sentinel::InstanceId;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
-const REFUSED: [(&[&str], &str); 9] = [
+const REFUSED: [(&[&str], &str); 8] = [
     (
         &[
             "dir",
@@ -30,12 +30,7 @@ const REFUSED: [(&[&str], &str); 9] = [
         "reaches outside the run's private directory",
     ),
     (
-        &[
-            "loadmodule",
-            "enable-*",
-            "rename-command",
-            "sentinel *script*",
-        ],
+        &["loadmodule", "enable-*", "sentinel *script*"],
         "can load or run code",
     ),
     (
@@ -77,19 +72,6 @@ const REFUSED: [(&[&str], &str); 9] = [
             "sentinel known-*",
         ],
         "changes the topology, which \"replica_of\", \"cluster\" and \"sentinel\" describe",
-    ),
-    (
-        &[
-            "requirepass",
-            "masterauth",
-            "primaryauth",
-            "masteruser",
-            "primaryuser",
-            "sentinel auth-*",
-            "sentinel sentinel-pass",
-            "user",
-        ],
-        "would lock out the clients; \"requirepass\": true in \"config\" turns on authentication",
     ),
     (
         &["log-format", "log-timestamp-format", "crash-log-enabled"],
@@ -151,7 +133,11 @@ fn setting_values(value: &Value) -> Option<Vec<String>> {
     lines.iter().map(text).collect()
 }
 
-fn resolve_settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
+pub(super) fn resolve_settings(
+    path: &str,
+    written: &ServerConfig,
+    service: &str,
+) -> Result<Vec<ServerSetting>> {
     let mut settings = Vec::new();
     for (key, value) in written {
         let problem = |message: &str| FieldError::new(format!("{path}.{key}"), message);
@@ -164,11 +150,17 @@ fn resolve_settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSett
                 "expected the name of a setting, such as \"maxmemory\"",
             ));
         }
+        if value.is_boolean() && access::is_access_setting(&name) {
+            return Err(problem(
+                "expected text; \"requirepass\": true belongs in \"config\"",
+            ));
+        }
         let expected = "expected one line of text, a number, true, false, or a list of these";
         for value in setting_values(value).ok_or_else(|| problem(expected))? {
             if let Some(reason) = refusal(&name, &value) {
                 return Err(problem(&format!("\"{name}\" {reason}: remove it")));
             }
+            access::check_line(&name, &value, service).map_err(|why| problem(&why))?;
             settings.push((name.clone(), value));
         }
     }
@@ -177,19 +169,22 @@ fn resolve_settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSett
 
 /// Checks every `server_config` of a scenario.
 pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
-    let shared = resolve_settings("server_config", &scenario.server_config)?;
+    let service = sentinel::service_name(scenario)?;
+    let shared = resolve_settings("server_config", &scenario.server_config, service)?;
     let mut plan = RealServerPlan::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let own = resolve_settings(
             &format!("nodes[{index}].server_config"),
             &node.server_config,
+            service,
         )?;
         plan.node_settings.push([shared.clone(), own].concat());
     }
     if let Some(sentinel) = &scenario.sentinel {
         plan.sentinel_settings =
-            resolve_settings("sentinel.server_config", &sentinel.server_config)?;
+            resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
+    plan.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
 }
 

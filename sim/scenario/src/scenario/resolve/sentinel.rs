@@ -2,8 +2,9 @@
 
 use super::names::ScenarioNameTable;
 use super::nodes::first_primary;
-use super::{FieldError, Result, check, network};
+use super::{FieldError, Result, check, network, real};
 use crate::scenario::format::{ScenarioFile, SentinelSection, TriggerSpec};
+use crate::scenario::identity::SentinelInstancePlan;
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
 use crate::scenario::string_or_object::{DelayDistributionShape, LatencySpec};
 use rebound_engine::Duration;
@@ -45,19 +46,67 @@ pub fn sentinel(
         config_write: network::resolve_distribution("sentinel.config_write", &config_write)?,
         timers: default.timers,
     };
-    check::between("sentinel.quorum", config.quorum, 1, count.into())?;
-    check::require_positive("sentinel.down_after", config.down_after)?;
-    check::require_positive("sentinel.failover_timeout", config.failover_timeout)?;
-    if let Some(allowed) = config.reboot_down_after {
-        check::require_positive("sentinel.reboot_down_after", allowed)?;
-    }
-    check::between("sentinel.parallel_syncs", config.parallel_syncs, 1, 1_000)?;
+    check_config("sentinel", &config)?;
     Ok(SentinelPlan {
         count: count as u8,
         config,
         primary,
         new: written.new,
     })
+}
+
+/// Accepts a quorum above the number of Sentinels and `parallel-syncs 0`, as Sentinel does.
+fn check_config(path: &str, config: &SentinelConfig) -> Result<()> {
+    let at = |field: &str| format!("{path}.{field}");
+    check::between(at("quorum"), config.quorum, 1, 1_000)?;
+    check::require_positive(at("down_after"), config.down_after)?;
+    check::require_positive(at("failover_timeout"), config.failover_timeout)?;
+    if let Some(allowed) = config.reboot_down_after {
+        check::require_positive(at("reboot_down_after"), allowed)?;
+    }
+    check::between(at("parallel_syncs"), config.parallel_syncs, 0, 1_000)
+}
+
+/// Resolves the settings of each Sentinel.
+pub(super) fn instances(
+    written: &SentinelSection,
+    all: &SentinelPlan,
+    service: &str,
+) -> Result<Vec<SentinelInstancePlan>> {
+    let (listed, count) = (written.instances.len(), usize::from(all.count));
+    if listed > count {
+        bail!(
+            "sentinel.instances",
+            "{listed} entries for {count} Sentinels: expected \"count\": {listed}"
+        );
+    }
+    let plain = SentinelInstancePlan {
+        has_volume: written.volume,
+        ..SentinelInstancePlan::default()
+    };
+    let (mut instances, shared) = (vec![plain; count], &all.config);
+    for (index, own) in written.instances.iter().enumerate() {
+        let path = format!("sentinel.instances[{index}]");
+        let config = SentinelConfig {
+            quorum: own.quorum.unwrap_or(shared.quorum),
+            down_after: own.down_after.unwrap_or(shared.down_after),
+            failover_timeout: own.failover_timeout.unwrap_or(shared.failover_timeout),
+            parallel_syncs: own.parallel_syncs.unwrap_or(shared.parallel_syncs),
+            reboot_down_after: own.reboot_down_after.or(shared.reboot_down_after),
+            ..shared.clone()
+        };
+        check_config(&path, &config)?;
+        instances[index] = SentinelInstancePlan {
+            config: (config != *shared).then_some(config),
+            settings: real::resolve_settings(
+                &format!("{path}.server_config"),
+                &own.server_config,
+                service,
+            )?,
+            has_volume: own.volume.or(written.volume),
+        };
+    }
+    Ok(instances)
 }
 
 fn monitored_primary(

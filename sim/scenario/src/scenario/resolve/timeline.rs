@@ -421,7 +421,10 @@ fn single_action(
             )
         }
         ActionSpec::HostDown { node: name, lasts } => {
-            let (process, lasts) = (process(name)?, duration(lasts)?);
+            let process = process(name)?;
+            let lasts = length
+                .optional_duration(path, "lasts", *lasts)?
+                .unwrap_or(TimelineAction::FOR_GOOD);
             let on_node = |id| TimelineAction::HostDown(id, lasts);
             process.select_action(on_node, SentinelAction::HostDown(lasts))
         }
@@ -438,14 +441,7 @@ fn single_action(
             old_address,
         } => {
             let moves = (address.as_deref(), *old_address);
-            lifecycle::restart_with(
-                path,
-                node,
-                behaviour.as_ref(),
-                moves,
-                names,
-                context.addresses,
-            )?
+            lifecycle::restart_with(path, node, behaviour.as_ref(), moves, context)?
         }
         ActionSpec::Terminate { node, grace } => lifecycle::terminate(path, node, *grace, names)?,
         ActionSpec::FillDisk { node, lasts } => {

@@ -11,7 +11,7 @@ use rebound_server::text::{no_such, quoted};
 /// bits.
 const MAX_NODE_ACTIONS: usize = 60_000;
 
-/// Collects the zones of the nodes and the client groups.
+/// Collects the zones of the nodes, the client groups and the Sentinels.
 pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
     let mut zones = ZoneLayout::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
@@ -26,6 +26,15 @@ pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
             .as_ref()
             .map(|it| intern(&mut zones, &path(), it));
         zones.groups.push(zone.transpose()?);
+    }
+    let sentinels = scenario.sentinel.iter().flat_map(|it| &it.instances);
+    for (index, sentinel) in sentinels.enumerate() {
+        let path = || format!("sentinel.instances[{index}].zone");
+        let zone = sentinel
+            .zone
+            .as_ref()
+            .map(|it| intern(&mut zones, &path(), it));
+        zones.sentinels.push(zone.transpose()?);
     }
     Ok(zones)
 }
@@ -52,7 +61,7 @@ pub(super) fn resolve_zone(zones: &ZoneLayout, path: &str, name: &str) -> Result
     })
 }
 
-/// Resolves an action with `resolve`, once for each node if it targets a zone.
+/// Resolves an action with `resolve`, once for each process if it targets a zone.
 pub(super) fn resolve_action(
     path: &str,
     written: &ActionSpec,
@@ -67,14 +76,23 @@ pub(super) fn resolve_action(
     let path = format!("{path}.{}.node", written.kind().name());
     let zone = resolve_zone(&names.zones, &path, name)?;
     let mut actions = Vec::new();
-    for member in names.zones.nodes_in(zone) {
+    let nodes = names.zones.nodes_in(zone).map(|node| names.node_name(node));
+    let suits_sentinels = !matches!(written, ActionSpec::Refuse { .. } | ActionSpec::Slow { .. });
+    let sentinels = names
+        .sentinels()
+        .zip(&names.zones.sentinels)
+        .filter_map(|(name, own)| (suits_sentinels && *own == Some(zone)).then_some(name));
+    for member in nodes.chain(sentinels) {
         if let Some(node) = single.node_or_zone_mut() {
-            names.node_name(member).clone_into(node);
+            member.clone_into(node);
         }
         actions.push(resolve(&single)?);
     }
     if actions.is_empty() {
-        bail!(path, "the zone has only clients: expected one with nodes");
+        bail!(
+            path,
+            "the zone has only clients or Sentinels: expected one with nodes"
+        );
     }
     Ok(TimelineAction::Zone(zone, actions))
 }

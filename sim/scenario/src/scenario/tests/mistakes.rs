@@ -249,12 +249,12 @@ fn sentinel_and_transactions() {
         /sentinel | {"primary": "new"} | sentinel.primary | "new" is a replica of "old" at the start: expected a primary
         /sentinel | {"version": "9.9"} | sentinel.version | unknown value "9.9"
         /sentinel | {"count": 0} | sentinel.count | 0 is out of range: expected 1 to 15
-        /sentinel | {"quorum": 4} | sentinel.quorum | 4 is out of range: expected 1 to 3
+        /sentinel | {"quorum": 0} | sentinel.quorum | 0 is out of range: expected 1 to 1000
         /sentinel | {"config_write": {"uniform": {"low": "2s", "high": "1s"}}} | sentinel.config_write.uniform | expected the shorter
         /sentinel | {"down_after": "0"} | sentinel.down_after | 0 is too short
         /sentinel | {"failover_timeout": "2000m"} | sentinel.failover_timeout | an hour (60m) at most
         /sentinel | {"reboot_down_after": "0"} | sentinel.reboot_down_after | 0 is too short
-        /sentinel | {"parallel_syncs": 0} | sentinel.parallel_syncs | 0 is out of range: expected 1 to 1000
+        /sentinel | {"parallel_syncs": 1001} | sentinel.parallel_syncs | 1001 is out of range: expected 0 to 1000
         /timeline/- | {"at": "1s", "do": {"sentinel": {"failover": "classic"}}} | timeline[0].do.sentinel | there is no Sentinel: expected a field "sentinel" of the scenario
         /timeline/- | {"at": "1s", "do": {"sentinel": {"failover": "coordinate"}}} | timeline[0].do.sentinel.failover | unknown value "coordinate" & nearest: "coordinated"
         /timeline/- | {"at": "1s", "do": {"cut": {"from": "sentinel", "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from | no node, group or set of hosts "sentinel"

@@ -138,7 +138,7 @@ fn no_failover_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Persistence {
-    /// Nothing.
+    /// No data. The configuration file and `nodes.conf` survive.
     None,
     /// The server's files. Without `appendonly` and `save`, they have the dataset and replication
     /// ID of the last full resync, or of the run's start.

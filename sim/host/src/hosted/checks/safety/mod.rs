@@ -65,6 +65,8 @@ fn is_assumed_setting(name: &str) -> bool {
 /// The state of the rules for one server.
 #[derive(Debug, Default)]
 struct WatchedServerState {
+    /// The number of volumes that the server had lost when this process started.
+    incarnation: u32,
     context: RuleContext,
     /// `nodes.conf` or the Sentinel's configuration file.
     file: PathBuf,
@@ -267,14 +269,15 @@ impl SafetyRuleMonitor {
         let server = &servers[index];
         let old = std::mem::take(&mut self.watched[index]);
         let mut new = WatchedServerState {
+            incarnation: server.incarnation(),
             is_reconfigured: old.is_reconfigured,
             reported_causes: old.reported_causes,
             ..WatchedServerState::default()
         };
         new.failover.may_be_forced = self.plan.visit.is_some();
         new.context.now = servers.clock().kernel_time(now);
-        // A server that could not save has made promises that it cannot keep.
-        let has_saved = !old.context.cannot_save;
+        // A server that could not save, or has lost its volume, has made promises that it cannot keep.
+        let has_saved = !old.context.cannot_save && old.incarnation == new.incarnation;
         match server.id() {
             InstanceId::Node(_) if self.plan.cluster.is_none() => {}
             InstanceId::Node(_) => {
@@ -293,6 +296,8 @@ impl SafetyRuleMonitor {
                     &mut new.context,
                 );
             }
+            // The rules recognize commands by their standard names.
+            InstanceId::Sentinel(_) if server.access().settings().sends_renamed_commands => {}
             InstanceId::Sentinel(_) => {
                 new.file = directory.join(CONFIG_FILE);
                 let promises = old

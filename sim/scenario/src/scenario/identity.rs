@@ -1,0 +1,95 @@
+//! The settings of single Sentinels, and the restarts after which a process has a new identity.
+
+use rebound_server::sentinel::{InstanceId, SentinelConfig, SentinelId};
+use rebound_server::valkey::CommandKind;
+
+use super::{
+    ActionKind, ActionTarget, Plan, SentinelPlan, SentinelTarget, ServerSetting, TimelineAction,
+};
+
+/// The value of `persistence` for a node that keeps no file at all.
+pub(super) const NO_VOLUME: &str = "no-volume";
+
+/// The settings in which a Sentinel can differ from the others.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SentinelInstancePlan {
+    /// `None` if it has the shared configuration.
+    pub(super) config: Option<SentinelConfig>,
+    pub(super) settings: Vec<ServerSetting>,
+    pub(super) has_volume: Option<bool>,
+}
+
+impl Plan {
+    /// Returns [`Plan::sentinel`] with the settings of one Sentinel.
+    pub fn sentinel_plan(&self, sentinel: SentinelId) -> Option<SentinelPlan> {
+        let mut plan = self.sentinel.clone()?;
+        if let Some(own) = self
+            .real
+            .sentinel_instance(sentinel)
+            .and_then(|it| it.config.as_ref())
+        {
+            let config = &mut plan.config;
+            config.quorum = own.quorum;
+            config.down_after = own.down_after;
+            config.failover_timeout = own.failover_timeout;
+            config.parallel_syncs = own.parallel_syncs;
+            config.reboot_down_after = own.reboot_down_after;
+        }
+        Some(plan)
+    }
+
+    /// Returns the lowest quorum of any Sentinel, or zero without Sentinels.
+    pub fn lowest_quorum(&self) -> u32 {
+        let plans = self.sentinels().filter_map(|id| self.sentinel_plan(id));
+        plans.map(|plan| plan.config.quorum).min().unwrap_or(0)
+    }
+
+    /// Returns whether a process restarts without any of its files, and so with a new ID.
+    pub fn loses_volume(&self, process: InstanceId, changes_address: bool) -> bool {
+        match process {
+            InstanceId::Node(node) => self.real.nodes_without_volume.contains(&node),
+            InstanceId::Sentinel(id) => {
+                let has_volume = self.real.sentinel_instance(id).and_then(|it| it.has_volume);
+                !has_volume.unwrap_or(!changes_address)
+            }
+        }
+    }
+
+    /// Describes the change of identity that `action` causes, if the model cannot simulate it.
+    pub(super) fn identity_change(&self, action: &TimelineAction) -> Option<String> {
+        if let TimelineAction::RestartWith(process @ InstanceId::Sentinel(_), changes) = action
+            && changes.address.is_some()
+        {
+            return Some(format!(
+                "{} restarts at a new address",
+                self.names().party(*process)
+            ));
+        }
+        let is_outage = matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown);
+        let restarts =
+            action.kind() == ActionKind::Restart || is_outage && action.duration().is_some();
+        let loses_volume = |process: &InstanceId| restarts && self.loses_volume(*process, false);
+        let process = match action.target() {
+            ActionTarget::Node(node) => Some(InstanceId::Node(node)).filter(loses_volume),
+            ActionTarget::Sentinel(SentinelTarget::This(id)) => {
+                Some(InstanceId::Sentinel(id)).filter(loses_volume)
+            }
+            ActionTarget::Sentinel(SentinelTarget::Leader) => self
+                .sentinels()
+                .map(InstanceId::Sentinel)
+                .find(loses_volume),
+            ActionTarget::Zone(_)
+            | ActionTarget::Paths(_)
+            | ActionTarget::Name(_)
+            | ActionTarget::Deployment => None,
+        }?;
+        // Any other node has only its data to lose, which the model simulates.
+        let saves_configuration = self.cluster.is_some()
+            || self.sentinel.is_some()
+            || self
+                .operators_commands()
+                .any(|it| it.kind() == CommandKind::ConfigRewrite);
+        saves_configuration
+            .then(|| format!("{} restarts without a volume", self.names().party(process)))
+    }
+}
