@@ -27,6 +27,8 @@ pub struct SessionConfig {
     pub(crate) ports: Vec<u16>,
     /// The servers' clock at the start of the scenario, in Unix milliseconds.
     pub(crate) unix_ms: i64,
+    /// The number of the process of each recorded connection, where it is known.
+    pub(crate) processes: Vec<Option<u32>>,
 }
 
 fn removes_primary(action: &TimelineAction) -> bool {
@@ -70,6 +72,7 @@ impl SessionConfig {
             seed,
             group,
             unix_ms: 0,
+            processes: Vec::new(),
         })
     }
 

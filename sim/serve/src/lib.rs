@@ -32,6 +32,7 @@
 //! ```
 
 mod bridge;
+mod classify;
 mod commands;
 mod compat;
 mod config;

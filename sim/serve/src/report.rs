@@ -31,8 +31,8 @@ pub struct WireTrafficReport {
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 #[serde(rename = "ClientReport")]
 pub struct RealClientStats {
-    /// The name from `CLIENT SETNAME`, or else the library's name, or else the port of the first
-    /// connection.
+    /// The name from `CLIENT SETNAME`, or else the library's name, or else `program`. A number tells
+    /// concurrent processes apart. If the process is unknown too, it is the first connection's port.
     pub name: String,
     /// The library's name and version from `CLIENT SETINFO`.
     pub library: Option<String>,
@@ -73,8 +73,8 @@ impl WireTrafficReport {
                 ServerKind::Node => client.connections += 1,
                 ServerKind::Sentinel => client.sentinel_connections += 1,
             }
-            if let Some(library) = &connection.client.library {
-                let version = connection.client.version.as_ref();
+            if let Some(library) = &connection.identity.library {
+                let version = connection.identity.version.as_ref();
                 let version = version.map_or(String::new(), |version| format!(" {version}"));
                 client.library.get_or_insert(format!("{library}{version}"));
             }

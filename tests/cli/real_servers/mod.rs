@@ -15,6 +15,7 @@ mod library;
 mod misbehaving;
 mod runs;
 mod safety;
+mod serve;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -422,10 +422,7 @@ fn a_served_client_can_use_any_command_and_a_failed_assertion_is_a_finding() {
     );
     let first_finding = text.lines().find(|line| line.contains(" at 0."));
     assert!(first_finding.unwrap().starts_with("server-crash"), "{text}");
-    assert!(
-        text.contains("'1 == 2'") && !text.contains("No writes lost"),
-        "{text}"
-    );
+    assert!(text.contains("'1 == 2'"), "{text}");
 }
 
 #[test]

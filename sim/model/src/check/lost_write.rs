@@ -99,8 +99,8 @@ impl Check for LostWriteCheck {
             },
         ) = *event
             && writes.count > 0
-            // A pop that found nothing wrote nothing.
-            && kind != CommandKind::BlPop
+            // A modelled pop has a write ID even if it found nothing.
+            && (kind != CommandKind::BlPop || self.plan.visit.is_some())
             // Neither did a DEL of a key that was not there.
             && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {
@@ -150,7 +150,13 @@ impl Check for LostWriteCheck {
                     at: acknowledged.at,
                     write,
                 };
-                let cause = provenance.cause();
+                let (client, number, _) = acknowledged.command;
+                let visit = self.plan.visit.as_ref();
+                let cause = match visit.and_then(|it| it.is_confirmed_by_wait(client, number)) {
+                    Some(true) => Cause::ConfirmedByWait,
+                    Some(false) => Cause::UnconfirmedByWait,
+                    None => provenance.cause(),
+                };
                 findings.mark_affected(cause, acknowledged.command.0);
                 findings.lost_writes.add(acknowledged.at, 1);
                 findings.add(cause, || {
@@ -215,9 +221,16 @@ impl LostWriteCheck {
             1 => "It".to_owned(),
             all => format!("{lost} of its {all} writes are gone. It"),
         };
+        let wait = if cause == Cause::ConfirmedByWait {
+            " WAIT then confirmed it."
+        } else if cause == Cause::UnconfirmedByWait {
+            " The WAIT that followed did not confirm it."
+        } else {
+            ""
+        };
         // A reply can be delayed until after the node has discarded the write.
         let why = format!(
-            "{what} was acknowledged by {}, whose reply reached the client at {at}.{}",
+            "{what} was acknowledged by {}, whose reply reached the client at {at}.{wait}{}",
             self.plan.names().listener(acknowledged_by),
             provenance.describe()
         );

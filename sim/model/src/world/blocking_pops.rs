@@ -11,6 +11,8 @@ use rebound_server::valkey::NodeId;
 pub(super) struct BlockingPop {
     /// The node on which it is blocked, or was blocked last.
     blocked_on: Option<HostId>,
+    /// The time at which that node died, if it has.
+    node_died_at: Option<Time>,
     /// The list's key.
     pub key: u32,
     /// The time since which it is known to be blocked on no node.
@@ -33,6 +35,7 @@ impl BlockingPops {
         let pop = BlockingPop {
             key,
             blocked_on: None,
+            node_died_at: None,
             unserved_since: Some(now),
             is_disrupted: false,
         };
@@ -45,6 +48,7 @@ impl BlockingPops {
         let pop = BlockingPop {
             key: before.key,
             blocked_on: Some(host),
+            node_died_at: None,
             unserved_since: None,
             is_disrupted: false,
         };
@@ -69,6 +73,30 @@ impl BlockingPops {
             self.waiting_pops.remove(&(node, number));
             self.on_disrupted(number, now);
         }
+    }
+
+    /// Records the death of `node`.
+    pub(super) fn on_node_died(&mut self, node: HostId, now: Time) {
+        self.on_node_lost(node, now);
+        for pop in self
+            .open_pops
+            .values_mut()
+            .filter(|pop| pop.blocked_on == Some(node))
+        {
+            pop.node_died_at.get_or_insert(now);
+        }
+    }
+
+    /// Corrects a pop whose own connection is known to be open, whatever became of the client's
+    /// others. If it was issued after `in_transit_since`, it may still be on its way. Returns the
+    /// time since which it is blocked on no node.
+    pub(super) fn mark_connected(&mut self, number: u32, in_transit_since: Time) -> Option<Time> {
+        let pop = self.open_pops.get_mut(&number)?;
+        pop.unserved_since = match pop.blocked_on {
+            Some(_) => pop.node_died_at,
+            None => pop.unserved_since.filter(|since| *since < in_transit_since),
+        };
+        pop.unserved_since
     }
 
     /// Removes a pop and returns its state.

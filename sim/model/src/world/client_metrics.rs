@@ -15,10 +15,11 @@ use super::Time;
 use super::blocking_pops::BlockingPops;
 use super::outages::{ClientOutageTracker, OutageScope};
 use crate::trace::{ClientOutage, FaultKind};
-use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{ClientGroupTally, ReadOrWrite};
+use rebound_scenario::scenario::wire_evidence::StalledConsumer;
 use rebound_scenario::scenario::{ClientGroup, Plan};
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent};
 
@@ -175,7 +176,7 @@ impl ClientMetrics {
         };
         match verdict {
             GateVerdict::Passed if command.is_blocking_pop() => {
-                self.on_pop_executed(now, peer, number, node);
+                self.on_pop_executed(now, peer, (number, command), node);
             }
             GateVerdict::Postponed(_) => self.on_postponed(now, peer, (number, command)),
             GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
@@ -194,7 +195,7 @@ impl ClientMetrics {
     pub(super) fn observe_fault(&mut self, now: Time, kind: FaultKind, host: HostId) {
         if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
             for client in &mut self.clients {
-                client.pops.on_node_lost(host, now);
+                client.pops.on_node_died(host, now);
             }
         }
     }
@@ -267,7 +268,7 @@ impl ClientMetrics {
         let was_postponed = client.forget_postponed(number);
         let target = OutageScope::of(&self.plan, kind, key);
         if kind.is_blocking_pop() {
-            client.on_pop_ended(number, target, now, code.is_none());
+            client.on_pop_ended((number, kind), target, now, code.is_none());
             summary.is_healthy = client.is_healthy();
             return;
         }
@@ -287,7 +288,13 @@ impl ClientMetrics {
 
     /// Records that a node executed a blocking pop, which either got an element or is now blocked.
     #[cold]
-    fn on_pop_executed(&mut self, now: Time, peer: HostId, number: u32, node: NodeId) {
+    fn on_pop_executed(
+        &mut self,
+        now: Time,
+        peer: HostId,
+        (number, kind): (u32, CommandKind),
+        node: NodeId,
+    ) {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
@@ -299,8 +306,8 @@ impl ClientMetrics {
         };
         if let Some(since) = pop.unserved_since {
             let prompt = !pop.is_disrupted && now.since(since) <= longest;
-            let target = OutageScope::of(&self.plan, CommandKind::BlPop, pop.key);
-            client.outages_by_kind[ReadOrWrite::Write as usize]
+            let target = OutageScope::of(&self.plan, kind, pop.key);
+            client.outages_by_kind[ReadOrWrite::of(kind) as usize]
                 .on_served(target, since, now, prompt);
         }
     }
@@ -318,6 +325,31 @@ impl ClientMetrics {
             client.postponed.insert(index, number);
             summary.is_healthy = false;
         }
+    }
+
+    /// Returns the time since which an external client's unfinished command has not been served.
+    /// A pop that is blocked on a running node is being served. Call this before `end_client`.
+    pub(super) fn settle_external_command(
+        &mut self,
+        client: ClientId,
+        now: Time,
+        pending: &PendingCommandInfo,
+    ) -> Option<Time> {
+        if !matches!(pending.waits, WaitReason::Element(_)) {
+            return Some(pending.issued_at);
+        }
+        let group = usize::from(self.summaries[client.0 as usize].group);
+        let in_transit_since = Time(now.0.saturating_sub(self.healthy_latencies[group].0));
+        self.clients[client.0 as usize]
+            .pops
+            .mark_connected(pending.command, in_transit_since)
+    }
+
+    /// Records the outage of a consumer, which its client's other commands do not end.
+    pub(super) fn add_stalled_consumer(&mut self, consumer: &StalledConsumer) {
+        let (client, _, kind) = consumer.command;
+        self.clients[client.0 as usize].outages_by_kind[ReadOrWrite::of(kind) as usize]
+            .add_unended([consumer.since, consumer.until]);
     }
 
     /// Closes the metrics of a client at the end of the run.
@@ -384,12 +416,18 @@ impl ClientOutages {
         index.map(|index| self.postponed.remove(index)).is_ok()
     }
 
-    fn on_pop_ended(&mut self, number: u32, target: OutageScope, now: Time, served: bool) {
+    fn on_pop_ended(
+        &mut self,
+        (number, kind): (u32, CommandKind),
+        target: OutageScope,
+        now: Time,
+        served: bool,
+    ) {
         if let Some(pop) = self.pops.take(number)
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.outages_by_kind[ReadOrWrite::Write as usize].on_failed(target, since);
+            self.outages_by_kind[ReadOrWrite::of(kind) as usize].on_failed(target, since);
         }
     }
 }

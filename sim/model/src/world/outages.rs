@@ -128,6 +128,12 @@ impl ClientOutageTracker {
         }
     }
 
+    /// Records an outage that was still going on at the end of `period`.
+    pub(super) fn add_unended(&mut self, period: [Time; 2]) {
+        self.longest
+            .keep_longer(OutageScope::Keyless, period, false);
+    }
+
     /// Ends the run, and with it every outage that is still going on.
     pub(super) fn end(&mut self, now: Time) {
         for (scope, since) in self.ongoing_outages.drain(..) {

@@ -254,13 +254,21 @@ impl ScenarioRunner {
     /// only the commands that had waited too long by then.
     fn finish_external(&mut self, visit: &dyn RecordedClients) -> Vec<UnfinishedCommand> {
         let (plan, mut stuck) = (&self.plan, Vec::new());
+        for consumer in visit.stalled_consumers() {
+            self.state.recorder.metrics.add_stalled_consumer(consumer);
+        }
         for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
             let metrics = &mut self.state.recorder.metrics;
+            let mut oldest = None;
+            for pending in &left.unfinished {
+                if let Some(since) = metrics.settle_external_command(id, left.at, pending)
+                    && left.at.since(since.max(plan.limits.heal_at))
+                        > plan.checks.stuck_client.within
+                {
+                    oldest.get_or_insert(pending);
+                }
+            }
             metrics.end_client(id, left.at, left.unfinished.iter().copied());
-            let oldest = left.unfinished.iter().find(|pending| {
-                let waited = left.at.since(pending.issued_at.max(plan.limits.heal_at));
-                waited > plan.checks.stuck_client.within && !pending.kind.is_blocking_pop()
-            });
             stuck.extend(oldest.map(|pending| UnfinishedCommand {
                 command: (id, pending.command, pending.kind),
                 issued_at: pending.issued_at,
@@ -523,9 +531,13 @@ fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFindi
         cause: found.cause.name().to_owned(),
         at_ns: found.at.nanos(),
         node: data.node.map(|node| plan.node_name(node).to_owned()),
-        command: data
-            .command
-            .map(|(number, kind)| format!("{} #{number}", kind.name())),
+        command: found.command.map(|(client, number, kind)| {
+            let name = plan
+                .visit
+                .as_ref()
+                .and_then(|it| it.command_name(client, number));
+            format!("{} #{number}", name.unwrap_or(kind.name()))
+        }),
         chain: found.chain,
         why: found.why,
         replay: replay_command(plan, behaviour, seed) + &whose,

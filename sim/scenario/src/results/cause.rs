@@ -283,6 +283,14 @@ pub enum Cause {
 
     /// The model lacks a setting that can decide the outcome.
     UnsimulatedSetting,
+
+    /// `WAIT` or `WAITAOF` had confirmed the write to a real client.
+    ConfirmedByWait,
+    /// A real client sent `WAIT` or `WAITAOF` after the write, and got no confirmation.
+    UnconfirmedByWait,
+
+    /// A real client did not wait for its key or channel again after a failure.
+    NeverResumed,
 }
 
 impl Cause {
@@ -316,6 +324,8 @@ impl Cause {
             | Cause::Snapshot
             | Cause::Restart
             | Cause::OtherShard
+            | Cause::ConfirmedByWait
+            | Cause::UnconfirmedByWait
             | Cause::Unseen => CheckId::LostWrite,
             Cause::EffectAgain | Cause::NoEffect => CheckId::DuplicateWrite,
             Cause::SeveralWritten | Cause::OneWritten | Cause::NoneWritten => CheckId::TwoPrimaries,
@@ -330,6 +340,7 @@ impl Cause {
             | Cause::NoElement
             | Cause::NoConnection
             | Cause::NotSent
+            | Cause::NeverResumed
             | Cause::NoServerKnown => CheckId::StuckClient,
             Cause::ConnectionLost | Cause::OtherNode => CheckId::LostMessage,
             Cause::Error(_) => CheckId::ErrorSurfaced,

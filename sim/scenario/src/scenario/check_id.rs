@@ -201,7 +201,7 @@ impl CheckId {
                 class: CheckClass::Servers,
                 harm: Harm::WrongData,
                 follows_outage: false,
-                evidence: CheckEvidence::MarkedValues,
+                evidence: CheckEvidence::Trace,
                 real_time: Ok(()),
             },
             CheckId::DuplicateWrite => CheckDescription {

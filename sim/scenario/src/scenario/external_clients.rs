@@ -8,6 +8,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
+use super::wire_evidence::{PossibleWrite, StalledConsumer};
 use crate::scenario::{ClientGroup, HostSelector, Plan};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Policy, Workload};
 use rebound_engine::{Duration, Time};
@@ -54,6 +55,15 @@ pub trait ExternalClients: ExternalCommandHandler {
         Vec::new()
     }
 
+    /// Describes a request that [`server_wrote`](Self::server_wrote) has just returned, if it may
+    /// have changed data.
+    fn possible_write(&self, _call: ExternalRequestId) -> Option<PossibleWrite> {
+        None
+    }
+
+    /// Records that a request has changed a real server's data, under this ID.
+    fn record_write(&mut self, _call: ExternalRequestId, _write: WriteId) {}
+
     /// Returns the clients' wall clock at the start of the run, as the time since 1970.
     fn wall_clock(&self) -> Option<Duration> {
         None
@@ -97,6 +107,27 @@ pub trait RecordedClients: Debug + Send + Sync {
     /// of the servers, which count them as they are executed. Returns `None` if the write changed
     /// nothing.
     fn stored(&self, write: WriteId) -> Option<WriteId>;
+
+    /// Returns whether `WAIT` or `WAITAOF` confirmed the writes of a client's command, or `None` if
+    /// neither followed it.
+    fn is_confirmed_by_wait(&self, _client: ClientId, _command: u32) -> Option<bool> {
+        None
+    }
+
+    /// Returns the name of a client's command, if its kind stands for many commands.
+    fn command_name(&self, _client: ClientId, _command: u32) -> Option<&str> {
+        None
+    }
+
+    /// Returns the consumers that never resumed after a failure.
+    fn stalled_consumers(&self) -> &[StalledConsumer] {
+        &[]
+    }
+
+    /// Describes the data commands that the model rejected and a real server would have executed.
+    fn unmodelled_commands(&self) -> Option<&str> {
+        None
+    }
 
     /// Returns the real name of a key number.
     fn key(&self, key: u32) -> Option<&str>;

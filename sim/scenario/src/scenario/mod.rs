@@ -38,6 +38,7 @@ mod shards;
 mod string_or_object;
 mod syntax;
 mod validation_status;
+pub mod wire_evidence;
 mod zones;
 
 #[doc(hidden)]

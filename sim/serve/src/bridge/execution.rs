@@ -71,7 +71,10 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let unknown = &mut self.transcript.unknown;
                 let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
-                *unknown.entry(name).or_default() += 1;
+                *unknown.entry(name.clone()).or_default() += 1;
+                if self.transcript.needs_real_server(call) {
+                    self.transcript.unmodelled.insert(name);
+                }
                 (
                     RespFrame::Error(text),
                     Reply::Error(ErrorKind::UnknownCommand),
@@ -153,6 +156,7 @@ impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
         call: ExternalRequestId,
         node: &mut ExternalCommandContext,
     ) -> Option<ErrorKind> {
+        self.transcript.exchanges[call.0 as usize].has_reached_server = true;
         let conn = self.transcript.exchange(call).connection;
         self.transcript.connections[conn as usize].node = Some(node.connection().0);
         self.check_admission(call, ExecutingServerInfo::of(node))

@@ -3,6 +3,7 @@
 //! It turns session steps into simulated dials and requests, and simulated replies into bytes. It
 //! does no I/O and reads no clock.
 
+mod evidence;
 mod execution;
 mod relay;
 mod replay;
@@ -19,14 +20,18 @@ use rebound_sim::client::{ConnSlot, Effect, Input};
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
+use rebound_sim::scenario::wire_evidence::PossibleWrite;
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
-use rebound_sim::valkey::{Addr, Command, CommandKind, ExternalRequestId, Request, RequestTag};
+use rebound_sim::valkey::{
+    Addr, Command, CommandKind, ExternalRequestId, Request, RequestTag, WriteId,
+};
 use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::InFlightReplyContent;
 use self::relay::RealServerConnectionState;
+use crate::classify::kind_at_real_node;
 use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState, lookup};
 use crate::reconstruct::ReconstructedCommands;
 use crate::resp::{Arg, RespFrame};
@@ -34,15 +39,9 @@ use crate::resp::{Arg, RespFrame};
 use crate::config::SessionConfig;
 use crate::step::ClientAction;
 use crate::transcript::{
-    ClientTrafficTranscript, ConnectionCloseCause, RequestReplyExchange, SubscriptionEvent,
-    TranscriptConnection, TranscriptPosition,
+    ClientTrafficTranscript, ConnectionCloseCause, DeclaredIdentity, RequestReplyExchange,
+    SubscriptionEvent, TranscriptConnection, TranscriptPosition,
 };
-
-/// The commands whose subcommands do not read or write an application's data.
-const ADMINISTRATIVE: [&str; 11] = [
-    "acl", "client", "cluster", "command", "config", "function", "latency", "memory", "pubsub",
-    "script", "slowlog",
-];
 
 /// Returns true if a request looks like HTTP. The server then closes the connection without a reply
 /// (8.0.1, server.c:3829, `processCommand`).
@@ -159,9 +158,12 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             client: ServerSideClientState::new(conn + 1, address, port),
             mode: ProtocolAndSubscriptions::default(),
             server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
+            identity: DeclaredIdentity::default(),
+            process: self.config.processes.get(conn as usize).copied().flatten(),
             node: None,
             is_connected: false,
             is_quitting: false,
+            opened_at: self.transcript.latest.at,
             closed: None,
             unanswered: [].into(),
             postponed: Vec::new(),
@@ -191,21 +193,24 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             return None;
         }
         let spec = lookup(&args, connection.server_kind);
-        let kind = spec.map_or(CommandKind::Unknown, |spec| store.request_kind(spec, &args));
+        let kind = match spec {
+            Some(spec) => store.request_kind(spec, &args),
+            None if self.is_real && connection.server_kind == ServerKind::Node => {
+                kind_at_real_node(&args)
+            }
+            None => CommandKind::Unknown,
+        };
         let routed = spec.filter(|_| self.config.plan.cluster.is_some());
         let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();
         let call = ExternalRequestId(exchanges.len() as u32);
         connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
         connection.unanswered.push_back(call);
-        // A real server knows many commands that the model's table lacks. Nearly all use data.
-        let is_other_data = self.is_real
-            && spec.is_none()
-            && connection.server_kind == ServerKind::Node
-            && args.len() > 1
-            && !ADMINISTRATIVE.iter().any(|name| args[0].is_keyword(name));
+        connection.identity.observe(&args);
         exchanges.push(RequestReplyExchange {
-            is_other_data,
+            has_reached_server: false,
+            possible_write: None,
+            is_wait_satisfied: false,
             connection: conn,
             args,
             spec,
@@ -368,6 +373,14 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         self.relay_output(conn, bytes, server)
+    }
+
+    fn possible_write(&self, call: ExternalRequestId) -> Option<PossibleWrite> {
+        self.transcript.exchange(call).possible_write
+    }
+
+    fn record_write(&mut self, call: ExternalRequestId, write: WriteId) {
+        self.transcript.exchanges[call.0 as usize].writes = write.0..write.0 + 1;
     }
 
     fn wall_clock(&self) -> Option<Duration> {

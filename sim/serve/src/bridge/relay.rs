@@ -8,9 +8,12 @@ use std::collections::VecDeque;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::external_clients::{RealReply, ReplyingRealServer};
-use rebound_sim::valkey::{Command, ExternalRequestId, Reply, Request};
+use rebound_sim::scenario::wire_evidence::PossibleWrite;
+use rebound_sim::valkey::{Command, CommandKind, ExternalRequestId, HashSlot, Reply, Request};
 
+use super::evidence::{is_wait_satisfied, write_evidence};
 use super::{RealClientBridge, RealClientIo};
+use crate::classify::first_key;
 use crate::commands::ServerKind;
 use crate::config::HOST;
 use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
@@ -25,6 +28,8 @@ pub(super) struct RealServerConnectionState {
     partial: Vec<u8>,
     /// True if the connection has ever subscribed, so that arrays may be messages.
     is_subscriber: bool,
+    /// In a cluster, the slot of the last write, which is also that of an `EXEC` after it.
+    last_slot: Option<HashSlot>,
     /// The replies on their way through the simulated network, each with its summary.
     in_flight: VecDeque<(Vec<u8>, String)>,
 }
@@ -34,9 +39,7 @@ fn summary(tokens: &[RespToken]) -> String {
     let text = Arg::new(&first.text);
     match first.kind {
         b'-' | b'!' => RespFrame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
-        _ if first.kind == b'_' || (b"$*".contains(&first.kind) && first.text == b"-1") => {
-            RespFrame::Null.summary()
-        }
+        _ if first.is_null() => RespFrame::Null.summary(),
         b'*' | b'~' | b'>' => format!("an array of {text}"),
         b'%' | b'|' => format!("a map of {text}"),
         b'$' | b'=' => RespFrame::Bulk(text).summary(),
@@ -50,7 +53,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let Command::Module(_, call) = request.command else {
             return Vec::new();
         };
-        let exchange = self.transcript.exchange(call);
+        let exchange = &mut self.transcript.exchanges[call.0 as usize];
+        exchange.has_reached_server = true;
         let relay = self.relays.entry(exchange.connection).or_default();
         relay.pending.push_back((request, call));
         if exchange.args.is_empty() {
@@ -90,6 +94,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             let pushed = is_pushed(&tokens, asked, relay.is_subscriber);
             relay.is_subscriber |= subscribes && tokens[0].kind != b'-';
             let answered = (!pushed).then(|| relay.pending.pop_front()).flatten();
+            if let Some((_, call)) = answered {
+                self.record_evidence(call, &tokens, &mut relay.last_slot);
+            }
             let error = (tokens[0].kind == b'-')
                 .then(|| (server.read_error)(&String::from_utf8_lossy(&tokens[0].text)));
             // Values that merely look like an address belong to the application.
@@ -109,6 +116,26 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         relay.partial.drain(..used);
         self.relays.insert(conn, relay);
         replies
+    }
+
+    fn record_evidence(
+        &mut self,
+        call: ExternalRequestId,
+        reply: &[RespToken],
+        last_slot: &mut Option<HashSlot>,
+    ) {
+        let exchange = &mut self.transcript.exchanges[call.0 as usize];
+        let (kind, args) = (exchange.kind, &exchange.args);
+        if kind == CommandKind::Wait {
+            let counts = Vec::from_iter(reply.iter().filter_map(RespToken::to_integer));
+            exchange.is_wait_satisfied = is_wait_satisfied(args, &counts);
+        }
+        if self.config.plan.cluster.is_some() && kind.may_change_data() && kind != CommandKind::Exec
+        {
+            *last_slot = first_key(args).map(|key| HashSlot::of(key));
+        }
+        let evidence = write_evidence(kind, args, &reply[0]);
+        exchange.possible_write = evidence.map(|evidence| PossibleWrite::new(evidence, *last_slot));
     }
 
     fn rewrite_addresses(&self, tokens: &mut [RespToken]) {

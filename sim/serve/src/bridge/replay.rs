@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::{
     ClientExitState, ExternalClientIdentity, ExternalClients, RecordedClients,
 };
+use rebound_sim::scenario::wire_evidence::StalledConsumer;
 use rebound_sim::valkey::{ExternalRequestId, WriteId};
 
 use super::{RealClientBridge, RealClientIo, SimStateForClientIo};
@@ -105,6 +107,28 @@ impl RecordedClients for ClientRecordingReplayer {
 
     fn stored(&self, write: WriteId) -> Option<WriteId> {
         self.reconstruction.history.to_server_write_id(write)
+    }
+
+    fn is_confirmed_by_wait(&self, client: ClientId, command: u32) -> Option<bool> {
+        self.reconstruction
+            .confirmations
+            .get(&(client, command))
+            .copied()
+    }
+
+    fn command_name(&self, client: ClientId, command: u32) -> Option<&str> {
+        self.reconstruction
+            .command_names
+            .get(&(client, command))
+            .map(String::as_str)
+    }
+
+    fn stalled_consumers(&self) -> &[StalledConsumer] {
+        &self.reconstruction.stalled_consumers
+    }
+
+    fn unmodelled_commands(&self) -> Option<&str> {
+        self.reconstruction.unmodelled_commands.as_deref()
     }
 
     fn key(&self, key: u32) -> Option<&str> {

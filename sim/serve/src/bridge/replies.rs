@@ -2,8 +2,9 @@
 
 use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
-use rebound_sim::valkey::{ExternalRequestId, Reply};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, Reply};
 
+use super::evidence::is_wait_satisfied;
 use super::{RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
 use crate::resp::RespFrame;
@@ -79,6 +80,10 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             if is_http(&self.transcript.exchange(call).args) {
                 return self.hang_up(conn, CloseReason::Fin, effects);
+            }
+            let exchange = &mut self.transcript.exchanges[call.0 as usize];
+            if let (CommandKind::Wait, RespFrame::Integer(count)) = (exchange.kind, &frame) {
+                exchange.is_wait_satisfied = is_wait_satisfied(&exchange.args, &[*count]);
             }
             self.send(conn, &frame);
             let postponed = &mut self.transcript.connections[conn as usize].postponed;

@@ -20,10 +20,8 @@ pub(crate) struct ServerSideClientState {
     pub address: Addr,
     pub port: u16,
     name: Option<Arg>,
-    /// The first name that the connection was given, which reports use.
-    pub first_name: Option<Arg>,
-    pub library: Option<Arg>,
-    pub version: Option<Arg>,
+    library: Option<Arg>,
+    version: Option<Arg>,
     pub(super) database: u8,
     authenticated: bool,
     pub mode: ProtocolAndSubscriptions,
@@ -39,7 +37,6 @@ impl ServerSideClientState {
             address,
             port,
             name: None,
-            first_name: None,
             library: None,
             version: None,
             database: 0,
@@ -47,16 +44,6 @@ impl ServerSideClientState {
             mode: ProtocolAndSubscriptions::default(),
             own_messages: BTreeMap::new(),
         }
-    }
-
-    /// Returns the connection's first name, or else its library's name.
-    pub(crate) fn label(&self) -> Option<&Arg> {
-        self.first_name.as_ref().or(self.library.as_ref())
-    }
-
-    fn rename(&mut self, name: Option<Arg>) {
-        self.first_name = self.first_name.take().or_else(|| name.clone());
-        self.name = name;
     }
 }
 
@@ -135,7 +122,7 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
         return Err(CommandError::Usage(text.to_owned()));
     }
     if let Some(name) = name {
-        call.client.rename(name);
+        call.client.name = name;
     }
     call.client.mode.protocol = protocol;
     let is_valkey = call.server.behaviour.base >= BaseVersion::V8_0_0Rc1;
@@ -215,8 +202,7 @@ pub(super) fn id(call: &mut CommandCall) -> HandlerResult {
 }
 
 pub(super) fn setname(call: &mut CommandCall) -> HandlerResult {
-    call.client
-        .rename(attribute("Client names", &call.args[2])?);
+    call.client.name = attribute("Client names", &call.args[2])?;
     Ok(RespFrame::OK)
 }
 

@@ -75,7 +75,7 @@ impl RateLimitedReplyPrinter {
             return None;
         }
         let client_label = connection
-            .client
+            .identity
             .label()
             .map_or("a client".to_owned(), name);
         let topic = (

@@ -9,6 +9,7 @@
 mod commentary;
 mod listener;
 mod pacing;
+mod peers;
 mod sockets;
 
 use std::io;
@@ -184,7 +185,10 @@ impl SimServersOnLoopback {
         live.progress.failure.map_or(Ok(()), Err)?;
         Ok(ServeOutcome {
             session: RealClientRecording {
-                setting: config.clone(),
+                setting: SessionConfig {
+                    processes: live.sockets.processes,
+                    ..config.clone()
+                },
                 steps: live.progress.steps,
                 digest,
             },

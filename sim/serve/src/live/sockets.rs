@@ -13,6 +13,7 @@ use rebound_sim::valkey::ErrorKind::MaxClients;
 use socket2::SockRef;
 
 use super::listener::PortHoldingListener;
+use super::peers::PeerProcessFinder;
 use crate::resp::RequestReader;
 use crate::step::ClientAction;
 
@@ -62,6 +63,9 @@ pub(super) struct SocketTable {
     listeners: Vec<PortHoldingListener>,
     peers: BTreeMap<u32, AcceptedConnection>,
     opened_count: u32,
+    finder: PeerProcessFinder,
+    /// The number of the process of each connection, where it is known.
+    pub processes: Vec<Option<u32>>,
     max_connections: usize,
     behaviour: &'static Behaviour,
     /// The number of connections rejected because of the connection limit.
@@ -96,6 +100,8 @@ impl SocketTable {
             events: Events::with_capacity(1_024),
             peers: BTreeMap::new(),
             opened_count: 0,
+            finder: PeerProcessFinder::new(),
+            processes: Vec::new(),
             max_connections: most,
             behaviour,
             turned_away: 0,
@@ -181,6 +187,8 @@ impl SocketTable {
             };
             self.peers.insert(self.opened_count, peer);
             self.opened_count += 1;
+            self.processes
+                .push(self.finder.find(from, self.listeners[listener].port));
             self.actions.push_back(ClientAction::Open {
                 to: listener as u16,
                 port: from.port(),

@@ -4,14 +4,23 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use rebound_engine::CompactSort;
+use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Redirect, Reply};
 
+use crate::classify::blocking_limit;
+use crate::commands::ServerKind;
 use crate::resp::Arg;
 use crate::transcript::{
     ClientTrafficTranscript, ConnectionCloseCause, SubscriptionEvent, TranscriptPosition,
 };
+
+/// The time within which a reply may still be on its way when its client exits.
+const REPLY_TIME: Duration = Duration::millis(50);
+/// The time by which a server may overrun the timeout of a blocking command, at the lowest `hz`.
+const TIMEOUT_RESOLUTION: Duration = Duration::secs(1);
+/// A connection that closes within this time of the session's end closes because its client exits.
+const EXIT_TIME: Duration = Duration::secs(1);
 
 /// A data request, a whole transaction, or a subscription to one channel.
 #[derive(Debug)]
@@ -24,12 +33,18 @@ pub(super) struct RequestAttempt<'a> {
     pub args: &'a [Arg],
     pub channel: u32,
     pub begun: TranscriptPosition,
+    /// The time by which a healthy server would have answered.
+    pub due: Time,
     /// `None` if the attempt was still waiting when its client or the session ended.
     pub ended: Option<(TranscriptPosition, RequestAttemptOutcome)>,
     pub writes: Range<u32>,
 }
 
 impl RequestAttempt<'_> {
+    pub(super) fn last_call(&self) -> ExternalRequestId {
+        self.calls[self.calls.len() - 1]
+    }
+
     pub(super) fn has_failed(&self) -> bool {
         self.ended
             .is_some_and(|(_, outcome)| outcome != RequestAttemptOutcome::Served)
@@ -50,6 +65,15 @@ pub(super) enum RequestAttemptOutcome {
 }
 
 impl RequestAttemptOutcome {
+    /// Returns the outcome of a command whose last attempt ended like this.
+    pub(super) fn to_command_outcome(self) -> CommandOutcome {
+        match self {
+            RequestAttemptOutcome::Served => CommandOutcome::Served,
+            RequestAttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
+            RequestAttemptOutcome::Failed(outcome) => outcome,
+        }
+    }
+
     /// Classifies a reply. An error that would occur without a failover too counts as served.
     fn of(reply: Reply) -> RequestAttemptOutcome {
         const USAGE_ERRORS: [ErrorKind; 9] = [
@@ -78,6 +102,7 @@ impl RequestAttemptOutcome {
 /// Returns all attempts in the order in which they began.
 pub(super) fn collect_attempts(transcript: &ClientTrafficTranscript) -> Vec<RequestAttempt<'_>> {
     use CommandKind::{Discard, Exec, Multi, Reset};
+    let deadlines = reply_deadlines(transcript);
     let mut attempts = Vec::new();
     let mut transactions: BTreeMap<u32, Vec<ExternalRequestId>> = BTreeMap::new();
     for (call, exchange) in (0..).map(ExternalRequestId).zip(&transcript.exchanges) {
@@ -86,22 +111,42 @@ pub(super) fn collect_attempts(transcript: &ClientTrafficTranscript) -> Vec<Requ
             calls.push(call);
             if matches!(exchange.kind, Exec | Discard | Reset) {
                 let finished = transactions.remove(&conn);
-                attempts.extend(finished.map(|calls| build_attempt(transcript, calls, Exec)));
+                attempts.extend(
+                    finished.map(|calls| build_attempt(transcript, &deadlines, calls, Exec)),
+                );
             }
         } else if exchange.kind == Multi && exchange.error_code().is_none() {
             transactions.insert(conn, vec![call]);
         } else if exchange.is_data_command() {
-            attempts.push(build_attempt(transcript, vec![call], exchange.kind));
+            attempts.push(build_attempt(
+                transcript,
+                &deadlines,
+                vec![call],
+                exchange.kind,
+            ));
+        } else if is_subscription(exchange.kind)
+            && (exchange.kind != CommandKind::Subscribe || transcript.subscriptions.is_empty())
+            && transcript.connection(conn).server_kind == ServerKind::Node
+            && exchange.answer.is_some()
+            && exchange.error_code().is_none()
+        {
+            // Only plain channels on the model have subscription events.
+            attempts.push(build_attempt(
+                transcript,
+                &deadlines,
+                vec![call],
+                exchange.kind,
+            ));
         }
     }
     let unfinished = transactions.into_values();
-    attempts.extend(unfinished.map(|calls| build_attempt(transcript, calls, Exec)));
+    attempts.extend(unfinished.map(|calls| build_attempt(transcript, &deadlines, calls, Exec)));
     for &(moment, _, what) in &transcript.subscriptions {
         if let SubscriptionEvent::Joined(channel, call) = what {
             attempts.push(RequestAttempt {
                 channel,
                 ended: Some((moment, RequestAttemptOutcome::Served)),
-                ..build_attempt(transcript, vec![call], CommandKind::Subscribe)
+                ..build_attempt(transcript, &deadlines, vec![call], CommandKind::Subscribe)
             });
         }
     }
@@ -109,11 +154,36 @@ pub(super) fn collect_attempts(transcript: &ClientTrafficTranscript) -> Vec<Requ
     attempts
 }
 
-fn build_attempt(
-    transcript: &ClientTrafficTranscript,
+pub(super) fn is_subscription(kind: CommandKind) -> bool {
+    kind.subscribes() || kind == CommandKind::PSubscribe
+}
+
+/// Returns for each request the time by which a healthy server would have answered it. A request
+/// waits for a blocking command before it on its connection.
+fn reply_deadlines(transcript: &ClientTrafficTranscript) -> Vec<Time> {
+    let mut busy_until = vec![Time::ZERO; transcript.connections.len()];
+    let after = |time: Time, wait: Duration| Time(time.0.saturating_add(wait.0));
+    let deadlines = transcript.exchanges.iter().map(|exchange| {
+        let busy_until = &mut busy_until[exchange.connection as usize];
+        let start = exchange.sent.at.max(*busy_until);
+        let end = match blocking_limit(exchange.kind, &exchange.args) {
+            Some(Duration::ZERO) => start,
+            Some(limit) => after(start, limit + TIMEOUT_RESOLUTION),
+            None => Time::NEVER,
+        };
+        *busy_until = exchange.answer.map_or(end, |(moment, _)| moment.at);
+        after(end, REPLY_TIME)
+    });
+    deadlines.collect()
+}
+
+fn build_attempt<'a>(
+    transcript: &'a ClientTrafficTranscript,
+    deadlines: &[Time],
     calls: Vec<ExternalRequestId>,
     kind: CommandKind,
-) -> RequestAttempt<'_> {
+) -> RequestAttempt<'a> {
+    let due = deadlines[calls[calls.len() - 1].0 as usize];
     let exchanges = || calls.iter().map(|call| transcript.exchange(*call));
     let first = transcript.exchange(calls[0]);
     let last = exchanges().next_back().unwrap_or(first);
@@ -133,9 +203,22 @@ fn build_attempt(
         } else {
             (moment, lost(CommandOutcome::Unreachable))
         }),
-        // Closing the connection is the usual way to end a blocking pop.
-        (None, Some((moment, ConnectionCloseCause::Client))) if !kind.is_blocking_pop() => {
+        (None, Some((moment, ConnectionCloseCause::Client))) if moment.at > due => {
             Some((moment, lost(CommandOutcome::TimedOut)))
+        }
+        // Closing the connection is the usual way to cancel a blocking pop.
+        (None, Some((moment, ConnectionCloseCause::Client)))
+            if transcript.latest.at.since(moment.at) > EXIT_TIME =>
+        {
+            let is_cancelled = kind.is_blocking_pop() && last.has_reached_server;
+            Some((
+                moment,
+                if is_cancelled {
+                    RequestAttemptOutcome::Served
+                } else {
+                    lost(CommandOutcome::TimedOut)
+                },
+            ))
         }
         (_, Some((_, ConnectionCloseCause::Client | ConnectionCloseCause::End)) | None) => None,
     };
@@ -147,6 +230,7 @@ fn build_attempt(
         args: &exchanges().nth(1).unwrap_or(first).args,
         channel: 0,
         begun: first.sent,
+        due,
         ended,
         writes: writes
             .reduce(|one, next| one.start..next.end)

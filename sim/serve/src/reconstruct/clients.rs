@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_sim::client::ClientId;
 
 use super::resends::CommandWithRetries;
+use super::senders::ConnectionSender;
 use crate::resp::Arg;
 use crate::transcript::ClientTrafficTranscript;
 
@@ -16,34 +17,41 @@ const OTHERS: &str = "others";
 
 /// Returns the clients' names (at least one) and the client of each connection.
 ///
-/// Connections with the same label belong to one client. An unlabelled connection belongs to the
-/// client whose command it resends, or else is named after its port. A connection without commands,
-/// such as one to a Sentinel, belongs to the only client, or to the only client with its library.
+/// Connections with the same sender belong to one client. One without a sender belongs to the client
+/// whose command it resends, or else is named after its port. A connection without commands, such as
+/// one to a Sentinel, belongs to the first client of its process, or to the only client, or to the
+/// only client with its library.
 pub(super) fn assign_clients(
     transcript: &ClientTrafficTranscript,
+    senders: &[Option<ConnectionSender>],
     commands: &[CommandWithRetries],
 ) -> (Vec<String>, Vec<ClientId>) {
-    let conn_names = connection_names(transcript, commands);
+    let conn_names = connection_names(transcript, senders, commands);
     let mut names: Vec<&str> = Vec::new();
     let mut by_library: BTreeMap<Option<&Arg>, BTreeSet<usize>> = BTreeMap::new();
     let attempts = commands.iter().flat_map(|command| &command.attempts);
     let working: BTreeSet<u32> = attempts.map(|attempt| attempt.connection).collect();
+    let mut by_process = BTreeMap::new();
     for conn in working {
         let place = intern_name(&mut names, &conn_names[conn as usize]);
-        let library = transcript.connection(conn).client.library.as_ref();
+        let library = transcript.connection(conn).identity.library.as_ref();
         by_library.entry(library).or_default().insert(place);
+        if let Some(process) = transcript.connection(conn).process {
+            by_process.entry(process).or_insert(place);
+        }
     }
     let only = (names.len() == 1).then_some(0);
     let owners = conn_names
         .iter()
         .zip(&transcript.connections)
         .map(|(name, connection)| {
-            let alike = by_library.get(&connection.client.library.as_ref());
+            let alike = by_library.get(&connection.identity.library.as_ref());
             let alike = alike
                 .filter(|alike| alike.len() == 1)
                 .and_then(BTreeSet::first);
             let place = names.iter().position(|known| known == name);
-            let place = place.or(only).or(alike.copied());
+            let sibling = connection.process.and_then(|it| by_process.get(&it));
+            let place = place.or(sibling.copied()).or(only).or(alike.copied());
             ClientId(place.unwrap_or_else(|| intern_name(&mut names, OTHERS)) as u32)
         });
     let owners = owners.collect();
@@ -68,6 +76,7 @@ fn intern_name<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
 /// Returns a client name for each connection.
 fn connection_names(
     transcript: &ClientTrafficTranscript,
+    senders: &[Option<ConnectionSender>],
     commands: &[CommandWithRetries],
 ) -> Vec<String> {
     // Union-find over connections, with the first of each set as its root.
@@ -84,10 +93,15 @@ fn connection_names(
         parents[one.max(other)] = one.min(other);
     }
     let names = (0..parents.len()).map(|conn| {
-        let client = &transcript.connections[root(&mut parents, conn)].client;
-        client
-            .label()
-            .map_or_else(|| format!("port-{}", client.port), name)
+        let first = root(&mut parents, conn);
+        let Some(sender) = senders[first] else {
+            return format!("port-{}", transcript.connections[first].client.port);
+        };
+        let base = sender.label.map_or("program".to_owned(), name);
+        match sender.instance {
+            0 => base,
+            instance => format!("{base}.{}", instance + 1),
+        }
     });
     names.collect()
 }

@@ -3,8 +3,11 @@
 
 mod attempts;
 mod clients;
+mod consumers;
 mod history;
 mod resends;
+mod senders;
+mod waits;
 
 pub(crate) use clients::name;
 
@@ -12,13 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Duration};
 use rebound_sim::client::{
-    ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, ReadResult, WaitReason, WriteRange,
-    WrittenKeys,
+    ClientEvent, ClientId, PendingCommandInfo, ReadResult, WaitReason, WriteRange, WrittenKeys,
 };
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClientIdentity};
+use rebound_sim::scenario::wire_evidence::StalledConsumer;
 use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTag, WriteId};
 
-use self::attempts::RequestAttemptOutcome;
+use self::attempts::{RequestAttempt, RequestAttemptOutcome};
+use self::consumers::NumberedAttempt;
 use self::history::SessionOperationHistory;
 use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows_redirect};
 use crate::step::ServeEndReason;
@@ -38,6 +42,13 @@ pub(crate) struct ReconstructedCommands {
     pub events: Vec<(TranscriptPosition, ClientId, ClientEvent)>,
     pub repeats: BTreeMap<ExternalRequestId, RepeatedWrite>,
     pub departures: Vec<ClientExitState>,
+    /// For each writing command that a `WAIT` followed, whether that confirmed it.
+    pub confirmations: BTreeMap<(ClientId, u32), bool>,
+    /// The names of the commands that have no kind of their own.
+    pub command_names: BTreeMap<(ClientId, u32), String>,
+    pub stalled_consumers: Vec<StalledConsumer>,
+    /// A list of the data commands that the model rejected, with their counts.
+    pub unmodelled_commands: Option<String>,
     /// The digest of the replies in the transcript, which the second pass must reproduce.
     pub digest: Option<String>,
 }
@@ -57,13 +68,12 @@ impl ReconstructedCommands {
         digest: String,
     ) -> ReconstructedCommands {
         let attempts = attempts::collect_attempts(transcript);
-        let commands = resends::group_into_commands(transcript, &attempts);
-        let (names, owners) = clients::assign_clients(transcript, &commands);
+        let senders = senders::identify_senders(transcript);
+        let commands = resends::group_into_commands(transcript, &senders, &attempts);
+        let (names, owners) = clients::assign_clients(transcript, &senders, &commands);
         let mut departures = vec![ClientExitState::default(); names.len()];
         for (connection, owner) in transcript.connections.iter().zip(&owners) {
-            let closed = connection
-                .closed
-                .map_or(transcript.latest, |(moment, _)| moment);
+            let closed = transcript.end_of(connection);
             let left = &mut departures[owner.0 as usize].at;
             *left = closed.at.max(*left);
         }
@@ -79,6 +89,7 @@ impl ReconstructedCommands {
             history: SessionOperationHistory::of(transcript, &commands),
             owners,
             departures,
+            unmodelled_commands: list_unmodelled(transcript),
             digest: Some(digest),
             ..ReconstructedCommands::default()
         };
@@ -88,12 +99,22 @@ impl ReconstructedCommands {
                 .or_default()
                 .push(command);
         }
+        let confirmations = waits::confirmations(transcript);
+        let mut numbered = Vec::new();
         for (client, commands) in own {
             let last_issue = commands[commands.len() - 1].attempts[0].begun;
             for (number, command) in (0..).zip(commands) {
                 known.add_command(transcript, (client, number), command, last_issue);
+                known.add_details((client, number), command.last_attempt(), &confirmations);
+                numbered.extend(command.attempts.iter().map(|attempt| NumberedAttempt {
+                    client,
+                    number,
+                    attempt,
+                }));
             }
         }
+        numbered.compact_sort_by_key(|it| it.attempt.begun);
+        known.stalled_consumers = consumers::find_stalled(transcript, &numbered);
         known.add_subscriptions(transcript);
         known
             .events
@@ -121,6 +142,24 @@ impl ReconstructedCommands {
         let later = self.events[first..].iter();
         let own = later.take_while(move |(at, ..)| at.number == number);
         own.map(|(_, client, event)| (*client, *event))
+    }
+
+    /// Records the facts about a command that its trace events have no room for.
+    fn add_details(
+        &mut self,
+        command: (ClientId, u32),
+        last: &RequestAttempt,
+        confirmations: &[Option<bool>],
+    ) {
+        if !last.writes.is_empty()
+            && let Some(is_confirmed) = confirmations[last.last_call().0 as usize]
+        {
+            self.confirmations.insert(command, is_confirmed);
+        }
+        if matches!(last.kind, CommandKind::OtherRead | CommandKind::OtherWrite) {
+            self.command_names
+                .insert(command, name(&last.args[0]).to_ascii_uppercase());
+        }
     }
 
     fn add_command(
@@ -164,26 +203,34 @@ impl ReconstructedCommands {
                     kind,
                     issued_at: issued.at,
                     queued: Duration::ZERO,
-                    waits: if connection.is_connected {
-                        WaitReason::Reply(from)
-                    } else {
+                    waits: if !connection.is_connected {
                         WaitReason::Connection(from)
+                    } else if kind.is_blocking_pop()
+                        && last.ended.is_none()
+                        && transcript.end_of(connection).at <= last.due
+                    {
+                        WaitReason::Element(from)
+                    } else {
+                        WaitReason::Reply(from)
                     },
                     over: None,
                 });
         };
+        // A pop that was cancelled may have taken an element, but that was never acknowledged.
+        let is_cancelled =
+            !last.has_failed() && transcript.exchange(last.last_call()).answer.is_none();
         let event = ClientEvent::Ended {
             command: number,
             kind,
-            outcome: match outcome {
-                RequestAttemptOutcome::Served => CommandOutcome::Served,
-                RequestAttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
-                RequestAttemptOutcome::Failed(outcome) => outcome,
-            },
+            outcome: outcome.to_command_outcome(),
             hops,
             bounces,
             took: ended.at.since(issued.at),
-            writes,
+            writes: if is_cancelled {
+                WriteRange::NONE
+            } else {
+                writes
+            },
             from,
             key,
             saw: operation.map_or(ReadResult::Nothing, |operation| operation.saw),
@@ -278,6 +325,17 @@ impl ReconstructedCommands {
             self.events.push((moment, client, event));
         }
     }
+}
+
+fn list_unmodelled(transcript: &ClientTrafficTranscript) -> Option<String> {
+    let counted = transcript
+        .unmodelled
+        .iter()
+        .map(|name| match transcript.unknown[name] {
+            1 => format!("{name} (once)"),
+            count => format!("{name} ({count} times)"),
+        });
+    counted.reduce(|list, next| format!("{list}, {next}"))
 }
 
 /// Returns true if a command failed so shortly before the session ended that its client may have

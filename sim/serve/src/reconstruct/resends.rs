@@ -9,6 +9,7 @@ use rebound_engine::Duration;
 use rebound_sim::valkey::{AddressBook, CommandKind, Redirect};
 
 use super::attempts::{RequestAttempt, RequestAttemptOutcome};
+use super::senders::ConnectionSender;
 use crate::resp::Arg;
 use crate::transcript::ClientTrafficTranscript;
 
@@ -34,16 +35,17 @@ impl<'a> CommandWithRetries<'a> {
     }
 }
 
-/// A request's client label, kind and arguments. Unlabelled connections may all belong to one
+/// A request's sender, kind and arguments. Connections without a sender may all belong to one
 /// client.
-type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
+type RequestSignature<'a> = (Option<ConnectionSender<'a>>, CommandKind, &'a [Arg]);
 
 /// Returns the commands in order of issue.
 pub(super) fn group_into_commands<'a>(
     transcript: &'a ClientTrafficTranscript,
+    senders: &[Option<ConnectionSender<'a>>],
     attempts: &'a [RequestAttempt<'a>],
 ) -> Vec<CommandWithRetries<'a>> {
-    let label = |attempt: &RequestAttempt| transcript.connection(attempt.connection).client.label();
+    let label = |attempt: &RequestAttempt| senders[attempt.connection as usize];
     let signature = |attempt: &RequestAttempt<'a>| (label(attempt), attempt.kind, attempt.args);
     let sender = |attempt: &RequestAttempt| label(attempt).ok_or(attempt.connection);
     let repetitive_kinds = repetitive_kinds(attempts, signature);
@@ -99,11 +101,11 @@ pub(super) fn group_into_commands<'a>(
     commands
 }
 
-/// Returns each client label and kind of command that is repeated verbatim without a failure.
+/// Returns each sender and kind of command that is repeated verbatim without a failure.
 fn repetitive_kinds<'a>(
     attempts: &[RequestAttempt<'a>],
     signature: impl Fn(&RequestAttempt<'a>) -> RequestSignature<'a>,
-) -> BTreeSet<(Option<&'a Arg>, CommandKind)> {
+) -> BTreeSet<(Option<ConnectionSender<'a>>, CommandKind)> {
     let mut previous = BTreeMap::new();
     let new_commands = attempts.iter().filter(|attempt| {
         let before: Option<&RequestAttempt> = previous.insert(signature(attempt), attempt);

@@ -13,6 +13,16 @@ pub(crate) struct RespToken {
     is_blob: bool,
 }
 
+impl RespToken {
+    pub(crate) fn is_null(&self) -> bool {
+        self.kind == b'_' || (b"$*".contains(&self.kind) && !self.is_blob && self.text == b"-1")
+    }
+
+    pub(crate) fn to_integer(&self) -> Option<i64> {
+        super::arg::parse_integer(&self.text).filter(|_| self.kind == b':')
+    }
+}
+
 /// Splits the first whole reply off `bytes`. Returns its tokens and its length in bytes.
 pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<RespToken>, usize)> {
     let (mut tokens, mut rest, mut missing) = (Vec::new(), bytes, 1_usize);

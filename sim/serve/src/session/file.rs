@@ -35,6 +35,9 @@ pub struct ClientRecordingFile {
     ports: Vec<u16>,
     /// The servers' clock at the start, in Unix milliseconds.
     unix_ms: i64,
+    /// For each connection, a number for the process that opened it, or null if that is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    processes: Vec<Option<u32>>,
     /// A hash of all replies and their times.
     digest: String,
     /// The clients' actions, in order.
@@ -83,6 +86,7 @@ impl ClientRecordingFile {
             return Err(wrong("unix_ms", &found, "a time since 1970"));
         }
         (config.ports, config.unix_ms) = (self.ports, self.unix_ms);
+        config.processes = self.processes;
         step::check(&self.steps, listeners)?;
         Ok(RealClientRecording {
             setting: config,
@@ -109,6 +113,7 @@ impl RealClientRecording {
                 .map(|group| group.name.clone()),
             ports: config.ports.clone(),
             unix_ms: config.unix_ms,
+            processes: config.processes.clone(),
             digest: self.digest.clone(),
             steps: Vec::new(),
         });

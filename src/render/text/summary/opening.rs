@@ -7,7 +7,7 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::CompactSort;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
+    BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
     StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
 
@@ -55,6 +55,7 @@ impl SummaryOpening {
             figures: RunOrSweepMetrics::of_run(report),
             groups: if is_explained { &[] } else { &report.groups },
             findings: &report.findings_total,
+            lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -99,6 +100,7 @@ impl SummaryOpening {
             figures: RunOrSweepMetrics::of_sweep(report),
             groups: if never_ended { &[] } else { &report.groups },
             findings: &report.findings,
+            lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             longest_chain: None,
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -127,6 +129,15 @@ impl SummaryOpening {
             .chain([&self.impact])
             .map(String::as_str)
     }
+}
+
+/// Returns the numbers of lost writes that `WAIT` had confirmed, and that it had failed to confirm.
+fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) -> [u64; 2] {
+    let lost = causes.get(CheckId::LostWrite.name());
+    [Cause::ConfirmedByWait, Cause::UnconfirmedByWait].map(|cause| {
+        lost.and_then(|lost| lost.get(cause.name()))
+            .map_or(0, &findings)
+    })
 }
 
 fn was_or_were(count: u64) -> &'static str {
@@ -218,6 +229,8 @@ struct ClientImpactMetrics<'a> {
     /// The groups whose outages are mentioned.
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
+    /// See [`count_lost_after_wait`].
+    lost_after_wait: [u64; 2],
     /// The finding with the most redirects.
     longest_chain: Option<&'a Finding>,
     checks_off: &'a [CheckId],
@@ -244,6 +257,7 @@ impl ClientImpactMetrics<'_> {
         let failed = format!("failed ({})", counts(self.figures.errors));
         let sentences = [
             passive(writes.lost, "acknowledged write", "lost"),
+            self.describe_waits(),
             passive(writes.duplicated, "write", "executed twice"),
             self.describe_bounces(),
             counted(commands.failed, "command", &failed),
@@ -275,6 +289,19 @@ impl ClientImpactMetrics<'_> {
             sentences.push("No writes lost.".to_owned());
         }
         sentences.join(" ")
+    }
+
+    fn describe_waits(&self) -> Option<String> {
+        let [confirmed, unconfirmed] = self.lost_after_wait;
+        let others = self
+            .figures
+            .writes
+            .lost
+            .saturating_sub(confirmed + unconfirmed);
+        (confirmed + unconfirmed > 0).then(|| {
+            let [confirmed, unconfirmed, others] = [confirmed, unconfirmed, others].map(grouped);
+            format!("WAIT had confirmed {confirmed} of them, failed for {unconfirmed} and was not sent for {others}.")
+        })
     }
 
     fn describe_bounces(&self) -> Option<String> {

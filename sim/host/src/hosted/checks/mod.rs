@@ -5,6 +5,7 @@
 
 mod comparison;
 mod durability;
+mod external_writes;
 pub(super) mod keyspace;
 mod replicated_writes;
 mod safety;
@@ -19,14 +20,16 @@ use rebound_engine::Time;
 use rebound_sim::inspection::WaitReply;
 use rebound_sim::real::{Context, Effect, FinalNodeState};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_evidence::{PossibleWrite, WriteEvidence};
 use rebound_sim::valkey::{
-    CommandKind, LinkState, NodeId, Persistence, ReplOp, ReplicationStatus, Role,
-    WriteDuplicateStatus, WriteId,
+    CommandKind, ExternalRequestId, LinkState, NodeId, Persistence, ReplOp, ReplicationStatus,
+    Role, WriteDuplicateStatus, WriteId,
 };
 
 use self::comparison::ReplicaComparisons;
 use self::durability::DurabilityChecks;
-use self::replicated_writes::ReplicatedWriteTracker;
+use self::external_writes::{ChangeCountInterval, WrittenSlots};
+use self::replicated_writes::{ReplicatedWriteTracker, opaque_op};
 use self::safety::SafetyRuleMonitor;
 use self::set_commands::{ClientSetCommandTracker, operator_changes_keys};
 use self::wait::WaitChecks;
@@ -34,6 +37,7 @@ use super::launch::{RealServerInstance, RealServers, StartedProcess};
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{Delivery, OperatorCommand, Relay};
+use crate::info;
 use crate::kernel::{DiskChangeId, DiskEvent, FileId, KernelOutput};
 use crate::reply::Resp;
 
@@ -54,6 +58,9 @@ pub(super) struct Checks {
     comparisons: ReplicaComparisons,
     replicated_writes: ReplicatedWriteTracker,
     set_commands: ClientSetCommandTracker,
+    /// By the index of the server.
+    change_counts: Vec<ChangeCountInterval>,
+    written_slots: WrittenSlots,
 }
 
 impl Checks {
@@ -66,6 +73,8 @@ impl Checks {
             comparisons: ReplicaComparisons::new(plan, servers),
             replicated_writes: ReplicatedWriteTracker::new(plan.nodes.len()),
             set_commands: ClientSetCommandTracker::default(),
+            change_counts: vec![ChangeCountInterval::default(); servers.len()],
+            written_slots: WrittenSlots::default(),
         }
     }
 
@@ -90,6 +99,7 @@ impl Checks {
             .process_started(servers, index, &started.directory, now);
         self.waits.end_session(index);
         self.comparisons.process_started(index);
+        self.forget_change_count(index);
     }
 
     /// Handles the death of a server's process, of which `observer` has the last state.
@@ -247,6 +257,18 @@ impl Checks {
                     self.durability.flag_missing_write(index, key);
                 }
             }
+            ObserverQuery::ChangeCount => {
+                let text = reply.text().unwrap_or_default();
+                let fields = info::fields(&text);
+                let count = fields
+                    .get("rdb_changes_since_last_save")
+                    .and_then(|it| it.parse().ok());
+                if let Some(external) = &mut context.external {
+                    for (call, write) in self.change_counts[index].advance(count) {
+                        external.record_write(call, write);
+                    }
+                }
+            }
             ObserverQuery::Offset
             | ObserverQuery::Status { .. }
             | ObserverQuery::BlockedClients
@@ -280,6 +302,12 @@ impl Checks {
         {
             self.replicated_writes
                 .observe_slots(now, node, status, cluster.keys_per_tag);
+        }
+        if self.plan.visit.is_some()
+            && let Some(own) = status.member(node)
+        {
+            self.written_slots
+                .add_claims(self.plan.root_of(node), &own.slots);
         }
         self.replicated_writes.observe(now, node, status);
     }
@@ -324,10 +352,46 @@ impl Checks {
             observers[index].is_current(),
         );
         self.set_commands.on_executed(now, op);
+        self.change_counts[index].add_certain();
         if observers[index].is_primary() {
             self.durability.on_write_acknowledged(index, op);
         }
         self.replicated_writes.execute(node, op)
+    }
+
+    /// Places an external client's answered request in the node's replication history. The client
+    /// learns the ID of the write once the request is known to have changed data.
+    pub(super) fn external_request_answered(
+        &mut self,
+        node: NodeId,
+        call: ExternalRequestId,
+        request: PossibleWrite,
+        context: &mut Context<'_>,
+    ) {
+        let write = *context.next_write;
+        context.next_write.0 += 1;
+        self.replicated_writes.execute(node, opaque_op(write));
+        if let Some(slot) = request.slot {
+            self.written_slots
+                .add_write(self.plan.root_of(node), slot, write);
+        }
+        let interval = &mut self.change_counts[usize::from(node.0)];
+        if request.evidence != WriteEvidence::Certain {
+            interval.add_undecided(request.evidence, call, write);
+        } else if let Some(external) = &mut context.external {
+            interval.add_certain();
+            external.record_write(call, write);
+        }
+    }
+
+    /// Returns whether only [`ObserverQuery::ChangeCount`] can tell if an answered request wrote.
+    pub(super) fn awaits_change_count(&self, index: usize) -> bool {
+        self.change_counts[index].has_undecided()
+    }
+
+    /// Forgets the last change count of the server at `index`, which is about to become stale.
+    pub(super) fn forget_change_count(&mut self, index: usize) {
+        self.change_counts[index] = ChangeCountInterval::default();
     }
 
     /// See [`ReplicatedWriteTracker::execute_opaque`].
@@ -393,6 +457,10 @@ impl Checks {
         (state.data, state.dropped) = self
             .replicated_writes
             .take_final_data(node, |op| !was_read || survives(op));
+        for write in self.written_slots.moved_writes() {
+            // This operation fits a key of any type.
+            let _ = state.data.apply(opaque_op(write));
+        }
         state
     }
 

@@ -17,6 +17,12 @@ use rebound_sim::valkey::{
 use crate::hosted::observe::status::{ClusterMember, NodeStatus};
 use crate::kernel::DiskChangeId;
 
+/// Returns the operation of a write that has no modelled effect. Deleting a key that no client has
+/// changes nothing but the set of applied writes.
+pub(super) fn opaque_op(write: WriteId) -> ReplOp {
+    ReplOp::Del(u32::MAX, write)
+}
+
 #[derive(Copy, Clone, Debug)]
 struct WriteAtReplOffset {
     /// A node in this history has the write if its offset is at least this.
@@ -172,8 +178,7 @@ impl ReplicatedWriteTracker {
             && last.is_none_or(|last| last.offset <= after);
         if fits {
             let known = std::mem::replace(&mut self.node_mut(node).offset, before);
-            // Deleting a key that no client has changes nothing but the set of applied writes.
-            self.execute(node, ReplOp::Del(u32::MAX, write));
+            self.execute(node, opaque_op(write));
             self.node_mut(node).offset = known.max(before);
         }
         fits

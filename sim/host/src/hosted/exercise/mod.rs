@@ -234,10 +234,7 @@ impl ExerciseState {
             }
             Some(BatchResult::Replicated { batch, offsets }) => {
                 let (id, [before, after]) = (*context.next_write, offsets);
-                // Real clients number their own writes.
-                if self.plan.visit.is_none()
-                    && checks.opaque_write_acknowledged(node, &batch.replid, offsets, id)
-                {
+                if checks.opaque_write_acknowledged(node, &batch.replid, offsets, id) {
                     context.next_write.0 += 1;
                     let description = format!(
                         "the exercise's {} (offsets {before} to {after} of replication ID {:.8})",

@@ -31,6 +31,8 @@ pub(crate) enum ObserverQuery {
     Other,
     /// `INFO clients`, for the number of blocked clients.
     BlockedClients,
+    /// `INFO persistence`, for the number of changes to the data.
+    ChangeCount,
     /// `ROLE`, for a replica's offset, which decides whether its data are read.
     ReplicaOffset,
     /// A part of a snapshot of the data. The last part completes it.

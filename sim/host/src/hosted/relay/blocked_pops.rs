@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_sim::valkey::Command;
+use rebound_sim::valkey::{Command, FailoverState, ReplicationStatus};
 
 use super::client_connection::ServerSideClientConnection;
 use crate::info;
@@ -15,6 +15,14 @@ use crate::info;
 pub(crate) struct OtherBlockedClients {
     pub(crate) count: usize,
     pub(crate) with_timeout: usize,
+}
+
+/// Returns whether a node is known to pause writes. `INFO clients` says so only from 8.1.
+pub(super) fn shows_pause(info: &str, replication: ReplicationStatus) -> bool {
+    replication.failover != FailoverState::NoFailover
+        || info::fields(info)
+            .get("paused_actions")
+            .is_some_and(|actions| !actions.starts_with("none"))
 }
 
 /// Returns how many of a node's `connections` its reply to `INFO clients` proves to be blocked.

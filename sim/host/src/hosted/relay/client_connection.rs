@@ -8,16 +8,18 @@ use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::ReplyingRealServer;
+use rebound_sim::scenario::wire_evidence::WriteEvidence;
 use rebound_sim::valkey::{
-    Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, ReplOp,
-    ReplicationStatus, Reply, Request, RequestTag, ServerEvent,
+    Command, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, ReplOp, ReplicationStatus,
+    Reply, Request, RequestTag, Role, ServerEvent,
 };
 
 use super::replies::{DecodedReplyBatch, ReplyOutcome};
-use super::translation::{can_write, is_refusal, parse_push, to_repl_op, translate, verdict};
-use crate::hosted::addresses;
+use super::translation::{
+    can_write, is_refusal, parse_push, to_repl_op, translate, translate_failover_error, verdict,
+};
 use crate::kernel::FileId;
-use crate::reply::{Resp, answer};
+use crate::reply::Resp;
 use crate::resp::RespDecoder;
 
 /// A request that awaits its reply.
@@ -102,6 +104,14 @@ impl ServerSideClientConnection {
             .count()
     }
 
+    /// Returns whether it awaits a reply that will not say if its request wrote.
+    pub(super) fn has_ambiguous_writes(&self) -> bool {
+        self.pending.iter().flatten().any(|pending| {
+            matches!(pending.request.command, Command::Module(kind, _)
+                if kind.may_change_data() && !WriteEvidence::is_in_reply(kind))
+        })
+    }
+
     /// Returns the first pending request, if it is a `BLPOP` that the server has read.
     pub(super) fn waiting_pop(&self) -> Option<Request> {
         let request = (*self.pending.front()?)?.request;
@@ -140,7 +150,10 @@ impl ServerSideClientConnection {
     /// Only a client pause does that to a command that does not block.
     pub(super) fn postpone(&mut self, replication: ReplicationStatus) -> Option<ServerEvent> {
         let request = (*self.pending.front()?)?.request;
-        if self.unread > 0 || self.postponed || request.command.kind().is_blocking_pop() {
+        // An external client's command may block for a reason that Rebound does not know.
+        let may_block =
+            request.command.kind().is_blocking_pop() || request.command.call().is_some();
+        if self.unread > 0 || self.postponed || may_block {
             return None;
         }
         self.postponed = true;
@@ -164,8 +177,7 @@ impl ServerSideClientConnection {
         context: &mut Context<'_>,
     ) -> Result<usize, String> {
         if context.external.is_some() {
-            self.send_to_real_client(plan, bytes, replies, context);
-            return Ok(0);
+            return Ok(self.send_to_real_client(plan, bytes, replies, context));
         }
         self.decoder.push(bytes);
         let mut answered_writes = 0;
@@ -199,42 +211,45 @@ impl ServerSideClientConnection {
         )
     }
 
-    /// Passes a server's bytes to real clients, which pair the replies with their requests.
+    /// Passes a server's bytes to real clients, which pair the replies with their requests. Returns
+    /// how many of the answered requests could write.
     fn send_to_real_client(
-        &self,
+        &mut self,
         plan: &Plan,
         bytes: &[u8],
         replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
-    ) {
-        let replication = replies.replication_at_reply(true);
-        let read_error = |text: &str| {
-            let address = |host: &str, _| addresses::lookup(plan, host);
-            let reply = answer(
-                CommandKind::Unknown,
-                &Resp::Error(text.to_owned()),
-                replication,
-                address,
-            );
-            // Any other error is the application's own, and not a failover's.
-            reply.ok().filter(|reply| {
-                verdict(*reply) != GateVerdict::Passed
-                    || text.starts_with("UNBLOCKED")
-                    || text.starts_with("EXECABORT")
-            })
+    ) -> usize {
+        let Some(external) = &mut context.external else {
+            return 0;
         };
+        let replication = replies.replication_at_reply(true);
+        let read_error = |text: &str| translate_failover_error(plan, text, replication);
         let server = ReplyingRealServer::new(self.node, &read_error);
-        let relayed = (context.external.as_mut())
-            .map(|external| external.server_wrote(self.slot, bytes, &server));
-        for (request, reply) in relayed.into_iter().flatten() {
+        let was_primary = replies.replication()[0].role == Role::Primary;
+        let mut answered_writes = 0;
+        for (request, reply) in external.server_wrote(self.slot, bytes, &server) {
             replies.count_reply(false);
             if let Some(request) = request {
-                let event = self.gate_event(request, verdict(reply), replication);
-                replies.push(ReplyOutcome::Event(event));
+                self.pending.pop_front();
+                answered_writes += usize::from(can_write(request.command));
+                // A blocked pop got its event when it blocked.
+                if !std::mem::take(&mut self.blocked) {
+                    let event = self.gate_event(request, verdict(reply), replication);
+                    replies.push(ReplyOutcome::Event(event));
+                }
+                // A replica's change count includes what it has replicated.
+                if let Some(call) = request.command.call()
+                    && let Some(write) = external.possible_write(call)
+                    && (was_primary || write.evidence == WriteEvidence::Certain)
+                {
+                    replies.push(ReplyOutcome::ExternalRequest(call, write));
+                }
             }
             let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
             context.effects.push(self.reply_effect(tag, reply));
         }
+        answered_writes
     }
 
     /// Translates the reply to a request and records what it shows.

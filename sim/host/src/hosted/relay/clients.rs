@@ -9,7 +9,7 @@ use rebound_sim::real::Context;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Command, MessageId, ReplicationStatus, Request, ServerEvent};
 
-use super::blocked_pops::{OtherBlockedClients, count_blocked_pops};
+use super::blocked_pops::{OtherBlockedClients, count_blocked_pops, shows_pause};
 use super::client_connection::ServerSideClientConnection;
 use super::replies::DecodedReplyBatch;
 use super::translation::{can_write, command_words};
@@ -52,6 +52,13 @@ impl ClientConnections {
 
     pub(super) fn has_open_writes(&self, index: usize) -> bool {
         self.open_requests[index].writes > 0
+    }
+
+    pub(super) fn has_ambiguous_writes(&self, index: usize) -> bool {
+        self.has_open_writes(index)
+            && self.connections.iter().any(|(socket, connection)| {
+                owning_server(*socket) == index && connection.has_ambiguous_writes()
+            })
     }
 
     /// Adds the connection that a server has got from `client`.
@@ -98,7 +105,6 @@ impl ClientConnections {
         context: &Context<'_>,
     ) -> Option<Vec<u8>> {
         let server = Some(&servers[owning_server(socket)]).filter(|server| server.is_running())?;
-        let connection = self.connections.get_mut(&socket)?;
         let (command, value_size) = (request.command, server.config().value_size as usize);
         self.last_message.0 += u32::from(matches!(command, Command::Publish(_)));
         let bytes = encode(&command_words(
@@ -108,9 +114,17 @@ impl ClientConnections {
             command,
             self.last_message,
         )?);
-        connection.add_request(request, self.last_message, bytes.len());
-        self.open_requests[owning_server(socket)].writes += usize::from(can_write(command));
+        self.add_request(socket, request, bytes.len());
         Some(bytes)
+    }
+
+    /// Records the delivery of a request of `bytes` bytes.
+    pub(super) fn add_request(&mut self, socket: FileId, request: Request, bytes: usize) {
+        if let Some(connection) = self.connections.get_mut(&socket) {
+            connection.add_request(request, self.last_message, bytes);
+            self.open_requests[owning_server(socket)].writes +=
+                usize::from(can_write(request.command));
+        }
     }
 
     /// Records that a server has read `bytes` bytes from a client.
@@ -182,10 +196,18 @@ impl ClientConnections {
         let known = connections
             .clone()
             .filter(|connection| connection.is_blocked());
-        if count_blocked_pops(info, connections, others) < known.count() + waiting_pops.len() {
-            return Vec::new();
-        }
-        (std::mem::take(waiting_pops).into_iter())
+        let are_counted =
+            count_blocked_pops(info, connections, others) >= known.count() + waiting_pops.len();
+        // An external client's pop may have no timeout and many keys, so it can escape that count.
+        let is_presumed = |socket: &FileId| {
+            let pop = self.connections.get(socket).and_then(|it| it.waiting_pop());
+            pop.is_some_and(|pop| pop.command.call().is_some()) && !shows_pause(info, replication)
+        };
+        let blocked: Vec<FileId> = waiting_pops
+            .extract_if(.., |socket| are_counted || is_presumed(socket))
+            .collect();
+        blocked
+            .into_iter()
             .filter_map(|socket| {
                 self.connections
                     .get_mut(&socket)?

@@ -70,6 +70,11 @@ impl Relay {
         self.clients.has_open_writes(index)
     }
 
+    /// Returns whether one of those is an external client's, whose reply will not say if it wrote.
+    pub(super) fn has_ambiguous_writes(&self, index: usize) -> bool {
+        self.plan.visit.is_some() && self.clients.has_ambiguous_writes(index)
+    }
+
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
     pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
         self.links.stream_arrived_beyond(index, offset)
@@ -173,7 +178,11 @@ impl Relay {
             && self.clients.contains(socket)
         {
             match &mut context.external {
-                Some(external) => (external.request_bytes(request), None),
+                Some(external) => {
+                    let bytes = external.request_bytes(request);
+                    self.clients.add_request(socket, request, bytes.len());
+                    (bytes, None)
+                }
                 None => (
                     self.clients
                         .encode_request(servers, socket, request, context)?,

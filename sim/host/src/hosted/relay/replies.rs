@@ -1,13 +1,16 @@
 //! The outcome of the replies that a server has written to its clients during one turn.
 
 use rebound_net::HostId;
-use rebound_sim::valkey::{ReplOp, ReplicationStatus, Role, ServerEvent};
+use rebound_sim::scenario::wire_evidence::PossibleWrite;
+use rebound_sim::valkey::{ExternalRequestId, ReplOp, ReplicationStatus, Role, ServerEvent};
 
 /// A fact that a reply shows.
 pub(crate) enum ReplyOutcome {
     Event(ServerEvent),
     /// The node has executed a write of this client.
     Executed(HostId, ReplOp),
+    /// The node has executed an external client's request that may have written.
+    ExternalRequest(ExternalRequestId, PossibleWrite),
 }
 
 /// The decoded replies of one turn.

@@ -13,7 +13,31 @@ use crate::hosted::addresses;
 use crate::reply::{Resp, answer, topology, write_of};
 
 pub(super) fn can_write(command: Command) -> bool {
+    if let Command::Module(kind, _) = command {
+        return kind.may_change_data();
+    }
     command == Command::Exec || to_repl_op(command).is_some()
+}
+
+/// Translates an error for an external client. Returns `None` if the error is the application's own,
+/// and would occur without a failover too.
+pub(super) fn translate_failover_error(
+    plan: &Plan,
+    text: &str,
+    replication: ReplicationStatus,
+) -> Option<Reply> {
+    // Before 7.0, a script quotes the error of its command after its own position.
+    let quoted = text
+        .strip_prefix("ERR Error running script")
+        .and_then(|rest| rest.split_once(": -"));
+    let text = quoted.map_or(text, |(_, error)| error);
+    let address = |host: &str, _| addresses::lookup(plan, host);
+    let error = Resp::Error(text.to_owned());
+    let reply = answer(CommandKind::Unknown, &error, replication, address).ok()?;
+    let is_failover = verdict(reply) != GateVerdict::Passed
+        || text.starts_with("UNBLOCKED force")
+        || text.starts_with("EXECABORT");
+    is_failover.then_some(reply)
 }
 
 /// Returns the change that a client's command makes if it succeeds.

@@ -112,9 +112,17 @@ impl Turn<'_> {
             .kernel_time(context.now)
             .max(self.kernel().now());
         // The kernel reports the observer first, so the offset is that before this turn's writes.
-        let asks_offset = was_primary && self.relay.has_open_writes(index) && self.can_be_asked();
+        let counts_changes =
+            self.relay.has_ambiguous_writes(index) || self.checks.awaits_change_count(index);
+        let has_writes = counts_changes || self.relay.has_open_writes(index);
+        let asks_offset = was_primary && has_writes && self.can_be_asked();
         if asks_offset {
             self.observer().send(&["ROLE"], ObserverQuery::Offset);
+        }
+        if !was_primary || !counts_changes {
+            self.checks.forget_change_count(index);
+        } else if asks_offset {
+            self.request_change_count();
         }
         let mut deferred = DeferredServerOutput::default();
         self.run_iteration(asks_offset, &mut deferred, context)?;
@@ -126,6 +134,12 @@ impl Turn<'_> {
         if !deferred.has_stopped() && self.relay.has_waiting_pops(index) && self.can_be_asked() {
             self.observer()
                 .send(&["INFO", "clients"], ObserverQuery::BlockedClients);
+            self.run_iteration(false, &mut deferred, context)?;
+            self.flush(was_primary, &mut deferred, &mut replies, context)?;
+        }
+        if !deferred.has_stopped() && self.checks.awaits_change_count(index) && self.can_be_asked()
+        {
+            self.request_change_count();
             self.run_iteration(false, &mut deferred, context)?;
             self.flush(was_primary, &mut deferred, &mut replies, context)?;
         }
@@ -147,6 +161,11 @@ impl Turn<'_> {
             self.handle_exit(exit, context)?;
         }
         Ok(duration)
+    }
+
+    fn request_change_count(&mut self) {
+        self.observer()
+            .send(&["INFO", "persistence"], ObserverQuery::ChangeCount);
     }
 
     /// Runs the extra iterations in which the server answers the observer.
@@ -386,6 +405,7 @@ impl Turn<'_> {
                 }
             }
             ObserverQuery::WaitProbe(_)
+            | ObserverQuery::ChangeCount
             | ObserverQuery::ReplicaOffset
             | ObserverQuery::Snapshot { .. }
             | ObserverQuery::PromisedWrite(..) => {
@@ -486,13 +506,17 @@ impl Turn<'_> {
         &mut self,
         replies: &mut DecodedReplyBatch,
         events: &mut Vec<ServerEvent>,
-        context: &Context<'_>,
+        context: &mut Context<'_>,
     ) {
         let (node, replication) = (self.server().node(), replies.replication());
         for outcome in replies.drain_outcomes() {
             match (outcome, node) {
                 (_, None) => {}
                 (ReplyOutcome::Event(event), Some(_)) => events.push(event),
+                (ReplyOutcome::ExternalRequest(call, write), Some(node)) => {
+                    self.checks
+                        .external_request_answered(node, call, write, context);
+                }
                 (ReplyOutcome::Executed(peer, op), Some(node)) => {
                     let duplicate = self.checks.write_acknowledged(
                         self.servers,

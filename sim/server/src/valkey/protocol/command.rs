@@ -658,6 +658,17 @@ command_table! {
     // Sharded pub/sub, which workloads send too.
     SSubscribe      "SSUBSCRIBE"                       [STALE LOADING PUBSUB]       Nothing;
     SPublish        "SPUBLISH"                         [MAY_REPLICATE STALE LOADING] Nothing;
+    // External clients send these to real servers. The model does not execute them.
+    /// A read-only data command without a row of its own.
+    OtherRead       "read"                             [READ]                       Nothing;
+    /// Any other data command without a row of its own.
+    OtherWrite      "write"                            [WRITE]                      Otherwise;
+    BlMPop          "BLMPOP"                           [WRITE BLOCKING]             Otherwise;
+    BzMPop          "BZMPOP"                           [WRITE BLOCKING]             Otherwise;
+    BzPopMax        "BZPOPMAX"                         [WRITE BLOCKING]             Otherwise;
+    BzPopMin        "BZPOPMIN"                         [WRITE BLOCKING]             Otherwise;
+    XReadBlock      "XREAD BLOCK"                      [READ BLOCKING]              Nothing;
+    XReadGroupBlock "XREADGROUP BLOCK"                 [WRITE BLOCKING]             Otherwise;
 }
 
 hashed!(list CommandKind);
@@ -678,10 +689,16 @@ impl CommandKind {
         self.spec().flags
     }
 
-    /// Returns `true` if the command blocks until a list has an element.
+    /// Returns `true` if the command blocks until a list, sorted set or stream has an element.
     #[inline]
     pub const fn is_blocking_pop(self) -> bool {
-        self.flags().any(Flags::BLOCKING) && self.flags().any(Flags::WRITE)
+        self.flags().any(Flags::BLOCKING)
+            && (self.flags().any(Flags::WRITE) || matches!(self, CommandKind::XReadBlock))
+    }
+
+    /// Returns `true` if the command can change the dataset.
+    pub const fn may_change_data(self) -> bool {
+        !matches!(self.writes(), WriteEffect::Nothing)
     }
 
     /// Returns `true` for `SUBSCRIBE` and `SSUBSCRIBE`.

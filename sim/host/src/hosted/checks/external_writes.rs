@@ -1,0 +1,127 @@
+//! Decides which requests of external clients have changed a real node's data.
+//!
+//! A script, a transaction or an `HSET` can give the same reply whether or not it wrote. The node's
+//! change count (`rdb_changes_since_last_save`) is therefore read before and after the event-loop
+//! iteration that executes one. Unlike the replication offset, it ignores pings and published
+//! messages, and advances without a replica.
+
+use std::collections::BTreeSet;
+
+use rebound_sim::scenario::wire_evidence::WriteEvidence;
+use rebound_sim::valkey::{ExternalRequestId, HashSlot, NodeId, WriteId};
+
+/// A node's last change count, and the requests that it has answered since.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ChangeCountInterval {
+    count: Option<u64>,
+    certain_writes: u64,
+    undecided: Vec<(WriteEvidence, ExternalRequestId, WriteId)>,
+}
+
+impl ChangeCountInterval {
+    pub(super) fn has_undecided(&self) -> bool {
+        !self.undecided.is_empty()
+    }
+
+    pub(super) fn add_certain(&mut self) {
+        self.certain_writes += 1;
+    }
+
+    pub(super) fn add_undecided(
+        &mut self,
+        evidence: WriteEvidence,
+        call: ExternalRequestId,
+        write: WriteId,
+    ) {
+        self.undecided.push((evidence, call, write));
+    }
+
+    /// Starts the next interval at `count`, and returns the undecided requests that wrote. If there
+    /// are several, the changes go to those with the best evidence, and never to more requests than
+    /// there were changes.
+    pub(super) fn advance(&mut self, count: Option<u64>) -> Vec<(ExternalRequestId, WriteId)> {
+        let mut ended = std::mem::take(self);
+        self.count = count;
+        // A finished snapshot lowers the count, and then nothing is known.
+        let unexplained = ended.count.zip(count).map_or(0, |(before, after)| {
+            after.saturating_sub(before + ended.certain_writes)
+        });
+        let is_likely = |request: &(WriteEvidence, _, _)| request.0 == WriteEvidence::Likely;
+        if ended.certain_writes > 0 || ended.undecided.iter().any(is_likely) {
+            ended.undecided.retain(is_likely);
+        }
+        let written = ended.undecided.into_iter().zip(0..unexplained);
+        written.map(|((_, call, write), _)| (call, write)).collect()
+    }
+}
+
+/// The slots of external clients' writes in a cluster. A shard is named by its first primary.
+#[derive(Debug, Default)]
+pub(super) struct WrittenSlots {
+    writes: Vec<(NodeId, HashSlot, WriteId)>,
+    /// Every range of slots that a shard has claimed.
+    claims: BTreeSet<(NodeId, (u32, u32))>,
+}
+
+impl WrittenSlots {
+    pub(super) fn add_write(&mut self, shard: NodeId, slot: HashSlot, write: WriteId) {
+        self.writes.push((shard, slot, write));
+    }
+
+    pub(super) fn add_claims(&mut self, shard: NodeId, ranges: &[(u32, u32)]) {
+        self.claims
+            .extend(ranges.iter().map(|range| (shard, *range)));
+    }
+
+    /// Returns the writes whose slot another shard has owned too. They may live on in a replication
+    /// history where they have no offset.
+    pub(super) fn moved_writes(&self) -> impl Iterator<Item = WriteId> {
+        self.writes.iter().filter_map(|(shard, slot, write)| {
+            let mut foreign = self.claims.iter().filter(|(owner, _)| owner != shard);
+            let has_moved =
+                foreign.any(|(_, (first, last))| (*first..=*last).contains(&slot.0.into()));
+            has_moved.then_some(*write)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use WriteEvidence::{Certain, Likely, Unlikely};
+
+    #[test]
+    fn a_request_wrote_only_if_no_better_candidate_explains_the_change() {
+        for (requests, after, written) in [
+            (&[Likely][..], 10, &[][..]),
+            (&[Unlikely], 11, &[0]),
+            (&[Certain, Likely], 11, &[]),
+            (&[Unlikely, Likely], 15, &[1]),
+            (&[Likely, Likely, Likely], 12, &[0, 1]),
+            (&[Likely], 1, &[]),
+        ] {
+            let mut interval = ChangeCountInterval::default();
+            interval.advance(Some(10));
+            for (number, evidence) in (0..).zip(requests) {
+                if *evidence == Certain {
+                    interval.add_certain();
+                } else {
+                    interval.add_undecided(*evidence, ExternalRequestId(number), WriteId(number));
+                }
+            }
+            let found =
+                Vec::from_iter(interval.advance(Some(after)).iter().map(|(call, _)| call.0));
+            assert_eq!(found, written, "{requests:?} {after}");
+        }
+    }
+
+    #[test]
+    fn a_write_has_moved_if_another_shard_has_claimed_its_slot() {
+        let mut slots = WrittenSlots::default();
+        slots.add_claims(NodeId(0), &[(0, 9)]);
+        slots.add_write(NodeId(0), HashSlot(4), WriteId(0));
+        slots.add_write(NodeId(0), HashSlot(5), WriteId(1));
+        slots.add_claims(NodeId(1), &[(5, 20)]);
+        assert_eq!(Vec::from_iter(slots.moved_writes()), [WriteId(1)]);
+    }
+}

@@ -1,0 +1,108 @@
+//! Facts about the commands of external clients that their traffic shows and the trace does not.
+
+use rebound_client::ClientId;
+use rebound_engine::Time;
+use rebound_server::valkey::{CommandKind, HashSlot};
+
+use crate::scenario::Plan;
+
+/// The evidence in a real server's reply that the request changed data.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum WriteEvidence {
+    /// The reply proves a change.
+    Certain,
+    /// The reply has a result, as that of a script that has only read may have too.
+    Likely,
+    /// The reply is nil, zero or empty, as that of an `HSET` that replaces a value is too.
+    Unlikely,
+}
+
+impl WriteEvidence {
+    /// Returns true if the reply to a command of this kind says whether it changed data.
+    pub fn is_in_reply(kind: CommandKind) -> bool {
+        use CommandKind as Kind;
+        let is_plain = matches!(
+            kind,
+            Kind::Set
+                | Kind::MSet
+                | Kind::Incr
+                | Kind::IncrBy
+                | Kind::DecrBy
+                | Kind::Del
+                | Kind::GetDel
+                | Kind::PExpire
+                | Kind::Persist
+                | Kind::LPush
+                | Kind::RPush
+                | Kind::LPop
+                | Kind::RPop
+                | Kind::LMove
+                | Kind::XAdd
+        );
+        is_plain
+            || (kind.is_blocking_pop() && !matches!(kind, Kind::XReadBlock | Kind::XReadGroupBlock))
+    }
+}
+
+/// A request that a real server has answered, and that may have changed data.
+#[derive(Copy, Clone, Debug)]
+#[non_exhaustive]
+pub struct PossibleWrite {
+    /// The evidence in its reply.
+    pub evidence: WriteEvidence,
+    /// The slot of its first key, in a cluster.
+    pub slot: Option<HashSlot>,
+}
+
+impl PossibleWrite {
+    /// Describes a request.
+    pub fn new(evidence: WriteEvidence, slot: Option<HashSlot>) -> PossibleWrite {
+        PossibleWrite { evidence, slot }
+    }
+}
+
+/// A client that stopped waiting for a key or a channel after a failure, and never waited again.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StalledConsumer {
+    /// The client, number and kind of the last wait.
+    pub command: (ClientId, u32, CommandKind),
+    /// The time of the failure.
+    pub since: Time,
+    /// The last time at which the client could have resumed.
+    pub until: Time,
+    /// The first time after the failure at which its process had a write served.
+    pub writable_at: Option<Time>,
+    /// The wait and the failure, as a sentence.
+    pub description: String,
+}
+
+impl StalledConsumer {
+    /// Describes a consumer that did not wait between two times.
+    pub fn new(
+        command: (ClientId, u32, CommandKind),
+        [since, until]: [Time; 2],
+        writable_at: Option<Time>,
+        description: String,
+    ) -> StalledConsumer {
+        StalledConsumer {
+            command,
+            since,
+            until,
+            writable_at,
+            description,
+        }
+    }
+
+    /// Returns true if it could have resumed for longer than `stuck-client` allows.
+    pub fn is_stuck(&self, plan: &Plan) -> bool {
+        let healed = plan
+            .limits
+            .heal_at
+            .min(self.writable_at.unwrap_or(Time::NEVER));
+        // A program may stop its consumers once the load has ended.
+        let until = self.until.min(plan.limits.load_until);
+        until.since(self.since.max(healed)) > plan.checks.stuck_client.within
+    }
+}

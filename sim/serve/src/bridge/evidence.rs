@@ -1,0 +1,57 @@
+//! Reads from a real server's reply whether its request wrote, or whether `WAIT` succeeded.
+
+use rebound_sim::scenario::wire_evidence::WriteEvidence;
+use rebound_sim::valkey::CommandKind;
+
+use crate::resp::Arg;
+use crate::resp::tokens::RespToken;
+
+/// Returns `None` if the request cannot have been acknowledged as a write.
+pub(super) fn write_evidence(
+    kind: CommandKind,
+    args: &[Arg],
+    reply: &RespToken,
+) -> Option<WriteEvidence> {
+    if !kind.may_change_data()
+        || matches!(
+            (reply.kind, &*reply.text),
+            (b'-' | b'!', _) | (b'+', b"QUEUED")
+        )
+    {
+        return None;
+    }
+    let has_result = !reply.is_null()
+        && !matches!(
+            (reply.kind, &*reply.text),
+            (b':' | b'*' | b'%' | b'~', b"0")
+        );
+    if !WriteEvidence::is_in_reply(kind) {
+        return Some(if has_result {
+            WriteEvidence::Likely
+        } else {
+            WriteEvidence::Unlikely
+        });
+    }
+    let has_option = |name| args.iter().skip(3).any(|arg| arg.is_keyword(name));
+    let wrote = match &*args[0].to_keyword() {
+        "incr" | "incrby" | "decr" | "decrby" | "getset" => true,
+        // The reply is the old value, on which a condition depends.
+        "set" if has_option("get") && has_option("nx") => !has_result,
+        "set" if has_option("get") && has_option("ifeq") => args
+            .windows(2)
+            .any(|pair| pair[0].is_keyword("ifeq") && *pair[1] == *reply.text),
+        "set" if has_option("get") && !has_option("xx") => true,
+        _ => has_result,
+    };
+    wrote.then_some(WriteEvidence::Certain)
+}
+
+/// Returns true if the `counts` in the reply to `WAIT` or `WAITAOF` reach those that were asked for,
+/// and include at least one copy.
+pub(super) fn is_wait_satisfied(args: &[Arg], counts: &[i64]) -> bool {
+    let wanted = args.iter().skip(1).map(Arg::to_integer);
+    counts.iter().any(|count| *count > 0)
+        && wanted
+            .zip(counts)
+            .all(|(wanted, count)| wanted <= Some(*count))
+}
