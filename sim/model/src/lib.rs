@@ -51,6 +51,8 @@
 
 pub mod check;
 mod compat;
+#[doc(hidden)]
+pub mod dns;
 pub mod inspection;
 pub mod real;
 pub mod trace;

@@ -82,6 +82,9 @@ pub mod request {
     pub const FILE_DISCARDING: u64 = 1_105;
     /// A file has been removed. Argument: the address of the path.
     pub const FILE_UNLINKED: u64 = 1_106;
+    /// Resolves a host name. Arguments: its address and its length. Returns an IPv4 address, or
+    /// fails with `EAGAIN` after a timeout.
+    pub const RESOLVE: u64 = 1_200;
 }
 
 /// A futex on which one thread waits for its turn to run.

@@ -8,6 +8,7 @@ mod audit;
 mod conform;
 mod coverage;
 mod disks;
+mod dns;
 mod exercise;
 mod expectations;
 mod explanations;

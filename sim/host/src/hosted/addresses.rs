@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, simulated_ip};
-use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::cluster_id;
+use rebound_sim::scenario::{Plan, setting_name};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Addr, AddressBook, NodeId};
 
@@ -21,12 +21,17 @@ pub(super) fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
     plan.addresses.contains(addr).then_some(addr)
 }
 
-/// Returns where a node or Sentinel listens.
-pub(super) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
-    let addr = match process {
+/// Returns the entry of the address book at which a node or Sentinel first listens.
+pub(super) fn initial_addr(plan: &Plan, process: InstanceId) -> Addr {
+    match process {
         InstanceId::Node(node) => AddressBook::of(node),
         InstanceId::Sentinel(sentinel) => plan.sentinel_address(sentinel),
-    };
+    }
+}
+
+/// Returns where a node or Sentinel listens.
+pub(super) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
+    let addr = initial_addr(plan, process);
     SocketAddrV4::new(simulated_ip(addr), plan.addresses.entry(addr).port)
 }
 
@@ -52,20 +57,53 @@ pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
 
 /// Returns the host and port by which a server knows `addr`.
 pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
-    (
-        simulated_ip(addr).to_string(),
-        plan.addresses.entry(addr).port,
-    )
+    let dns = &plan.real.dns;
+    // Cluster nodes meet and replicate by IP address, whatever they announce to clients.
+    let by_name = dns.uses_hostnames && plan.cluster.is_none();
+    let record = match dns.record_at(addr) {
+        Some(index) => Some(&dns.records[index]),
+        None => (process_listening(plan, addr).filter(|_| by_name)).map(|it| dns.host_record(it)),
+    };
+    let host = record.map_or_else(|| simulated_ip(addr).to_string(), |it| it.name.clone());
+    (host, plan.addresses.entry(addr).port)
 }
 
-/// Returns the entry of the address book for a host that a server has named.
+/// Like [`host_and_port`], but as the node announces itself to its primary. `FAILOVER TO` accepts
+/// only that spelling (`findReplica`, 8.0.1, replication.c:4739).
+pub(super) fn announced_host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
+    let (host, port) = host_and_port(plan, addr);
+    let settings = (plan.addresses.node(addr))
+        .and_then(|node| plan.real.node_settings.get(usize::from(node.0)));
+    let announced = (settings.into_iter().flatten())
+        .rfind(|(name, _)| setting_name(name) == "replica-announce-ip");
+    let announced = announced.map(|(_, value)| value.trim_matches(['"', '\'', ' ']).to_owned());
+    (announced.unwrap_or(host), port)
+}
+
+/// Returns the entry of the address book for an IP address or a host name that a server has used.
 pub(super) fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
-    addr_of(plan, host.parse().ok()?)
+    if let Ok(ip) = host.parse() {
+        return addr_of(plan, ip);
+    }
+    let record = &plan.real.dns.records[plan.real.dns.find(host)?];
+    (record.address).or_else(|| Some(initial_addr(plan, record.process()?)))
 }
 
 /// Returns the node or Sentinel at a host that a server has named.
 pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
     let addr = lookup(plan, host)?;
+    process_listening(plan, addr).or_else(|| {
+        // A load balancer identifies the node that announces it.
+        let dns = &plan.real.dns;
+        let mut nodes = plan
+            .addresses
+            .nodes()
+            .map(|(node, _)| InstanceId::Node(node));
+        nodes.find(|node| dns.host_record(*node).address == Some(addr))
+    })
+}
+
+fn process_listening(plan: &Plan, addr: Addr) -> Option<InstanceId> {
     let sentinel = || plan.sentinel_listening(addr).map(InstanceId::Sentinel);
     plan.addresses
         .node(addr)
@@ -124,7 +162,8 @@ pub(super) fn with_names(plan: &Plan, line: &str) -> String {
     for part in line.split_inclusive(is_separator) {
         let word = part.trim_end_matches(is_separator).trim_end_matches('.');
         let node = plan.cluster.as_ref().and_then(|_| node_with_id(plan, word));
-        let addr = lookup(plan, word).or(node.map(AddressBook::of));
+        let addr =
+            (word.parse().ok().and_then(|ip| addr_of(plan, ip))).or(node.map(AddressBook::of));
         named += addr.map_or(word, |addr| &plan.addresses.entry(addr).host);
         if let Some((_, incarnation @ 1..)) = node.and_then(|_| parse_id(word)) {
             named += &format!("#{}", u64::from(incarnation) + 1);

@@ -11,7 +11,7 @@ use rebound_sim::real::{
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::ServerCoverage;
-use rebound_sim::valkey::{Message, NodeId};
+use rebound_sim::valkey::{CommandKind, Message, NodeId};
 
 use super::addresses;
 use super::checks::Checks;
@@ -209,7 +209,11 @@ impl RealServerDeployment {
                 let command = config::reserve_admin_connections(command);
                 // `RealServers::begin_run` has made sure that the command has words.
                 let words = request(command, self.plan.cluster.as_ref(), |addr| {
-                    addresses::host_and_port(&self.plan, addr)
+                    if command.kind() == CommandKind::Failover {
+                        addresses::announced_host_and_port(&self.plan, addr)
+                    } else {
+                        addresses::host_and_port(&self.plan, addr)
+                    }
                 });
                 let source = OperatorCommandSource::Modelled(command.kind());
                 self.run_operator_command(

@@ -302,6 +302,10 @@ impl WarmUpScheduler<'_, '_> {
             {
                 let host = if let ConnectDestination::Host(host) = to {
                     Some(host)
+                } else if let ConnectDestination::Name(name) = to {
+                    let plan = self.deployment.plan();
+                    plan.dns_name_at(name)
+                        .map(|name| plan.node_host(plan.names[name][0]))
                 } else {
                     None
                 };

@@ -93,6 +93,7 @@ impl EmulatedKernel {
         // The numbers of requests lie above those of Linux.
         let result = match Sysno::new(call.number as usize) {
             Some(number) => self.serve_system_call(slot, number, call.arguments, delays),
+            None if call.number == request::RESOLVE => self.begin_lookup(slot, call.arguments),
             None => self.serve_request(pid, call, delays),
         };
         result.or_else(|error| match error {

@@ -12,6 +12,7 @@ mod disk;
 mod files;
 mod guest_cache;
 mod keepalive;
+mod lookups;
 mod process;
 mod scheduler;
 mod sockets;
@@ -155,6 +156,7 @@ pub(crate) struct EmulatedKernel {
     /// The end of the log, if it is not a whole line.
     partial_line: Vec<u8>,
     logged_bytes: usize,
+    lookups: Vec<lookups::HostLookup>,
     /// An address in the server's code.
     code_address: u64,
     /// The delay before a forked child runs.
@@ -201,6 +203,7 @@ impl EmulatedKernel {
             entropy,
             partial_line: Vec::new(),
             logged_bytes: 0,
+            lookups: Vec::new(),
             code_address: 0,
             fork_delay: Duration::ZERO,
             child_output_bytes: None,

@@ -7,12 +7,13 @@
 //! [`register`] turns a [`ServerLauncher`] into a [`Behaviour`]. Everything that runs a scenario under a
 //! behaviour can therefore run it on real servers.
 
+#[doc(inline)]
+pub use crate::dns::simulated_ip;
 pub use rebound_scenario::results::RealServersReport;
 pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
 use std::fmt;
-use std::net::Ipv4Addr;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
@@ -21,6 +22,7 @@ use rebound_server::valkey::{Behaviour, OpaqueServerBinaries, binaries_missing};
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
+use crate::dns::DnsResolver;
 use crate::inspection::{InspectedNodeState, RawCommandReply};
 use crate::trace::{Event, ServerCoverage};
 use rebound_scenario::results::Cause;
@@ -30,17 +32,6 @@ use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
     Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable, WriteId,
 };
-
-/// Returns the IP address by which real servers know an entry of the plan's address book.
-///
-/// The addresses come from the ranges that RFC 5737 and RFC 2544 reserve, and exist only in the
-/// simulation.
-pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
-    match addr.0.to_be_bytes() {
-        [0, low @ 0..254] => Ipv4Addr::new(192, 0, 2, low + 1),
-        [high, low] => Ipv4Addr::new(198, 18, high, low),
-    }
-}
 
 /// Server binaries that can be started.
 pub trait ServerLauncher: OpaqueServerBinaries {
@@ -177,6 +168,9 @@ pub struct Context<'a> {
     pub effects: &'a mut Vec<Effect>,
     /// The first write ID that neither a client nor the host has used.
     pub next_write: &'a mut WriteId,
+    /// The DNS resolver.
+    #[doc(hidden)]
+    pub resolver: &'a mut DnsResolver,
 }
 
 /// Something that reaches a real process.

@@ -229,12 +229,10 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let from = self.state.plan.client_host(id);
-        let Some(to) = self.resolve_host(address) else {
+        let Some((conn, to)) = self.connect_by_name(from, address, slot.0, now, sched) else {
             self.state.unresolved_slots.push(slot);
             return;
         };
-        let conn = self.state.net.connect(sched, now, from, to, slot.0);
-        self.miss_if_vacated(conn, address, sched);
         let group = self.state.clients[id.0 as usize].group;
         if let Some(keepalive) = self.state.client_specs[group].policy.keepalive {
             let (side, options) = (ConnectionSide::Initiator, keepalive.options());

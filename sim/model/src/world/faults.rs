@@ -6,7 +6,9 @@ use crate::real::Input;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{Direction, HostId};
-use rebound_scenario::scenario::{DiskFault, PathFault, Paths, Plan, TimelineAction, fault_names};
+use rebound_scenario::scenario::{
+    DiskFault, DnsFault, PathFault, Paths, Plan, TimelineAction, fault_names,
+};
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::NodeId;
 
@@ -29,6 +31,7 @@ pub(super) enum FaultUndo {
     ContinueSentinel(SentinelId, u16),
     SentinelHostUp(SentinelId),
     RestoreDisk(InstanceId, DiskFault),
+    RestoreDns(DnsFault),
 }
 
 /// Returns the given direction, or both for `None`.
@@ -274,6 +277,10 @@ impl ActiveRun<'_> {
                 let undo = FaultUndo::RestoreDisk(process, fault);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
+            TimelineAction::Dns(fault, own) => {
+                self.state.resolver.begin_fault(fault);
+                self.schedule_undo(FaultUndo::RestoreDns(fault), lasts.unwrap_or(own), sched);
+            }
             TimelineAction::JumpClock(process, nanos) => {
                 self.send_input(process, Input::JumpClock(nanos), sched);
             }
@@ -288,7 +295,7 @@ impl ActiveRun<'_> {
             self.state.net.set_host_up(sched, host, false);
             self.state.net.abort_all(sched, host, |_, _| {});
         }
-        self.discard_node_process(id);
+        self.discard_node_process(id, sched.now());
         self.send_input(InstanceId::Node(id), Input::PowerLoss, sched);
     }
 
@@ -347,6 +354,7 @@ impl ActiveRun<'_> {
             | FaultUndo::Listen(_)
             | FaultUndo::ContinueSentinel(..)
             | FaultUndo::RestoreDisk(..)
+            | FaultUndo::RestoreDns(_)
             | FaultUndo::SentinelHostUp(_) => None,
         });
         let worst = odds.max();
@@ -438,6 +446,7 @@ impl ActiveRun<'_> {
             FaultUndo::RestoreDisk(process, fault) => {
                 self.send_input(process, Input::DiskFaultEnds(fault), sched);
             }
+            FaultUndo::RestoreDns(fault) => self.state.resolver.end_fault(fault),
             FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, sched),
         }
     }

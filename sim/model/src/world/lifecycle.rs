@@ -89,6 +89,9 @@ impl ActiveRun<'_> {
             let index = index.expect("the changes are part of the plan");
             self.send_input(process, Input::ChangeVersion(index), sched);
         }
+        if let Some((to, _)) = changes.address {
+            self.state.resolver.process_moved(sched.now(), process, to);
+        }
         match process {
             InstanceId::Node(id) => {
                 if let Some((to, old)) = changes.address {
@@ -137,7 +140,9 @@ impl ActiveRun<'_> {
     /// Makes a new connection to `address` fail if its node listens elsewhere.
     pub(super) fn miss_if_vacated(&mut self, conn: ConnId, address: Addr, sched: &mut Scheduler) {
         let addresses = &self.state.addresses;
-        if (addresses.node(address)).is_some_and(|node| addresses.current(node) != address) {
+        if (addresses.node(address)).is_some_and(|node| addresses.current(node) != address)
+            && self.state.plan.real.dns.record_at(address).is_none()
+        {
             self.miss_vacated(conn, address, sched);
         }
     }

@@ -58,6 +58,7 @@ use self::sentinel::ModelledSentinel;
 use self::sentinel_hosts::SentinelHost;
 use self::server::ModelledServer;
 use self::timeline::PendingTimelineStep;
+use crate::dns::DnsResolver;
 use crate::trace::{Event as TraceEvent, OutgoingMessage, SinkWithTraceLevel};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
@@ -90,6 +91,7 @@ pub(crate) struct WorldState {
     waiting_steps: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.
     dns_targets: Vec<names::DnsTargets>,
+    resolver: DnsResolver,
     /// Empty if the clients are external.
     clients: Vec<SimulatedClient>,
     client_specs: Vec<ClientSpec>,

@@ -86,6 +86,9 @@ impl ActiveRun<'_> {
         }
         node.alive = true;
         if restarted {
+            self.state
+                .resolver
+                .set_running(sched.now(), InstanceId::Node(id), true);
             self.trace_node_fault(FaultKind::Restart, FaultKind::Restart, id, sched);
         }
         let process = self.process(InstanceId::Node(id));
@@ -115,7 +118,7 @@ impl ActiveRun<'_> {
             self.state.net.listen(host, false);
             process.close_sockets(self, host, sched);
         }
-        self.discard_node_process(id);
+        self.discard_node_process(id, sched.now());
     }
 
     /// Handles a server's panic. The process is not restarted.
@@ -131,7 +134,10 @@ impl ActiveRun<'_> {
     }
 
     /// Ends a process, and the faults that apply to it. The caller deals with its connections.
-    pub(super) fn discard_node_process(&mut self, id: NodeId) {
+    pub(super) fn discard_node_process(&mut self, id: NodeId, now: Time) {
+        self.state
+            .resolver
+            .set_running(now, InstanceId::Node(id), false);
         let node = self.node_mut(id);
         let was_alive = std::mem::take(&mut node.alive);
         node.launched_at = Time::NEVER;

@@ -243,6 +243,7 @@ impl ActiveRun<'_> {
                 .map(|clients| &mut *clients.external as &mut dyn ExternalClients),
             effects: &mut effects,
             next_write: &mut state.next_write,
+            resolver: &mut state.resolver,
         };
         match call(servers, &mut context) {
             Ok(result) => (result, effects),
@@ -375,6 +376,7 @@ impl ActiveRun<'_> {
         if self.next_turn_time(process) <= now {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
+            self.log_dns_notes(now);
             if let InstanceId::Node(node) = process {
                 takes = self.node_mut(node).slowed_turn_length(now, takes);
             }

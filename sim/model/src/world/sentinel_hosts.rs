@@ -62,6 +62,9 @@ impl ActiveRun<'_> {
     ) {
         if self.sentinel_host(id).can_start() {
             self.sentinel_host(id).alive = true;
+            self.state
+                .resolver
+                .set_running(sched.now(), InstanceId::Sentinel(id), true);
             let process = self.process(InstanceId::Sentinel(id));
             process.start(self, restarted, sched);
         }
@@ -112,7 +115,7 @@ impl ActiveRun<'_> {
                 self.sentinel_host(id).down_faults += 1;
                 self.state.net.set_host_up(sched, host, false);
                 self.state.net.abort_all(sched, host, |_, _| {});
-                self.discard_sentinel_process(id);
+                self.discard_sentinel_process(id, sched.now());
                 self.send_input(InstanceId::Sentinel(id), Input::PowerLoss, sched);
                 if own != TimelineAction::FOR_GOOD {
                     let undo = FaultUndo::SentinelHostUp(id);
@@ -166,11 +169,14 @@ impl ActiveRun<'_> {
         self.state.net.listen(host, false);
         let process = self.process(InstanceId::Sentinel(id));
         process.close_sockets(self, host, sched);
-        self.discard_sentinel_process(id);
+        self.discard_sentinel_process(id, sched.now());
     }
 
     /// Ends a process, and the faults that apply to it. The caller deals with its connections.
-    fn discard_sentinel_process(&mut self, id: SentinelId) {
+    fn discard_sentinel_process(&mut self, id: SentinelId, now: Time) {
+        self.state
+            .resolver
+            .set_running(now, InstanceId::Sentinel(id), false);
         let host = self.sentinel_host(id);
         let was_alive = std::mem::take(&mut host.alive);
         host.generation = host.generation.wrapping_add(1);

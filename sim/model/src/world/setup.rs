@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::budget::EventBudgetBucket;
 use super::clients::SimulatedClient;
 use super::faults::fault_streams;
-use super::names::DnsTargets;
+use super::names::{DnsTargets, configured_address};
 use super::nodes::NodeHost;
 use super::process::server_host_owners;
 use super::real::RealServerDriver;
@@ -14,6 +14,7 @@ use super::sentinel_hosts::SentinelHost;
 use super::server::ModelledServer;
 use super::{ActiveRun, ScheduledEvent, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
+use crate::dns::DnsResolver;
 use crate::real::ServerLauncher;
 use rebound_client::{Backoff, Client, ClientId, ClientRandomStreams, ClientSpec, Input};
 use rebound_engine::RandomChooser;
@@ -76,7 +77,7 @@ fn simulated_client(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) 
         latest_slot: rebound_client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
-        start_address: plan.start_of(client),
+        start_address: configured_address(plan, plan.start_of(client)),
         slots: Vec::new(),
         streams: ClientRandomStreams::new(&plan.client_name(client), chooser),
     }
@@ -222,6 +223,7 @@ impl WorldState {
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
             waiting_steps: Vec::new(),
+            resolver: DnsResolver::new(&plan),
             dns_targets: plan
                 .names
                 .iter()
@@ -269,6 +271,7 @@ impl WorldState {
             nodes,
             modelled_servers,
             dns_targets,
+            resolver,
             clients,
             client_specs: _,
             sentinels,
@@ -302,6 +305,7 @@ impl WorldState {
         refusing_addresses.clear();
         terminated.clear();
         waiting_steps.clear();
+        *resolver = DnsResolver::new(plan);
         dns_targets.clear();
         dns_targets.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);

@@ -3,6 +3,8 @@
 //! They are hidden, so they neither replace the server's versions nor depend on them. The guest's
 //! initializer runs before libc's.
 
+use core::ffi::{CStr, c_char, c_void};
+
 use crate::syscall::{EXIT_GROUP, syscall};
 
 core::arch::global_asm!(
@@ -41,6 +43,21 @@ core::arch::global_asm!(
     "rust_eh_personality:",
     "ud2",
 );
+
+unsafe extern "C" {
+    fn dlsym(handle: isize, name: *const c_char) -> *mut c_void;
+}
+
+/// Returns the address of a libc function that the guest overrides.
+pub(super) fn libc_function(name: &CStr) -> *mut c_void {
+    const RTLD_NEXT: isize = -1;
+    // SAFETY: The name is a C string.
+    let address = unsafe { dlsym(RTLD_NEXT, name.as_ptr()) };
+    if address.is_null() {
+        abort("the C library lacks a function that Rebound overrides\n");
+    }
+    address
+}
 
 /// Ends the process with `message` on the real standard error, which the simulator reports.
 pub(super) fn abort(message: &str) -> ! {

@@ -1,6 +1,6 @@
 //! Forwards a server's system calls to the simulator, and creates threads and child processes.
 
-use core::ffi::{c_char, c_void};
+use core::ffi::c_void;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 use super::{runtime, signals, start};
@@ -98,10 +98,6 @@ pub(super) unsafe fn fork(shared: &SharedMemoryLayout, arguments: Arguments) -> 
 type StartRoutine = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 type PthreadCreate = unsafe extern "C" fn(u64, u64, StartRoutine, *mut c_void) -> i32;
 
-unsafe extern "C" {
-    fn dlsym(handle: isize, name: *const c_char) -> Option<PthreadCreate>;
-}
-
 /// The start routine and its argument for each thread slot.
 static THREAD_STARTS: [[AtomicPtr<c_void>; 2]; MAX_THREADS] =
     [const { [const { AtomicPtr::new(core::ptr::null_mut()) }; 2] }; MAX_THREADS];
@@ -114,11 +110,9 @@ unsafe extern "C" fn pthread_create(
     routine: StartRoutine,
     argument: *mut c_void,
 ) -> i32 {
-    const RTLD_NEXT: isize = -1;
-    // SAFETY: The name is a C string, and libc's function has this signature.
-    let Some(create) = (unsafe { dlsym(RTLD_NEXT, c"pthread_create".as_ptr()) }) else {
-        runtime::abort("the C library has no pthread_create\n");
-    };
+    let create = runtime::libc_function(c"pthread_create");
+    // SAFETY: libc's function has this signature.
+    let create = unsafe { core::mem::transmute::<*mut c_void, PthreadCreate>(create) };
     let Some(shared) = start::shared() else {
         // SAFETY: The arguments are the caller's.
         return unsafe { create(thread, attributes, routine, argument) };

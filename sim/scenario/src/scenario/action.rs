@@ -11,6 +11,7 @@ use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelId};
 use rebound_server::valkey::{Command, NodeId};
 use strum::{IntoStaticStr, VariantArray};
 
+use super::dns::DnsFault;
 use super::lifecycle::RestartChanges;
 use super::plan::{PathFault, Paths};
 use super::real::DiskFault;
@@ -60,6 +61,8 @@ pub enum TimelineAction {
     Exercise(u32),
     /// The disk of a real server's machine has a fault for a while.
     Disk(InstanceId, DiskFault, Duration),
+    /// Name resolution has a fault for a while.
+    Dns(DnsFault, Duration),
 }
 
 /// The Sentinel that an action applies to.
@@ -114,6 +117,9 @@ pub enum ActionKind {
     Exercise,
     FillDisk,
     SlowDisk,
+    DnsDown,
+    SlowDns,
+    RemoveRecord,
     /// The action of a step without `do`. A scenario cannot name it.
     Wait,
 }
@@ -310,6 +316,13 @@ impl ActionKind {
                 real_time: Err("servers share this machine's disk"),
                 ..SERVER_FAULT
             },
+            ActionKind::DnsDown | ActionKind::SlowDns | ActionKind::RemoveRecord => {
+                ActionDescription {
+                    needs_real_servers: true,
+                    real_time: Err("live runs do not support DNS"),
+                    ..NETWORK_FAULT
+                }
+            }
             ActionKind::Wait => OPERATOR,
         }
     }
@@ -448,6 +461,14 @@ impl TimelineAction {
                 (parts[0].kind(), Target::Zone(zone), parts[0].duration())
             }
             Self::Exercise(_) => (Kind::Exercise, Target::Deployment, None),
+            Self::Dns(fault, lasts) => {
+                let kind = match fault {
+                    DnsFault::Down => Kind::DnsDown,
+                    DnsFault::Slow(_) => Kind::SlowDns,
+                    DnsFault::Removed(_) => Kind::RemoveRecord,
+                };
+                (kind, Target::Deployment, Some(lasts))
+            }
             Self::Disk(process, fault, lasts) => {
                 let kind = match fault {
                     DiskFault::Full => Kind::FillDisk,
@@ -467,6 +488,7 @@ impl TimelineAction {
             | Self::Slow(_, _, lasts)
             | Self::HostDown(_, lasts)
             | Self::Disk(_, _, lasts)
+            | Self::Dns(_, lasts)
             | Self::Sentinel(_, SentinelAction::Pause(lasts) | SentinelAction::HostDown(lasts)) => {
                 (None, Some(lasts))
             }

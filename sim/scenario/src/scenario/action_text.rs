@@ -4,6 +4,7 @@ use rebound_server::sentinel::SentinelCommand;
 use rebound_server::valkey::{Addr, Command};
 
 use super::action::{ActionTarget, SentinelAction, SentinelTarget, TimelineAction};
+use super::dns::DnsFault;
 use super::plan::{HostSelector, Paths, Plan, SENTINEL};
 use super::request::{cluster_id, request};
 use super::zones::OUTSIDE;
@@ -73,6 +74,8 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
     if let TimelineAction::Point(_, nodes) = action {
         let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
         vec![format!("to {}", nodes.join(", "))]
+    } else if let TimelineAction::Dns(DnsFault::Removed(record), _) = *action {
+        vec![plan.real.dns.records[record].short_name().to_owned()]
     } else if let TimelineAction::RestartWith(_, changes) = action {
         let version = changes.version.as_ref().map(|it| format!("as {}", it.name));
         let host = changes

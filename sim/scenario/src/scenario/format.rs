@@ -10,6 +10,7 @@ use serde::Deserialize;
 use super::action::ActionKind;
 use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
+use super::dns_format::DnsSection;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::plan::{ExpectedVerdict, TriggerMessage};
@@ -55,6 +56,8 @@ pub struct ScenarioFile {
     /// or a load balancer. At most 2,000.
     #[serde(default)]
     pub names: Vec<DnsName>,
+    /// DNS records, and the use of host names by real servers.
+    pub dns: Option<DnsSection>,
     /// Makes the servers a cluster; `{}` is enough. Absent for standalone servers.
     pub cluster: Option<ClusterSection>,
     /// Configuration of all nodes, by the names of valkey.conf.
@@ -619,6 +622,25 @@ pub enum ActionSpec {
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
+    /// The DNS resolver answers no query for a while. Needs real servers.
+    DnsDown {
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
+    /// The DNS resolver is slow for a while. Needs real servers.
+    SlowDns {
+        /// The time that each answer takes.
+        latency: Duration,
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
+    /// A name does not resolve for a while. Needs real servers.
+    RemoveRecord {
+        /// The name.
+        name: String,
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
 }
 
 impl ActionSpec {
@@ -644,6 +666,9 @@ impl ActionSpec {
             ActionSpec::Exercise { .. } => ActionKind::Exercise,
             ActionSpec::FillDisk { .. } => ActionKind::FillDisk,
             ActionSpec::SlowDisk { .. } => ActionKind::SlowDisk,
+            ActionSpec::DnsDown { .. } => ActionKind::DnsDown,
+            ActionSpec::SlowDns { .. } => ActionKind::SlowDns,
+            ActionSpec::RemoveRecord { .. } => ActionKind::RemoveRecord,
         }
     }
 
@@ -668,6 +693,9 @@ impl ActionSpec {
             | ActionSpec::JumpClock { .. }
             | ActionSpec::Send { .. }
             | ActionSpec::Exercise { .. }
+            | ActionSpec::DnsDown { .. }
+            | ActionSpec::SlowDns { .. }
+            | ActionSpec::RemoveRecord { .. }
             | ActionSpec::FillDisk { .. }
             | ActionSpec::SlowDisk { .. } => None,
         }

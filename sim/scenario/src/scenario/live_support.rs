@@ -61,6 +61,9 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
             "live runs use the name mymaster",
         );
     }
+    if plan.real.dns.is_configured {
+        refuse("dns".to_owned(), "live runs do not support DNS");
+    }
     if !plan.names.is_empty() {
         refuse("names".to_owned(), "live runs do not support names");
     }

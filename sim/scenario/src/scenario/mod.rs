@@ -11,6 +11,8 @@ mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
 mod config_line;
+mod dns;
+mod dns_format;
 mod error;
 mod exercise;
 pub mod external_clients;
@@ -50,6 +52,7 @@ pub use action::{
 };
 pub use budget::EventBudgetRates;
 pub use config_line::{quote_config_word, split_config_line};
+pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
 pub use fault_names::fault_names;

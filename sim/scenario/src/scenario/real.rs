@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::identity::SentinelInstancePlan;
 use super::{
-    ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep, Trigger,
+    DnsPlan, ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep,
+    Trigger,
 };
 use rebound_engine::Duration;
 use rebound_server::sentinel::{InstanceId, SentinelId};
@@ -29,6 +30,9 @@ pub struct RealServerPlan {
     pub expectations: Vec<ServerExpectation>,
     /// The workloads that [`TimelineAction::Exercise`] refers to.
     pub exercises: Vec<ExercisePlan>,
+    /// The names that resolve.
+    #[doc(hidden)]
+    pub dns: DnsPlan,
     /// By Sentinel.
     pub(super) sentinel_instances: Vec<SentinelInstancePlan>,
     /// The addresses to which restarts move Sentinels.
@@ -202,7 +206,7 @@ impl Plan {
                     .get(index)
                     .is_some_and(TimelineStep::waits_for_real_server);
                 let why = if waits || action.description().needs_real_servers {
-                    "the model has no logs, files, wall clock or raw commands".to_owned()
+                    "the model has no logs, files, wall clock, DNS or raw commands".to_owned()
                 } else {
                     let change = action
                         .parts()
@@ -212,6 +216,15 @@ impl Plan {
                 };
                 Some((place, why))
             })
+            .or_else(|| self.changing_hostnames())
+    }
+
+    /// Returns that path and reason if the servers use names whose records can change.
+    fn changing_hostnames(&self) -> Option<(String, String)> {
+        let dns = &self.real.dns;
+        let can_change = || self.changes_addresses() || dns.records.iter().any(|it| it.vanishes);
+        let why = "records change in this scenario, and the model's servers do not resolve names";
+        (dns.uses_hostnames && can_change()).then(|| ("dns.hostnames".to_owned(), why.to_owned()))
     }
 
     /// Returns the action of each step and then of each random fault, with its JSON path.

@@ -125,19 +125,27 @@ impl AddressBook {
             .to_owned();
         let known =
             |entry: &AddressEntry| entry.port == port && entry.host.eq_ignore_ascii_case(host);
-        let index = self.entries.iter().position(known).unwrap_or_else(|| {
-            self.entries.push(AddressEntry {
-                host: host.to_owned(),
-                port,
-                node: None,
-            });
-            self.entries.len() - 1
-        });
-        if index < CAPACITY {
-            Ok(Addr(index as u16))
-        } else {
-            Err(format!("more than {CAPACITY} addresses"))
+        match self.entries.iter().position(known) {
+            Some(index) => Ok(Addr(index as u16)),
+            None => self.add(host, port),
         }
+    }
+
+    /// Adds an address, even if another one has the same host and port.
+    ///
+    /// # Errors
+    /// Fails if the book is full.
+    #[doc(hidden)]
+    pub fn add(&mut self, host: &str, port: u16) -> Result<Addr, String> {
+        if self.entries.len() >= CAPACITY {
+            return Err(format!("more than {CAPACITY} addresses"));
+        }
+        self.entries.push(AddressEntry {
+            host: host.to_owned(),
+            port,
+            node: None,
+        });
+        Ok(Addr(self.entries.len() as u16 - 1))
     }
 
     /// Returns the host and port of `addr`.

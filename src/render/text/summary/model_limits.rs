@@ -12,7 +12,11 @@ use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind, Conf
 /// A difference from real servers, with the test of whether a scenario can meet it.
 type ModelLimit = (&'static str, fn(&Plan) -> bool);
 
-const LIMITS: [ModelLimit; 10] = [
+const LIMITS: [ModelLimit; 11] = [
+    (
+        "its servers neither announce nor resolve host names",
+        |plan| plan.real.dns.is_configured,
+    ),
     (
         "it does not replicate CLUSTER SETSLOT, so a failover during a migration can end differently",
         |plan| runs_command(plan, CommandKind::ClusterSetSlot) && changes_primary(plan),

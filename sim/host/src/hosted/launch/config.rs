@@ -2,7 +2,6 @@
 //! those files cannot express.
 
 use rebound_engine::Duration;
-use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
 use rebound_sim::sentinel::{InstanceId, SentinelId};
@@ -12,6 +11,7 @@ use rebound_sim::valkey::{
 
 use super::access::server_config_lines;
 use super::binary::VerifiedServerBinary;
+use super::hostnames;
 use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
 use crate::config_files::{cluster_settings, monitor_settings, node_settings, nodes_conf};
 use crate::hosted::addresses::{self, bus_port};
@@ -78,6 +78,7 @@ pub(crate) fn initial_files(
         }
         InstanceId::Sentinel(id) => lines.extend(sentinel_lines(plan, id, incarnation)),
     }
+    lines.extend(hostnames::settings(plan, process));
     lines.extend(server_config_lines(plan, process));
     files.push((CONFIG_FILE, lines.join("\n") + "\n"));
     files
@@ -145,15 +146,6 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         lines.push("cluster-enabled yes".to_owned());
         let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
         lines.extend(cluster_settings(&config, since_8_1));
-        let endpoint = |node| plan.addresses.endpoint(node);
-        if (plan.addresses.nodes()).any(|(other, _)| endpoint(other) != AddressBook::of(other)) {
-            // The simulated machines have no resolver, and an IP address is a valid host name.
-            lines.push(format!(
-                "cluster-announce-hostname {}",
-                simulated_ip(endpoint(node))
-            ));
-            lines.push("cluster-preferred-endpoint-type hostname".to_owned());
-        }
     } else if let Some(primary) = own.replica_of {
         let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
         lines.push(format!("replicaof {host} {port}"));
@@ -166,12 +158,14 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     // A Sentinel that may be locked out must know only what it can discover.
     sentinels.new |= incarnation > 0 || plan.access_restriction().is_some();
     let at = |process| {
-        let address = addresses::of_process(plan, process);
-        format!("{} {}", address.ip(), address.port())
+        let (host, port) = addresses::host_and_port(plan, addresses::initial_addr(plan, process));
+        format!("{host} {port}")
     };
     let nodes = (0..).map(NodeId).zip(&plan.nodes);
     let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
+    // A Sentinel knows a replica that announces a name only if it can resolve that name.
+    let replicas = replicas.filter(|node| !plan.real.dns.announces_name(InstanceId::Node(*node)));
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
     let password = has_password.then(|| quote(plan.shared_password()));
     let mut lines = vec![format!(

@@ -9,6 +9,7 @@ pub(super) mod config;
 mod crash_report;
 mod directory;
 mod disk_faults;
+mod hostnames;
 pub(super) mod padding;
 mod sanitizer;
 mod server;

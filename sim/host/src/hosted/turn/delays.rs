@@ -1,8 +1,8 @@
-//! Runs a server's kernel with the delays that the scenario gives to snapshots and file writes, and
-//! suspends a thread that meets a trigger's condition.
+//! Runs a server's kernel with the delays that the scenario gives to snapshots, file writes and
+//! DNS lookups, and suspends a thread that meets a trigger's condition.
 
 use rebound_engine::Duration;
-use rebound_sim::real::Context;
+use rebound_sim::real::{Context, simulated_ip};
 use rebound_sim::scenario::{Plan, RealServerTrigger};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Config, LinkState};
@@ -16,6 +16,9 @@ use crate::hosted::launch::{RealServerInstance, RunClock};
 use crate::hosted::observe::ProcessObserver;
 use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use crate::server_log::LogLine;
+
+/// A server that resolves more names at one instant continues in its next turn.
+const MAX_LOOKUPS_PER_TURN: u32 = 1_000;
 
 fn meets_condition(
     plan: &Plan,
@@ -101,5 +104,23 @@ pub(super) fn run_kernel(
             _ => delay,
         }
     };
-    kernel.run(clock.kernel_time(context.now), &mut delays)
+    let now = clock.kernel_time(context.now);
+    kernel.run(now, &mut delays)?;
+    let mut prompt_answers = 0;
+    while let Some(lookup) = kernel.take_lookup() {
+        let answer = if in_scenario {
+            let host = plan.names().party_host(id);
+            context.resolver.look_up(context.now, host, &lookup.name)
+        } else {
+            Some(context.resolver.initial_answer(&lookup.name))
+        };
+        let Some(answer) = answer else { continue };
+        let address = answer.addresses.first().copied().map(simulated_ip);
+        kernel.answer_lookup(&lookup, address, answer.latency);
+        if answer.latency == Duration::ZERO && prompt_answers < MAX_LOOKUPS_PER_TURN {
+            prompt_answers += 1;
+            kernel.run(now, &mut delays)?;
+        }
+    }
+    Ok(())
 }

@@ -14,6 +14,7 @@ mod check;
 mod clients;
 mod cluster;
 mod commands;
+mod dns;
 mod expect;
 mod lifecycle;
 mod names;
@@ -94,6 +95,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         service,
     };
     lifecycle::reserve_addresses(scenario, &mut context)?;
+    context.real.dns = dns::plan(scenario, &names, context.real, context.addresses)?;
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;
     check::require_positive(

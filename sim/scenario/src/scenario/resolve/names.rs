@@ -429,7 +429,7 @@ pub fn behaviour(path: impl Into<String>, name: &BehaviourName) -> Result<&'stat
 }
 
 /// Resolves a name, or each name of a list.
-fn resolve_each<T>(
+pub(super) fn resolve_each<T>(
     path: &str,
     written: &NameList,
     resolve: impl Fn(String, &str) -> Result<T>,

@@ -165,7 +165,7 @@ mod tests {
             (r#""DEBUG RELOAD""#, "run code"),
             (r#""CONFIG SET hz 10 DIR elsewhere""#, "private directory"),
             (r#""SENTINEL SET m notification-script x""#, "run code"),
-            (r#""SENTINEL CONFIG SET announce-ip x""#, "addresses"),
+            (r#""SENTINEL CONFIG SET announce-ip 10.0.0.1""#, "addresses"),
             (r#""CLIENT REPLY OFF""#, "connection"),
             (r#""MULTI", "PING""#, "MULTI without EXEC"),
             (r#""PING <ip:b>""#, "\"b\""),

@@ -97,11 +97,42 @@ fn matches_pattern(name: &str, pattern: &str) -> bool {
     rest.is_empty()
 }
 
+/// The settings with which a process tells others where to reach it.
+const ANNOUNCEMENTS: [&str; 4] = [
+    "replica-announce-ip",
+    "slave-announce-ip",
+    "cluster-announce-hostname",
+    "sentinel announce-ip",
+];
+
+/// Returns whether a resolver would send a query for `text`, which it does not for an IP address
+/// or `localhost`.
+pub(super) fn is_host_name(text: &str) -> bool {
+    let is_label = |label: &str| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
+        (1..=63).contains(&label.len()) && label.chars().all(is_plain)
+    };
+    let name = text.strip_suffix('.').unwrap_or(text);
+    name.len() <= 253
+        && name.split('.').all(is_label)
+        && name.contains(char::is_alphabetic)
+        && !name.eq_ignore_ascii_case("localhost")
+}
+
+/// Returns the host name that a setting announces, if it announces one.
+pub(super) fn announced_host<'v>(name: &str, value: &'v str) -> Option<&'v str> {
+    let host = value.trim().trim_matches(['"', '\'']);
+    (ANNOUNCEMENTS.contains(&name) && is_host_name(host)).then_some(host)
+}
+
 /// Returns why `server_config` refuses this setting, as the rest of a sentence that starts with its
 /// name. `name` is in lower case.
 pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
     let value = value.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
     match name {
+        "sentinel announce-hostnames" => None,
+        _ if ANNOUNCEMENTS.contains(&name) => (!is_host_name(&value))
+            .then_some("must be a host name, because Rebound assigns the IP addresses"),
         "io-threads" if value != "1" => {
             Some("must be 1: I/O threads spin without system calls, so they cannot be scheduled")
         }

@@ -3,7 +3,7 @@
 use super::commands::{check_mode, open_transaction};
 use super::names::ScenarioNameTable;
 use super::process::FaultTargetProcess;
-use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
+use super::{FieldError, Result, check, dns, lifecycle, raw_commands, real, sentinel, zones};
 use crate::scenario::action::{SentinelAction, SentinelTarget, TimelineAction};
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
@@ -13,7 +13,7 @@ use crate::scenario::plan::{
     PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelPlan, StepTiming, TimelineStep,
     Trigger,
 };
-use crate::scenario::{AwaitedState, DiskFault, RealServerPlan};
+use crate::scenario::{AwaitedState, DiskFault, DnsFault, RealServerPlan};
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
@@ -451,6 +451,15 @@ fn single_action(
         ActionSpec::SlowDisk { node, fsync, lasts } => {
             let lasts = duration(lasts)?;
             real::disk_fault(path, node, DiskFault::Slow(*fsync), lasts, names)?
+        }
+        ActionSpec::DnsDown { lasts } => TimelineAction::Dns(DnsFault::Down, duration(lasts)?),
+        ActionSpec::SlowDns { latency, lasts } => {
+            let fault = dns::slow_resolver(at("latency"), *latency)?;
+            TimelineAction::Dns(fault, duration(lasts)?)
+        }
+        ActionSpec::RemoveRecord { name, lasts } => {
+            let fault = dns::removed_record(at("name"), name, &context.real.dns)?;
+            TimelineAction::Dns(fault, duration(lasts)?)
         }
         ActionSpec::JumpClock {
             node,

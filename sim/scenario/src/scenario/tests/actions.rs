@@ -35,6 +35,9 @@ fn examples() -> Vec<(Value, &'static str, &'static str)> {
         (r#"{"exercise": {}}"#, "exercise", "exercise"),
         (r#"{"fill_disk": {"node": "a"}}"#, "fill_disk a", "fill-disk/a"),
         (r#"{"slow_disk": {"node": "a", "fsync": "1ms"}}"#, "slow_disk a", "slow-disk/a"),
+        (r#"{"dns_down": {}}"#, "dns_down", "dns-down"),
+        (r#"{"slow_dns": {"latency": "1s"}}"#, "slow_dns", "slow-dns"),
+        (r#"{"remove_record": {"name": "a"}}"#, "remove_record a", "remove-record"),
     ];
     let read = |(action, text, name)| (serde_json::from_str(action).expect("JSON"), text, name);
     rows.map(read).into()

@@ -2,6 +2,7 @@
 
 mod actions;
 mod cluster;
+mod dns;
 mod mistakes;
 mod policies;
 mod spellings;

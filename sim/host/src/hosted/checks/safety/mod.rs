@@ -32,7 +32,7 @@ use self::context::{RuleContext, has_word};
 use self::failover::FailoverCommandRules;
 use self::log_coverage::RoleChangeLogCoverage;
 use self::min_replicas::MinReplicasRule;
-use self::sentinel::SentinelRules;
+use self::sentinel::{NodeAddressMap, SentinelRules};
 use crate::hosted::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
 use crate::hosted::launch::{RealServers, owning_server};
@@ -306,7 +306,9 @@ impl SafetyRuleMonitor {
                     .map(|rules| rules.promises);
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
                 let promises = promises.unwrap_or_default();
-                new.sentinel = SentinelRules::new(&new.file_text, promises, &mut new.context);
+                let nodes = NodeAddressMap::new(&self.plan, &new.file_text);
+                new.sentinel =
+                    SentinelRules::new(&new.file_text, nodes, promises, &mut new.context);
             }
         }
         self.watched[index] = new;

@@ -6,10 +6,7 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::Duration;
 
-/// Parses an address that is given as two words.
-pub(super) fn parse_address(ip: &str, port: &str) -> Option<SocketAddrV4> {
-    Some(SocketAddrV4::new(ip.parse().ok()?, port.parse().ok()?))
-}
+use super::node_addresses::NodeAddressMap;
 
 /// The saved state of a Sentinel that monitors one primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,8 +29,9 @@ pub(super) struct SavedSentinelState {
 }
 
 impl SavedSentinelState {
-    /// Returns `None` unless the file monitors exactly one primary.
-    pub(super) fn parse(text: &str) -> Option<SavedSentinelState> {
+    /// Returns `None` unless the file monitors exactly one primary, and `nodes` tells its instances
+    /// apart.
+    pub(super) fn parse(text: &str, nodes: &NodeAddressMap) -> Option<SavedSentinelState> {
         let lines = text
             .lines()
             .filter_map(|line| line.strip_prefix("sentinel "));
@@ -51,12 +49,19 @@ impl SavedSentinelState {
         let [_, service, ip, port, quorum] = monitor[..] else {
             return None;
         };
-        let replicas =
-            all("known-replica").filter_map(|words| parse_address(words.get(2)?, words.get(3)?));
+        let primary = nodes.parse(ip, port)?;
+        let mut replicas = BTreeSet::new();
+        for words in all("known-replica") {
+            let replica = nodes.parse(words.get(2)?, words.get(3)?)?;
+            let is_repeated = !replicas.insert(replica) || replica == primary;
+            if is_repeated && nodes.merges_addresses() {
+                return None;
+            }
+        }
         Some(SavedSentinelState {
             id: last_word("myid")?.to_owned(),
             service: service.trim_matches('"').to_owned(),
-            primary: parse_address(ip, port)?,
+            primary,
             quorum: quorum.parse().ok()?,
             down_after: Duration::millis(number("down-after-milliseconds", 30_000)),
             failover_timeout: Duration::millis(number("failover-timeout", 180_000)),
@@ -66,7 +71,7 @@ impl SavedSentinelState {
             current_epoch: number("current-epoch", 0),
             config_epoch: number("config-epoch", 0),
             leader_epoch: number("leader-epoch", 0),
-            replicas: replicas.collect(),
+            replicas,
             sentinel_count: all("known-sentinel").count() + 1,
         })
     }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
-use super::config_file::parse_address;
+use super::node_addresses::NodeAddressMap;
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
 
@@ -17,7 +17,7 @@ pub(super) struct ParsedSentinelHello {
 }
 
 impl ParsedSentinelHello {
-    fn parse(payload: &str) -> Option<ParsedSentinelHello> {
+    fn parse(payload: &str, nodes: &NodeAddressMap) -> Option<ParsedSentinelHello> {
         let [_, _, sender, _, service, ip, port, epoch] =
             payload.split(',').collect::<Vec<_>>()[..]
         else {
@@ -26,7 +26,7 @@ impl ParsedSentinelHello {
         Some(ParsedSentinelHello {
             sender: sender.to_owned(),
             service: service.to_owned(),
-            primary: parse_address(ip, port)?,
+            primary: nodes.parse(ip, port)?,
             config_epoch: epoch.parse().ok()?,
         })
     }
@@ -85,24 +85,29 @@ impl SentinelLinkDecoder {
         &mut self,
         bytes: &[u8],
         written: bool,
+        nodes: &NodeAddressMap,
     ) -> Result<Vec<SentinelLinkMessage>, String> {
         let mut messages = Vec::new();
         if written == self.dialed_address.is_some() {
             self.commands.push(bytes);
             while let Some(frame) = self.commands.next_frame()? {
-                messages.extend(self.decode_command(&frame));
+                messages.extend(self.decode_command(&frame, nodes));
             }
         } else {
             self.is_established = true;
             self.replies.push(bytes);
             while let Some(frame) = self.replies.next_frame()? {
-                messages.extend(self.decode_reply(&frame));
+                messages.extend(self.decode_reply(&frame, nodes));
             }
         }
         Ok(messages)
     }
 
-    fn decode_command(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
+    fn decode_command(
+        &mut self,
+        frame: &Resp,
+        nodes: &NodeAddressMap,
+    ) -> Option<SentinelLinkMessage> {
         let items = frame.items().unwrap_or_default();
         let words: Vec<String> = items.iter().filter_map(Resp::text).collect();
         let (awaited, message) = match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
@@ -116,7 +121,8 @@ impl SentinelLinkDecoder {
                 )
             }
             ["PUBLISH", _, payload] => {
-                let hello = ParsedSentinelHello::parse(payload).map(SentinelLinkMessage::Hello);
+                let hello =
+                    ParsedSentinelHello::parse(payload, nodes).map(SentinelLinkMessage::Hello);
                 (AwaitedSentinelReply::Other, hello)
             }
             ["SLAVEOF" | "REPLICAOF", "NO", "ONE"] => (
@@ -129,11 +135,16 @@ impl SentinelLinkDecoder {
         message
     }
 
-    fn decode_reply(&mut self, frame: &Resp) -> Option<SentinelLinkMessage> {
+    fn decode_reply(
+        &mut self,
+        frame: &Resp,
+        nodes: &NodeAddressMap,
+    ) -> Option<SentinelLinkMessage> {
         if let Some([Resp::Bulk(kind), _, payload]) = frame.items()
             && kind == b"message"
         {
-            return ParsedSentinelHello::parse(&payload.text()?).map(SentinelLinkMessage::Hello);
+            return ParsedSentinelHello::parse(&payload.text()?, nodes)
+                .map(SentinelLinkMessage::Hello);
         }
         match self.awaited.pop_front()? {
             AwaitedSentinelReply::Answer => {

@@ -8,6 +8,7 @@ mod config_file;
 mod configuration;
 mod election;
 mod links;
+mod node_addresses;
 mod replicas;
 #[cfg(test)]
 mod tests;
@@ -17,10 +18,11 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::Time;
 
-use self::config_file::{SavedSentinelState, parse_address};
+use self::config_file::SavedSentinelState;
 use self::configuration::ConfigurationState;
 use self::election::LeaderElectionState;
 use self::links::{SentinelLinkDecoder, SentinelLinkMessage};
+pub(super) use self::node_addresses::NodeAddressMap;
 use self::replicas::MonitoredInstanceState;
 use super::context::RuleContext;
 use crate::kernel::FileId;
@@ -42,6 +44,7 @@ pub(super) struct SentinelRules {
     /// The file now.
     saved: SavedSentinelState,
     pub(super) promises: SentinelPromises,
+    nodes: NodeAddressMap,
     links: BTreeMap<FileId, SentinelLinkDecoder>,
     instances: MonitoredInstanceState,
     election: LeaderElectionState,
@@ -54,13 +57,15 @@ impl SentinelRules {
     /// Starts to judge a process that loads `file`, if that monitors one primary.
     pub(super) fn new(
         file: &str,
+        nodes: NodeAddressMap,
         promises: SentinelPromises,
         context: &mut RuleContext,
     ) -> Option<SentinelRules> {
-        let saved = SavedSentinelState::parse(file)?;
+        let saved = SavedSentinelState::parse(file, &nodes)?;
         let rules = SentinelRules {
             previous_view: saved.clone(),
             promises,
+            nodes,
             links: BTreeMap::new(),
             instances: MonitoredInstanceState::default(),
             election: LeaderElectionState::new(saved.current_epoch),
@@ -78,8 +83,10 @@ impl SentinelRules {
     }
 
     pub(super) fn on_dialed(&mut self, socket: FileId, to: SocketAddrV4) {
-        self.links
-            .insert(socket, SentinelLinkDecoder::for_outgoing_link(to));
+        self.links.insert(
+            socket,
+            SentinelLinkDecoder::for_outgoing_link(self.nodes.identify(to)),
+        );
     }
 
     pub(super) fn on_closed(&mut self, socket: FileId) {
@@ -93,7 +100,7 @@ impl SentinelRules {
         written: bool,
     ) -> (Option<SocketAddrV4>, Vec<SentinelLinkMessage>) {
         let link = self.links.entry(socket).or_default();
-        let messages = link.decode(bytes, written);
+        let messages = link.decode(bytes, written, &self.nodes);
         self.is_lost |= messages.is_err();
         (link.dialed_address, messages.unwrap_or_default())
     }
@@ -145,7 +152,7 @@ impl SentinelRules {
 
     /// Handles the file after the Sentinel has replaced it.
     pub(super) fn on_file_saved(&mut self, file: &str) {
-        match SavedSentinelState::parse(file) {
+        match SavedSentinelState::parse(file, &self.nodes) {
             Some(saved) => self.saved = saved,
             None => self.is_lost = true,
         }
@@ -167,13 +174,13 @@ impl SentinelRules {
         self.judge_election_event(&words, context);
         match words[..] {
             ["+switch-master", _, _, _, ip, port] => {
-                self.judge_switch(parse_address(ip, port), context);
+                self.judge_switch(self.nodes.parse(ip, port), context);
                 self.reset();
             }
             ["+reset-master", ..] => self.reset(),
             ["-monitor", ..] => self.is_lost = true,
             [event, kind, _, ip, port, ..] => {
-                if let Some(node) = parse_address(ip, port) {
+                if let Some(node) = self.nodes.parse(ip, port) {
                     self.judge_instance_event(event, kind, node, context);
                 }
             }

@@ -50,7 +50,13 @@ struct TestSentinel {
 
 fn start(edits: &[(&str, &str)], promises: SentinelPromises) -> TestSentinel {
     let mut context = RuleContext::default();
-    let mut rules = SentinelRules::new(&file(edits), promises, &mut context).unwrap();
+    let mut rules = SentinelRules::new(
+        &file(edits),
+        NodeAddressMap::default(),
+        promises,
+        &mut context,
+    )
+    .unwrap();
     for host in 1..10 {
         let to = SocketAddrV4::new([192, 0, 2, host].into(), 1);
         let subscription = FileId(100 + u32::from(host));

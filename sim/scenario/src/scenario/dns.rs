@@ -1,0 +1,119 @@
+//! The DNS records of a scenario, and the faults of its resolver.
+
+use rebound_engine::Duration;
+use rebound_server::sentinel::InstanceId;
+use rebound_server::valkey::Addr;
+
+/// The names that resolve in a scenario.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct DnsPlan {
+    /// One record for each node, Sentinel and entry of `names`, in that order, and then the others.
+    pub records: Vec<DnsRecord>,
+    /// The record under which each node and Sentinel is known.
+    pub(super) hosts: Vec<(InstanceId, usize)>,
+    /// The processes that announce that name in place of their IP address.
+    pub(super) announcing: Vec<InstanceId>,
+    /// `true` if the configuration files and the operator refer to servers by name.
+    pub uses_hostnames: bool,
+    /// `true` if the scenario has a `dns` section, or a server announces a name.
+    pub is_configured: bool,
+}
+
+/// A name and its A records.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct DnsRecord {
+    /// The name with its domain, in lower case.
+    pub name: String,
+    /// The length of the name without `dns.domain`.
+    pub(super) short_length: usize,
+    pub target: DnsTarget,
+    /// The entry of the address book that stands for the name, if one does.
+    pub address: Option<Addr>,
+    /// The time for which the resolver caches an answer.
+    pub ttl: Duration,
+    /// The time that a change takes to reach the record.
+    pub delay: Duration,
+    /// `true` if the record omits a process that is not running.
+    pub vanishes: bool,
+}
+
+/// The source of a record's addresses.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DnsTarget {
+    /// The addresses of these processes. The list is not empty.
+    Processes(Vec<InstanceId>),
+    /// The addresses of the nodes to which this entry of `names` points.
+    Name(usize),
+    /// The fixed address of an entry of `names` that acts as a load balancer.
+    LoadBalancer(Addr),
+}
+
+/// A fault of name resolution.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum DnsFault {
+    /// The resolver answers no query.
+    Down,
+    /// Each answer takes this long.
+    Slow(Duration),
+    /// The record at this index does not exist.
+    Removed(usize),
+}
+
+impl DnsRecord {
+    /// Returns the name without `dns.domain`.
+    pub fn short_name(&self) -> &str {
+        &self.name[..self.short_length]
+    }
+
+    /// Returns the process behind the name, if that is always the same one.
+    pub fn process(&self) -> Option<InstanceId> {
+        match &self.target {
+            DnsTarget::Processes(all) => (all.len() == 1).then(|| all[0]),
+            DnsTarget::Name(_) | DnsTarget::LoadBalancer(_) => None,
+        }
+    }
+
+    /// As with a search list, a query may omit any number of the domain's last labels.
+    fn matches(&self, query: &str) -> bool {
+        let parts = self.name.split_at_checked(query.len());
+        query.len() >= self.short_length
+            && parts.is_some_and(|(head, rest)| {
+                head.eq_ignore_ascii_case(query) && (rest.is_empty() || rest.starts_with('.'))
+            })
+    }
+}
+
+impl DnsPlan {
+    /// Returns the index of the record for a name.
+    pub fn find(&self, name: &str) -> Option<usize> {
+        let name = name.strip_suffix('.').unwrap_or(name);
+        self.records.iter().position(|record| record.matches(name))
+    }
+
+    /// Returns the index of the record that must be resolved to reach `address`.
+    #[inline]
+    pub fn record_at(&self, address: Addr) -> Option<usize> {
+        if !self.is_configured {
+            return None;
+        }
+        (self.records.iter()).position(|record| record.address == Some(address))
+    }
+
+    /// Returns the record under which a node or Sentinel is known.
+    ///
+    /// # Panics
+    /// If the scenario has no such process.
+    pub fn host_record(&self, process: InstanceId) -> &DnsRecord {
+        let found = self.hosts.iter().find(|(own, _)| *own == process);
+        &self.records[found.expect("every process has a record").1]
+    }
+
+    /// Returns whether a process announces a name in place of its IP address.
+    pub fn announces_name(&self, process: InstanceId) -> bool {
+        self.uses_hostnames || self.announcing.contains(&process)
+    }
+}

@@ -1,0 +1,46 @@
+//! The syntax of a scenario's `dns` section. The doc comments become the schema's descriptions.
+
+use rebound_engine::Duration;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::string_or_object::NameList;
+
+/// Name resolution. Each node resolves by its name, and each Sentinel as `sentinel-N`.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    default,
+    expecting = "the DNS settings, which are an object"
+)]
+pub struct DnsSection {
+    /// Configures real servers and Sentinels to announce and use host names. Default false.
+    pub hostnames: bool,
+    /// A suffix for the names of nodes and Sentinels, such as `valkey.default.svc.cluster.local`.
+    pub domain: Option<String>,
+    /// The time for which the resolver caches an answer, also a negative one. Default 0.
+    pub ttl: Option<Duration>,
+    /// The time that a record takes to follow a change. Default 0.
+    pub delay: Option<Duration>,
+    /// Removes a process from its records while it is not running. Default false.
+    pub vanish: bool,
+    /// Further names, and other settings for existing ones. At most 1,000.
+    pub records: Vec<DnsRecordSpec>,
+}
+
+/// A DNS record.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a DNS record, which is an object")]
+pub struct DnsRecordSpec {
+    /// The name. An entry of `names` that is listed here resolves to the addresses of its nodes,
+    /// and no longer acts as a load balancer.
+    pub name: String,
+    /// For a new name: a node, a Sentinel, `nodes`, `sentinel`, or a list of these.
+    pub leads_to: Option<NameList>,
+    /// Overrides `dns.ttl`.
+    pub ttl: Option<Duration>,
+    /// Overrides `dns.delay`.
+    pub delay: Option<Duration>,
+    /// Overrides `dns.vanish`.
+    pub vanish: Option<bool>,
+}

@@ -1,0 +1,146 @@
+//! Host names on real servers, and faults of the resolver.
+
+use serde_json::{Value, json};
+
+use super::{Workspace, findings, server, servers};
+
+/// Returns a primary, a replica, a Sentinel and a client that all use host names.
+fn with_sentinel(timeline: &Value) -> Value {
+    let workload = json!({"pace": {"closed": {"workers": 1, "think": "200ms"}}});
+    json!({
+        "name": "s",
+        "config": {"repl-diskless-sync-delay": "0s", "persistence": "everything"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "sentinel": {"count": 1, "down_after": "2s"},
+        "dns": {"hostnames": true, "domain": "pods.example"},
+        "clients": [{"name": "app", "policy": "jedis-sentinel", "workload": workload}],
+        "timeline": timeline,
+        "phases": {"faults_until": "12s", "load_until": "14s"},
+    })
+}
+
+/// Returns the steps with which a node returns at a new address.
+fn moves(node: &str) -> Vec<Value> {
+    let restart = json!({"node": node, "address": "moved", "old_address": "refuses"});
+    vec![
+        json!({"at": "100ms", "do": {"crash": {"node": node}}}),
+        json!({"at": "200ms", "do": {"restart": restart}}),
+    ]
+}
+
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in {text}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn sentinel_promotes_a_replica_that_has_moved_and_the_client_follows() {
+    let workspace = Workspace::new();
+    let mut timeline = moves("b");
+    timeline.push(json!({"at": "5s", "do": {"crash": {"node": "a"}}}));
+    let mut scenario = with_sentinel(&json!(timeline));
+    (scenario["dns"]["vanish"], scenario["dns"]["delay"]) = (json!(true), json!("1s"));
+    workspace.write("s.json", &scenario.to_string());
+    for server in servers() {
+        let story = workspace.text("replay s.json --kind log", &server);
+        assert_has(
+            &story,
+            &[
+                "a.pods.example does not exist",
+                "b.pods.example resolves to the address moved",
+                "+switch-master mymaster a.pods.example 6379 b.pods.example 6379",
+            ],
+        );
+        let report = workspace.json("run s.json", &server);
+        assert!(
+            findings(&report)
+                .iter()
+                .all(|check| *check == "error-surfaced"),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_sentinel_without_resolve_hostnames_cannot_promote_a_named_replica() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let mut scenario = with_sentinel(&json!([{"at": "1s", "do": {"crash": {"node": "a"}}}]));
+    scenario["dns"] = Value::Null;
+    scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
+    for resolves in [false, true] {
+        scenario["sentinel"]["server_config"] = json!({"sentinel resolve-hostnames": resolves});
+        workspace.write("s.json", &scenario.to_string());
+        let report = workspace.json("run s.json", &server);
+        assert_eq!(
+            findings(&report).contains(&"no-primary"),
+            !resolves,
+            "{report}"
+        );
+        assert!(!findings(&report).contains(&"unsafe-election"), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_slow_or_dead_resolver_puts_sentinel_into_tilt() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    for (fault, note) in [
+        (
+            json!({"dns_down": {"lasts": "11s"}}),
+            "the resolver is down",
+        ),
+        (
+            json!({"slow_dns": {"latency": "3s", "lasts": "11s"}}),
+            "the answer takes 3s",
+        ),
+    ] {
+        let mut scenario = with_sentinel(&json!([{"at": "500ms", "do": fault}]));
+        scenario["phases"]["load_until"] = json!("20s");
+        workspace.write("s.json", &scenario.to_string());
+        let story = workspace.text("replay s.json --kind log", &server);
+        assert_has(&story, &[note, "+tilt"]);
+        assert_eq!(story, workspace.text("replay s.json --kind log", &server));
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn cluster_clients_reach_a_moved_node_when_its_record_expires() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let mut scenario = with_sentinel(&json!(moves("b")));
+    (scenario["sentinel"], scenario["cluster"]) = (Value::Null, json!({}));
+    scenario["nodes"] = json!([{"name": "a"}, {"name": "b"}]);
+    scenario["clients"][0]["policy"] = json!("valkey-go-cluster");
+    scenario["dns"]["delay"] = json!("3s");
+    for (ttl, follows) in [("5s", true), ("5m", false)] {
+        scenario["dns"]["ttl"] = json!(ttl);
+        workspace.write("s.json", &scenario.to_string());
+        let story = workspace.text("replay s.json --kind log", &server);
+        assert_eq!(
+            story.contains("b.pods.example resolves to the address moved"),
+            follows,
+            "{story}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn failover_finds_its_target_under_the_announced_name() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let failover = json!({"command": {"node": "a", "run": ["FAILOVER TO b 6379"]}});
+    let mut scenario = with_sentinel(&json!([{"at": "1s", "do": failover}]));
+    (scenario["sentinel"], scenario["dns"]) = (Value::Null, Value::Null);
+    scenario["clients"][0]["policy"] = json!("valkey-go");
+    scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
+    workspace.write("s.json", &scenario.to_string());
+    assert_has(
+        &workspace.text("replay s.json", &server),
+        &["REDIRECT replica.example:6379"],
+    );
+    let report = workspace.json("run s.json", &server);
+    assert_eq!(report["verdict"], "clean", "{report}");
+}
