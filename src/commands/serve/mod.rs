@@ -18,7 +18,7 @@ use rebound_serve::{
     ServeEndReason, ServeOptions, ServeOutcome, SessionConfig, SimServersOnLoopback,
     WireTrafficReport,
 };
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -103,8 +103,14 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let record = arguments.record.as_deref().map(|path| ("--record", path));
     arguments.formats.probe_with(record)?;
     let mut ci_report = CiReport::new("rebound serve", &arguments.scenario);
-    let outcome = serve(arguments, out).and_then(|(served, program_failure)| {
-        let judged = report_session(arguments, served, &mut ci_report, out);
+    let outcome = serve(arguments, out).and_then(|(served, mut program_failure)| {
+        let judged = report_session(
+            arguments,
+            served,
+            program_failure.as_mut(),
+            &mut ci_report,
+            out,
+        );
         let Some(Failure { exit, message }) = program_failure else {
             return judged;
         };
@@ -193,6 +199,7 @@ fn serve(
 fn report_session(
     arguments: &Arguments,
     served: ServeOutcome,
+    program_failure: Option<&mut Failure>,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
@@ -206,7 +213,15 @@ fn report_session(
 Failure::new(Exit::Nondeterminism, message)
     })?;
     let run = case.run(&mut NoTrace)?;
-    if run.commands.issued == 0 {
+    if run
+        .findings_total
+        .contains_key(CheckId::NotSimulated.name())
+    {
+        // The program may have failed only because the model lacks its commands.
+        if let Some(failure) = program_failure {
+            failure.exit = Exit::Inconclusive;
+        }
+    } else if run.commands.issued == 0 {
         let unknown = counts(&wire.unknown_commands);
         let message = format!(
             "nothing to judge: no client read, wrote or subscribed (unknown commands: {unknown})"

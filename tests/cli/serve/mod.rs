@@ -105,7 +105,7 @@ fn a_program_gets_the_server_addresses_and_its_failure_counts() {
     let lab =
         lab(json!({"config": {"requirepass": true, "primaryauth": true}, "password": "secret"}));
     let talk = r#"exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT
-        for request in "AUTH $REBOUND_PASSWORD" "HGET h f" "INCR n"; do
+        for request in "AUTH $REBOUND_PASSWORD" "LOLWUT h f" "INCR n"; do
             echo "$request" >&3; read -r reply <&3; echo "$REBOUND_MODE $REBOUND_SECONDS $reply"
         done"#;
     let served = |script: &str| {
@@ -119,11 +119,13 @@ fn a_program_gets_the_server_addresses_and_its_failure_counts() {
         "standalone 1199.760 :1",
         "is served by old",
         "seed 1: clean",
-        "unknown      HGET",
+        "unknown      LOLWUT",
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
     assert_eq!(served(&format!("{talk}; exit 9")).code, 1);
+    let needs_hashes = talk.replace("LOLWUT", "HGET");
+    assert_eq!(served(&format!("{needs_hashes}; exit 9")).code, 3);
     assert_eq!(served("true").code, 4);
 }
 

@@ -556,13 +556,13 @@ impl Checks {
         self.findings.max_kept = findings;
     }
 
-    /// Replaces all findings with the statement that the model does not simulate `setting`. They are
+    /// Replaces all findings with the statement that the model does not simulate `what`. They are
     /// about a different deployment than the scenario's.
-    pub(crate) fn report_unsimulated(&mut self, setting: &str) {
+    pub(crate) fn report_unsimulated(&mut self, cause: Cause, what: &str) {
         let why = format!(
-            "{setting}, which the model does not simulate. Run the scenario with --server PATH."
+            "{what}, which the model does not simulate. Run the scenario with --server PATH."
         );
-        let found = RawFinding::of_nodes(Cause::UnsimulatedSetting, Time::ZERO, why);
+        let found = RawFinding::of_nodes(cause, Time::ZERO, why);
         self.findings = Findings::default();
         self.findings.add(found.cause, || found);
     }

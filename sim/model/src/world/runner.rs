@@ -381,7 +381,21 @@ impl ScenarioRunner {
         if state.real.is_none()
             && let Some(setting) = self.plan.unsimulated_setting()
         {
-            state.recorder.checks.report_unsimulated(&setting);
+            state
+                .recorder
+                .checks
+                .report_unsimulated(Cause::UnsimulatedSetting, &setting);
+        } else if let Some(commands) = self
+            .plan
+            .visit
+            .as_ref()
+            .and_then(|it| it.unmodelled_commands())
+        {
+            let what = format!("The clients sent {commands}");
+            state
+                .recorder
+                .checks
+                .report_unsimulated(Cause::UnsimulatedCommand, &what);
         }
         let untriggered = state
             .pending_steps

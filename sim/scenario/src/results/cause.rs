@@ -283,6 +283,8 @@ pub enum Cause {
 
     /// The model lacks a setting that can decide the outcome.
     UnsimulatedSetting,
+    /// The model rejected a data command or a script of a real client.
+    UnsimulatedCommand,
 
     /// `WAIT` or `WAITAOF` had confirmed the write to a real client.
     ConfirmedByWait,
@@ -401,7 +403,7 @@ impl Cause {
             | Cause::UnsyncedRename
             | Cause::MissingAfterRestart
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
-            Cause::UnsimulatedSetting => CheckId::NotSimulated,
+            Cause::UnsimulatedSetting | Cause::UnsimulatedCommand => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,

@@ -236,14 +236,37 @@ fn usage_errors_flag_nothing() {
     let mut script = Script::of(json!({}));
     script.open(
         0,
-        "SET k v\nINCR k\nGET\nhset h f v\nCLIENT TRACKING on\nMULTI\nHSET h\nEXEC",
+        "SET k v\nINCR k\nGET\ntypo h f v\nCLIENT TRACKING on\nMULTI\nTYPO h\nEXEC",
     );
     let (run, wire) = script.judge();
     assert_eq!(run.verdict, Verdict::Clean);
     assert_eq!(
         json!(wire.unknown_commands),
-        json!({"CLIENT TRACKING": 1, "HSET": 2})
+        json!({"CLIENT TRACKING": 1, "TYPO": 2})
     );
+}
+
+#[test]
+fn a_command_that_the_model_lacks_leaves_the_verdict_open() {
+    for (request, named) in [
+        ("HSET h f v", "HSET (once)"),
+        ("MULTI\nXADD s * f v\nEXEC", "XADD"),
+        ("SCRIPT LOAD \"local x = 1\"", "a script"),
+        (
+            "EVAL \"return redis.call('ZCARD', 'z')\" 0",
+            "ZCARD in a script",
+        ),
+    ] {
+        let mut script = switch_over();
+        let on = script.open(0, request);
+        let (run, _) = script.at(2_100).say(on, "SET refused v").judge();
+        assert_eq!(
+            (run.verdict, checks(&run)),
+            (Verdict::Inconclusive, vec!["not-simulated"])
+        );
+        let why = &run.findings[0].why;
+        assert!(why.contains(named) && why.contains("--server"), "{why}");
+    }
 }
 
 #[test]
