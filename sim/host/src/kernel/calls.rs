@@ -9,6 +9,7 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 
 use super::files::EmulatedFileKind;
+use super::memory::ProcessMemory;
 use super::process::SandboxedServerProcess;
 use super::scheduler::{NEVER, SuspendedThread, ThreadWait, errno_result};
 use super::{
@@ -80,6 +81,10 @@ fn timespec_to_nanos([seconds, nanos]: [u64; 2]) -> u64 {
 impl EmulatedKernel {
     pub(super) fn process(&mut self, pid: u32) -> &mut SandboxedServerProcess {
         self.processes.get_mut(&pid).expect("the process is alive")
+    }
+
+    pub(super) fn memory(&self, pid: u32) -> &ProcessMemory {
+        &self.processes[&pid].memory
     }
 
     /// Carries out a call of the thread in `slot`.
@@ -228,7 +233,7 @@ impl EmulatedKernel {
         if timespec == 0 {
             return Ok(NEVER);
         }
-        let time = timespec_to_nanos(self.process(pid).read_words(timespec)?);
+        let time = timespec_to_nanos(self.memory(pid).read_words(timespec)?);
         Ok(match absolute {
             None => self.clock().saturating_add(time),
             Some(true) => time.saturating_sub(self.channel.wall_offset.load(Relaxed)),
@@ -255,7 +260,7 @@ impl EmulatedKernel {
         // The bits above the command are `FUTEX_PRIVATE_FLAG` and `FUTEX_CLOCK_REALTIME`.
         match operation & 0x7f {
             command @ (WAIT | WAIT_BITSET) => {
-                if self.process(pid).read_u32(address)? != value as u32 {
+                if self.memory(pid).read_u32(address)? != value as u32 {
                     return Err(Errno::AGAIN.into());
                 }
                 let absolute = (command == WAIT_BITSET).then_some(operation & CLOCK_REALTIME != 0);
@@ -320,7 +325,7 @@ impl EmulatedKernel {
                     ProcessExit::Unknown | ProcessExit::Spun(_) => SIGSEGV,
                 };
                 self.processes.remove(&child);
-                self.process(pid).write(status, &encoded.to_le_bytes())?;
+                self.memory(pid).write(status, &encoded.to_le_bytes())?;
                 Ok(SyscallOutcome::Return(child.into()))
             }
             None if children.is_empty() => Err(Errno::CHILD.into()),

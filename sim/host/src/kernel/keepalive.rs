@@ -4,10 +4,10 @@ use rebound_net::TcpKeepalive;
 use rustix::io::Errno;
 
 /// The options as levels and names of `setsockopt`.
-pub(super) const SO_KEEPALIVE: (u32, u32) = (1, 9);
-pub(super) const TCP_KEEPIDLE: (u32, u32) = (6, 4);
-pub(super) const TCP_KEEPINTVL: (u32, u32) = (6, 5);
-pub(super) const TCP_KEEPCNT: (u32, u32) = (6, 6);
+pub(super) const SO_KEEPALIVE: (i32, i32) = (1, 9);
+pub(super) const TCP_KEEPIDLE: (i32, i32) = (6, 4);
+pub(super) const TCP_KEEPINTVL: (i32, i32) = (6, 5);
+pub(super) const TCP_KEEPCNT: (i32, i32) = (6, 6);
 
 /// The values that a socket has for these options. Times are in seconds.
 #[derive(Copy, Clone, Debug)]
@@ -32,7 +32,7 @@ impl Default for KeepaliveSocketOptions {
 
 impl KeepaliveSocketOptions {
     /// Sets one of the options. A value outside Linux's bounds changes nothing.
-    pub(super) fn set(&mut self, option: (u32, u32), value: u32) -> Result<(), Errno> {
+    pub(super) fn set(&mut self, option: (i32, i32), value: u32) -> Result<(), Errno> {
         let mut new = *self;
         match option {
             SO_KEEPALIVE => new.enabled = value != 0,
@@ -44,6 +44,17 @@ impl KeepaliveSocketOptions {
         new.timers().ok_or(Errno::INVAL)?;
         *self = new;
         Ok(())
+    }
+
+    /// Returns the value of an option, if it is one of these.
+    pub(super) fn get(self, option: (i32, i32)) -> Option<u32> {
+        match option {
+            SO_KEEPALIVE => Some(self.enabled.into()),
+            TCP_KEEPIDLE => Some(self.idle_seconds),
+            TCP_KEEPINTVL => Some(self.interval),
+            TCP_KEEPCNT => Some(self.count),
+            _ => None,
+        }
     }
 
     fn timers(self) -> Option<TcpKeepalive> {

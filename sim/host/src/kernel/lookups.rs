@@ -30,7 +30,7 @@ impl EmulatedKernel {
             return Err(Errno::NOENT.into());
         }
         let pid = self.thread(slot).pid;
-        let name = self.process(pid).read(name, length as usize)?;
+        let name = self.memory(pid).read(name, length as usize)?;
         if name.eq_ignore_ascii_case(b"localhost") {
             return Ok(SyscallOutcome::Return(Ipv4Addr::LOCALHOST.to_bits().into()));
         }

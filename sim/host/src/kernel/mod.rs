@@ -4,17 +4,21 @@
 //! thread at a time, each until it blocks. It knows nothing of Valkey or of the simulated network:
 //! bytes come in through [`EmulatedKernel::files`] and leave as [`KernelOutput`].
 
+pub(crate) mod affinity;
 mod breakpoints;
 mod calls;
 #[cfg(test)]
 mod comparison;
+pub(crate) mod directory;
 mod disk;
 mod files;
 mod guest_cache;
 mod keepalive;
 mod lookups;
+mod memory;
 mod process;
 mod scheduler;
+mod socket_calls;
 mod sockets;
 mod system;
 

@@ -4,7 +4,6 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::ops::Range;
 use std::os::fd::{AsFd, OwnedFd};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use rebound_preload::{LIBRARY, PreloadProcessBuilder, SharedMemoryChannel};
@@ -15,6 +14,7 @@ use rustix::process::{
     pidfd_send_signal, waitid,
 };
 
+use super::memory::ProcessMemory;
 use super::{EmulatedKernelError, EmulatedKernelOptions, FileId, ProcessExit};
 
 /// Receives what a program prints before the preloaded library is in control.
@@ -90,7 +90,7 @@ pub(super) fn is_asleep(pid: i32) -> bool {
 pub(super) struct SandboxedServerProcess {
     pid: Pid,
     handle: OwnedFd,
-    memory: File,
+    pub(super) memory: ProcessMemory,
     /// The open files, starting at the first virtual descriptor.
     pub(super) descriptors: Vec<Option<FileId>>,
     pub(super) pending_signal: Option<i32>,
@@ -105,11 +105,10 @@ impl SandboxedServerProcess {
     ) -> Result<Self, EmulatedKernelError> {
         let attach = || {
             let pid = Pid::from_raw(pid as i32).ok_or(io::ErrorKind::InvalidInput)?;
-            let path = format!("/proc/{}/mem", pid.as_raw_pid());
             Ok(SandboxedServerProcess {
                 pid,
                 handle: pidfd_open(pid, PidfdFlags::empty())?,
-                memory: File::options().read(true).write(true).open(path)?,
+                memory: ProcessMemory::open(pid.as_raw_pid())?,
                 descriptors,
                 pending_signal: None,
                 exit: None,
@@ -143,43 +142,6 @@ impl SandboxedServerProcess {
             let mut handles = [PollFd::new(&self.handle, PollFlags::IN)];
             let _ = rustix::io::retry_on_intr(|| poll(&mut handles, Some(&EXIT_TIMEOUT)));
         }
-    }
-
-    /// Reads `length` bytes of the process's memory.
-    pub(super) fn read(&self, address: u64, length: usize) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; length];
-        self.memory.read_exact_at(&mut bytes, address)?;
-        Ok(bytes)
-    }
-
-    /// Reads `N` consecutive 64-bit words.
-    pub(super) fn read_words<const N: usize>(&self, address: u64) -> io::Result<[u64; N]> {
-        let mut words = [[0; 8]; N];
-        self.memory
-            .read_exact_at(words.as_flattened_mut(), address)?;
-        Ok(words.map(u64::from_le_bytes))
-    }
-
-    pub(super) fn read_u32(&self, address: u64) -> io::Result<u32> {
-        let mut bytes = [0; 4];
-        self.memory.read_exact_at(&mut bytes, address)?;
-        Ok(u32::from_le_bytes(bytes))
-    }
-
-    /// Reads a path.
-    pub(super) fn read_path(&self, address: u64) -> io::Result<String> {
-        let mut bytes = [0; 512];
-        let length = self.memory.read_at(&mut bytes, address)?;
-        let path = bytes[..length].split(|byte| *byte == 0).next();
-        Ok(String::from_utf8_lossy(path.unwrap_or_default()).into_owned())
-    }
-
-    /// Writes to the process's memory, unless `address` is null.
-    pub(super) fn write(&self, address: u64, bytes: &[u8]) -> io::Result<()> {
-        if address == 0 {
-            return Ok(());
-        }
-        self.memory.write_all_at(bytes, address)
     }
 
     /// Returns the real path of what is open on a real descriptor.

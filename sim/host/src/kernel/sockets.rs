@@ -1,7 +1,5 @@
 //! Emulation of system calls on sockets, pipes, epoll instances and the random devices.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
-
 use rebound_engine::Duration;
 use rebound_preload::abi::{FIRST_VIRTUAL_FD, MAX_FDS, UNSUPPORTED_EPOLL_FLAGS};
 use rustix::io::Errno;
@@ -9,23 +7,20 @@ use syscalls::Sysno;
 
 use super::calls::{SUCCESS, SyscallError, SyscallOutcome, SyscallResult, unsupported};
 use super::files::{EmulatedEpoll, EmulatedFileKind, READABLE, WRITABLE};
-use super::guest_cache::{AF_INET, encode_address};
-use super::keepalive::{SO_KEEPALIVE, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL};
+use super::guest_cache::AF_INET;
+use super::memory::TRANSFER_LIMIT;
 use super::scheduler::{NEVER, ThreadWait};
-use super::{EmulatedKernel, FileId, KernelOutput};
+use super::socket_calls::{self, CallerSocket, ImmediateSocketCall};
+use super::{EmulatedKernel, FileId};
 
 /// Also `SOCK_NONBLOCK`.
 const O_NONBLOCK: u64 = 0o4000;
-const SOL_SOCKET: u32 = 1;
-const TCP_NODELAY: (u32, u32) = (6, 1);
 const MSG_PEEK: u32 = 0x2;
 const MSG_DONTWAIT: u32 = 0x40;
 const MSG_NOSIGNAL: u32 = 0x4000;
 
-/// The most bytes that one call copies from or to the server's memory.
-const TRANSFER_LIMIT: usize = 4 << 20;
 /// Linux's default timer slack (`timer_slack_ns`).
-const TIMER_SLACK: u64 = 50_000;
+pub(super) const TIMER_SLACK: u64 = 50_000;
 
 impl EmulatedKernel {
     /// Serves a call on descriptors. Returns `None` for any other call.
@@ -49,6 +44,12 @@ impl EmulatedKernel {
             Sysno::epoll_create | Sysno::epoll_create1 => {
                 return Some(self.open(pid, EmulatedFileKind::Epoll(EmulatedEpoll::default()), 0));
             }
+            Sysno::ioctl if second as u32 == libc::FIONREAD as u32 => {
+                |kernel, pid, id, [_, _, count, ..]| {
+                    kernel.socket_of(pid, id).write_readable_bytes(count)?;
+                    SUCCESS
+                }
+            }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
             Sysno::read => {
                 |kernel, pid, id, [fd, to, size, ..]| kernel.read(pid, id, [fd, to, size, 0, 0, 0])
@@ -56,26 +57,11 @@ impl EmulatedKernel {
             Sysno::recvfrom => EmulatedKernel::read,
             Sysno::close => EmulatedKernel::close,
             Sysno::fcntl => EmulatedKernel::fcntl,
-            Sysno::bind => EmulatedKernel::bind,
-            Sysno::listen => |kernel, _, id, [_, backlog, ..]| {
-                kernel
-                    .files
-                    .listen(id, backlog as u32 as usize)
-                    .map_or_else(|errno| Err(errno.into()), |()| SUCCESS)
-            },
             Sysno::accept => |kernel, pid, id, [fd, to, size, ..]| {
                 kernel.accept(pid, id, [fd, to, size, 0, 0, 0])
             },
             Sysno::accept4 => EmulatedKernel::accept,
             Sysno::connect => EmulatedKernel::connect,
-            Sysno::shutdown => EmulatedKernel::shut_down,
-            Sysno::getsockname => |kernel, pid, id, [_, to, size, ..]| {
-                let local = kernel.files.get(id).local;
-                kernel.write_address(pid, local, to, size)
-            },
-            Sysno::getpeername => EmulatedKernel::peer_name,
-            Sysno::setsockopt => EmulatedKernel::set_option,
-            Sysno::getsockopt => EmulatedKernel::get_option,
             Sysno::epoll_ctl => EmulatedKernel::epoll_ctl,
             Sysno::epoll_wait => |kernel, _, id, [_, _, _, timeout, ..]| {
                 Ok(SyscallOutcome::Block(
@@ -83,7 +69,7 @@ impl EmulatedKernel {
                     kernel.deadline_in(timeout),
                 ))
             },
-            _ => return None,
+            _ => return Some(self.socket_call(pid, socket_calls::handler_of(number)?, arguments)),
         };
         Some(match self.file_at(pid, first) {
             Ok(id) => handler(self, pid, id, arguments),
@@ -134,7 +120,7 @@ impl EmulatedKernel {
     fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> SyscallResult {
         let [reader, writer] = self.files.create_pipe();
         let ends = self.install(pid, reader, flags)? | self.install(pid, writer, flags)? << 32;
-        self.process(pid).write(result, &ends.to_le_bytes())?;
+        self.memory(pid).write(result, &ends.to_le_bytes())?;
         SUCCESS
     }
 
@@ -188,23 +174,29 @@ impl EmulatedKernel {
         ))
     }
 
-    fn shut_down(&mut self, _: u32, id: FileId, [_, how, ..]: [u64; 6]) -> SyscallResult {
-        const SHUT_RD: u32 = 0;
-        const SHUT_WR: u32 = 1;
-        const SHUT_RDWR: u32 = 2;
-        let how = how as u32;
-        if how > SHUT_RDWR {
-            return Err(Errno::INVAL.into());
+    fn socket_of(&mut self, pid: u32, id: FileId) -> CallerSocket<'_> {
+        CallerSocket {
+            files: &mut self.files,
+            memory: &self.processes[&pid].memory,
+            id,
         }
-        self.files.shut_down(id, how != SHUT_WR, how != SHUT_RD);
-        SUCCESS
+    }
+
+    fn socket_call(
+        &mut self,
+        pid: u32,
+        handler: ImmediateSocketCall,
+        arguments: [u64; 6],
+    ) -> SyscallResult {
+        let id = self.file_at(pid, arguments[0])?;
+        handler(&mut self.socket_of(pid, id), arguments).map(SyscallOutcome::Return)
     }
 
     fn read(
         &mut self,
         pid: u32,
         id: FileId,
-        [_, buffer, capacity, flags, ..]: [u64; 6],
+        [_, buffer, capacity, flags, source, size]: [u64; 6],
     ) -> SyscallResult {
         let (capacity, flags) = ((capacity as usize).min(TRANSFER_LIMIT), flags as u32);
         if flags & !(MSG_PEEK | MSG_DONTWAIT | MSG_NOSIGNAL) != 0 {
@@ -225,7 +217,8 @@ impl EmulatedKernel {
             Err(errno) if flags & MSG_DONTWAIT != 0 => return Err(errno.into()),
             Err(errno) => return self.block_on(id, READABLE, errno),
         };
-        self.process(pid).write(buffer, &bytes)?;
+        self.memory(pid).write(buffer, &bytes)?;
+        self.socket_of(pid, id).write_source(source, size)?;
         Ok(SyscallOutcome::Return(bytes.len() as i64))
     }
 
@@ -236,18 +229,12 @@ impl EmulatedKernel {
         number: Sysno,
         [_, buffer, count, ..]: [u64; 6],
     ) -> Result<Vec<u8>, SyscallError> {
-        let process = self.process(pid);
-        if number != Sysno::writev {
-            return Ok(process.read(buffer, (count as usize).min(TRANSFER_LIMIT))?);
-        }
-        let mut bytes = Vec::new();
-        for index in 0..u64::from(count as u32) {
-            let [address, length] = process.read_words(buffer + 16 * index)?;
-            bytes.extend(
-                process.read(address, (length as usize).min(TRANSFER_LIMIT - bytes.len()))?,
-            );
-        }
-        Ok(bytes)
+        let memory = self.memory(pid);
+        Ok(if number == Sysno::writev {
+            memory.gather(&memory.read_buffer_list(buffer, count)?, 0)?
+        } else {
+            memory.read(buffer, (count as usize).min(TRANSFER_LIMIT))?
+        })
     }
 
     /// Serves `write`, `sendto` or `writev` for the thread in `slot`. A blocking call is served
@@ -296,132 +283,24 @@ impl EmulatedKernel {
         self.block_on(id, WRITABLE, Errno::AGAIN)
     }
 
-    fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, SyscallError> {
-        let [word] = self.process(pid).read_words(address)?;
-        if word as u16 != AF_INET {
-            return Err(Errno::AFNOSUPPORT.into());
-        }
-        let ip = Ipv4Addr::from(u32::from_be((word >> 32) as u32));
-        Ok(SocketAddrV4::new(ip, u16::from_be((word >> 16) as u16)))
-    }
-
-    fn write_address(
-        &mut self,
-        pid: u32,
-        address: SocketAddrV4,
-        to: u64,
-        size: u64,
-    ) -> SyscallResult {
-        let encoded = u128::from(encode_address(address)).to_le_bytes();
-        let process = self.process(pid);
-        if to != 0 {
-            let capacity = process.read_u32(size)? as usize;
-            process.write(to, &encoded[..capacity.min(encoded.len())])?;
-            process.write(size, &(encoded.len() as u32).to_le_bytes())?;
-        }
-        SUCCESS
-    }
-
-    fn peer_name(&mut self, pid: u32, id: FileId, [_, to, size, ..]: [u64; 6]) -> SyscallResult {
-        let peer = self.files.peer(id).ok_or(Errno::NOTCONN)?;
-        self.write_address(pid, peer, to, size)
-    }
-
-    fn bind(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> SyscallResult {
-        let port = self.read_address(pid, address)?.port();
-        if port != 0 {
-            self.files.get(id).local.set_port(port);
-        }
-        SUCCESS
-    }
-
     fn accept(
         &mut self,
         pid: u32,
         id: FileId,
         [_, to, size, flags, ..]: [u64; 6],
     ) -> SyscallResult {
-        let EmulatedFileKind::Listener(backlog) = &mut self.files.get(id).kind else {
-            return Err(Errno::INVAL.into());
-        };
-        let Some(socket) = backlog.pop_front() else {
-            return self.block_on(id, READABLE, Errno::AGAIN);
-        };
-        if let Some(peer) = self.files.stream(socket).and_then(|stream| stream.peer) {
-            self.write_address(pid, peer, to, size)?;
+        match self.socket_of(pid, id).accept(to, size)? {
+            Some(socket) => Ok(SyscallOutcome::Return(self.install(pid, socket, flags)?)),
+            None => self.block_on(id, READABLE, Errno::AGAIN),
         }
-        Ok(SyscallOutcome::Return(self.install(pid, socket, flags)?))
     }
 
     fn connect(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> SyscallResult {
-        let nonblocking = self.files.get(id).nonblocking;
-        let pending = match self.files.stream(id) {
-            None => {
-                let to = self.read_address(pid, address)?;
-                self.files.connect(id, to);
-                Errno::INPROGRESS
-            }
-            Some(stream) if stream.connecting => Errno::ALREADY,
-            // Linux reports the outcome of the attempt to the next `connect`.
-            Some(stream) if stream.failed => {
-                let error = self.files.take_error(id);
-                return Err(error.unwrap_or(Errno::CONNABORTED).into());
-            }
-            Some(_) => return SUCCESS,
-        };
-        self.block_on(
-            id,
-            WRITABLE,
-            if nonblocking { pending } else { Errno::AGAIN },
-        )
-    }
-
-    fn set_option(
-        &mut self,
-        pid: u32,
-        id: FileId,
-        [_, level, name, value, ..]: [u64; 6],
-    ) -> SyscallResult {
-        const SO_RCVTIMEO: (u32, u32) = (SOL_SOCKET, 20);
-        const SO_SNDTIMEO: (u32, u32) = (SOL_SOCKET, 21);
-        match (level as u32, name as u32) {
-            TCP_NODELAY => self.files.get(id).nodelay = self.process(pid).read_u32(value)? != 0,
-            option @ (SO_RCVTIMEO | SO_SNDTIMEO) => {
-                let [seconds, micros] = self.process(pid).read_words(value)?;
-                let timeout = seconds.saturating_mul(1_000_000).saturating_add(micros);
-                let index = usize::from(option == SO_SNDTIMEO);
-                self.files.get(id).timeouts[index] = timeout.saturating_mul(1_000);
-            }
-            option @ (SO_KEEPALIVE | TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT) => {
-                let value = self.process(pid).read_u32(value)?;
-                self.files.get(id).keepalive.set(option, value)?;
-                let changed = KernelOutput::Keepalive(id, self.files.keepalive(id));
-                self.files.output.push(changed);
-            }
-            // The other options change nothing in the simulated network.
-            _ => {}
+        if self.socket_of(pid, id).connect(address)? {
+            SUCCESS
+        } else {
+            self.block_on(id, WRITABLE, Errno::AGAIN)
         }
-        SUCCESS
-    }
-
-    fn get_option(
-        &mut self,
-        pid: u32,
-        id: FileId,
-        [_, level, name, value, size, _]: [u64; 6],
-    ) -> SyscallResult {
-        const SO_ERROR: (u32, u32) = (SOL_SOCKET, 4);
-        let answer = match (level as u32, name as u32) {
-            SO_ERROR => self.files.take_error(id).map_or(0, Errno::raw_os_error),
-            TCP_NODELAY => self.files.get(id).nodelay.into(),
-            SO_KEEPALIVE => self.files.keepalive(id).is_some().into(),
-            (level, name) => return unsupported(format!("getsockopt({level}, {name})")),
-        };
-        let process = self.process(pid);
-        let length = process.read_u32(size)?.min(4);
-        process.write(value, &answer.to_le_bytes()[..length as usize])?;
-        process.write(size, &length.to_le_bytes())?;
-        SUCCESS
     }
 
     fn epoll_ctl(
@@ -439,8 +318,8 @@ impl EmulatedKernel {
         }
         let mut interest = None;
         if operation as u32 != EPOLL_CTL_DEL {
-            let process = self.process(pid);
-            let (events, [data]) = (process.read_u32(event)?, process.read_words(event + 4)?);
+            let memory = self.memory(pid);
+            let (events, [data]) = (memory.read_u32(event)?, memory.read_words(event + 4)?);
             if events & UNSUPPORTED_EPOLL_FLAGS != 0 {
                 return unsupported("epoll_ctl with EPOLLET or EPOLLONESHOT");
             }
@@ -464,7 +343,7 @@ impl EmulatedKernel {
         let (mut awaited, mut ready) = (Vec::new(), 0);
         for entry in (0..count.min(MAX_FDS as u64)).map(|index| entries + 8 * index) {
             // `struct pollfd`: the descriptor, the wanted events, the returned events.
-            let [word] = self.process(pid).read_words(entry)?;
+            let [word] = self.memory(pid).read_words(entry)?;
             let events = u32::from((word >> 32) as u16);
             let returned = match self.file_at(pid, word) {
                 Ok(id) => {
@@ -477,7 +356,7 @@ impl EmulatedKernel {
                 Err(_) => POLLNVAL,
             };
             ready += i64::from(returned != 0);
-            self.process(pid)
+            self.memory(pid)
                 .write(entry + 6, &(returned as u16).to_le_bytes())?;
         }
         if ready > 0 {

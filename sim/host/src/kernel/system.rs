@@ -104,7 +104,7 @@ impl EmulatedKernel {
             Sysno::setitimer => return Some(self.set_timer(pid, second)),
             _ => return None,
         };
-        let written = self.process(pid).write(address, &bytes);
+        let written = self.memory(pid).write(address, &bytes);
         Some(
             written
                 .map(|()| SyscallOutcome::Return(result as i64))
@@ -114,7 +114,7 @@ impl EmulatedKernel {
 
     /// Accepts only the call that disarms a timer, which Valkey makes while its watchdog is off.
     fn set_timer(&mut self, pid: u32, value: u64) -> SyscallResult {
-        if value == 0 || self.process(pid).read_words(value)? == [0; 4] {
+        if value == 0 || self.memory(pid).read_words(value)? == [0; 4] {
             SUCCESS
         } else {
             unsupported("setitimer (for watchdog-period)")

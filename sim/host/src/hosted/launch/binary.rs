@@ -14,8 +14,8 @@ use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
 
 use super::command_table::ServerCommandTable;
-use super::directory::{RunTempDir, write_error};
 use crate::coverage::WatchedLines;
+use crate::kernel::directory::{RunTempDir, write_error};
 use crate::kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
     OpenFileTable, ProcessExit,

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use rebound_engine::{Duration, Time};
 
-use super::directory::RunTempDir;
 use crate::hosted::admin::AdminConnection;
+use crate::kernel::directory::RunTempDir;
 use crate::kernel::{EmulatedKernel, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable};
 use crate::reply::{Resp, field, field_items};
 

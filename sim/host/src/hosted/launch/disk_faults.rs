@@ -4,7 +4,7 @@ use rebound_engine::{StreamId, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::DiskFault;
 
-use super::directory::write_error;
+use crate::kernel::directory::write_error;
 use crate::kernel::{DiskChangeId, EmulatedDisk, ProcessExit};
 
 /// A disk that fills up has less room than this, so that a write can end anywhere in a command.

@@ -1,13 +1,11 @@
 //! Starts and kills the server processes of a run, and owns their directories and clocks.
 
 mod access;
-mod affinity;
 mod binary;
 mod clock;
 pub(super) mod command_table;
 pub(super) mod config;
 mod crash_report;
-mod directory;
 mod disk_faults;
 mod hostnames;
 pub(super) mod padding;
@@ -25,14 +23,14 @@ use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, no_such};
 use rebound_sim::sentinel::InstanceId;
 
-use self::affinity::CpuPin;
 use self::binary::EPOCH;
 pub(crate) use self::binary::VerifiedBinarySet;
 pub(super) use self::clock::RunClock;
-use self::directory::RunTempDir;
 pub(super) use self::server::{RealServerInstance, StartedProcess, owning_server};
 use super::addresses;
 use crate::DebuggerAttachPoint;
+use crate::kernel::affinity::CpuPin;
+use crate::kernel::directory::RunTempDir;
 use crate::kernel::{FileId, OpenFileTable};
 
 /// The operating system resources of one run.

@@ -18,7 +18,6 @@ use super::access::ServerAccess;
 use super::binary::VerifiedServerBinary;
 use super::clock::RunClock;
 use super::config::{self, CONFIG_FILE};
-use super::directory::write_error;
 use super::disk_faults::DiskFaultState;
 use super::padding::{
     LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
@@ -27,6 +26,7 @@ use super::padding::{
 use super::{crash_report, sanitizer};
 use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
+use crate::kernel::directory::write_error;
 use crate::kernel::{
     DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId,
     OpenFileTable, ProcessExit,

@@ -276,6 +276,7 @@ impl Relay {
             KernelOutput::Disk(_)
             | KernelOutput::Log(_)
             | KernelOutput::Received { .. }
+            | KernelOutput::DnsQuery { .. }
             | KernelOutput::Renamed
             | KernelOutput::Exited { .. } => {}
         }

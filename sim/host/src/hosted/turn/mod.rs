@@ -269,7 +269,9 @@ impl Turn<'_> {
             KernelOutput::Renamed if self.servers.clock().in_scenario() => {
                 self.observer().mark_stale()
             }
-            KernelOutput::Renamed | KernelOutput::Received { .. } => {}
+            KernelOutput::Renamed
+            | KernelOutput::Received { .. }
+            | KernelOutput::DnsQuery { .. } => {}
             KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
                 self.kernel().files.acknowledge(socket, bytes.len());
                 for (query, reply) in self.observer().receive(&bytes)? {

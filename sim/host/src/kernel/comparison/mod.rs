@@ -50,6 +50,7 @@ impl LoopbackNetwork {
             | KernelOutput::Read { .. }
             | KernelOutput::Received { .. }
             | KernelOutput::Keepalive(..)
+            | KernelOutput::DnsQuery { .. }
             | KernelOutput::Renamed
             | KernelOutput::Disk(_)
             | KernelOutput::Exited { .. } => {}

@@ -93,7 +93,7 @@ impl EmulatedKernel {
     }
 
     fn private_path(&mut self, pid: u32, address: u64) -> Option<Arc<str>> {
-        relative_path(&self.process(pid).read_path(address).ok()?)
+        relative_path(&self.memory(pid).read_path(address).ok()?)
     }
 
     fn write_file(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
@@ -113,7 +113,7 @@ impl EmulatedKernel {
 
     fn rename_file(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
         let [to, is_done, from, ..] = call.arguments;
-        let path = self.process(pid).read_path(to)?;
+        let path = self.memory(pid).read_path(to)?;
         let event = if is_done == 0 {
             ServerDiskOrLogEvent::Writing
         } else {

@@ -1,5 +1,8 @@
 //! The simulated kernel's open sockets, pipes and epoll instances. This module does no real I/O.
 
+mod datagrams;
+mod epoll;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -7,6 +10,8 @@ use rebound_net::TcpKeepalive;
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
+use self::datagrams::EmulatedDatagramSocket;
+pub(super) use self::epoll::{EmulatedEpoll, EpollInterest};
 use super::keepalive::KeepaliveSocketOptions;
 use super::{DiskEvent, ProcessExit};
 
@@ -18,7 +23,7 @@ const PEER_HANG_UP: u32 = 0x2000;
 
 /// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
 /// Linux's send buffer (`tcp_wmem`).
-const SOCKET_WINDOW: usize = 4 << 20;
+pub(super) const SOCKET_WINDOW: usize = 4 << 20;
 /// The default capacity of a Linux pipe.
 const PIPE_WINDOW: usize = 1 << 16;
 
@@ -62,6 +67,11 @@ pub(crate) enum KernelOutput {
     /// The `Closed` that follows sends a reset instead of a FIN.
     Reset(FileId),
     Closed(FileId),
+    /// It has sent a datagram to a name server. [`OpenFileTable::receive_datagram`] answers.
+    DnsQuery {
+        socket: FileId,
+        bytes: Vec<u8>,
+    },
     Log(String),
     /// It has replaced a file by renaming another.
     Renamed,
@@ -149,25 +159,6 @@ impl EmulatedStreamEnd {
     }
 }
 
-/// A descriptor's entry in the interest list of an epoll instance.
-#[derive(Copy, Clone, Debug)]
-pub(super) struct EpollInterest {
-    pub(super) file: FileId,
-    pub(super) events: u32,
-    pub(super) data: u64,
-    /// True if the descriptor is on the ready list.
-    pub(super) listed: bool,
-}
-
-/// A level-triggered epoll instance.
-#[derive(Debug, Default)]
-pub(super) struct EmulatedEpoll {
-    /// By descriptor.
-    interests: Vec<Option<EpollInterest>>,
-    /// Descriptors that may be ready, in the order in which they changed, as in Linux.
-    ready: Vec<u32>,
-}
-
 #[derive(Debug)]
 pub(super) enum EmulatedFileKind {
     /// A socket that is neither listening nor connected.
@@ -175,6 +166,7 @@ pub(super) enum EmulatedFileKind {
     /// A listening socket with the connections that have not been accepted.
     Listener(VecDeque<FileId>),
     Stream(EmulatedStreamEnd),
+    Datagram(EmulatedDatagramSocket),
     Epoll(EmulatedEpoll),
     Random,
 }
@@ -284,20 +276,6 @@ impl OpenFileTable {
         Some(stream)
     }
 
-    fn epoll(&self, id: FileId) -> Option<&EmulatedEpoll> {
-        let EmulatedFileKind::Epoll(epoll) = &self.open(id)?.kind else {
-            return None;
-        };
-        Some(epoll)
-    }
-
-    fn epoll_mut(&mut self, id: FileId) -> Option<&mut EmulatedEpoll> {
-        let EmulatedFileKind::Epoll(epoll) = &mut self.open_mut(id)?.kind else {
-            return None;
-        };
-        Some(epoll)
-    }
-
     /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
     fn update<T>(
         &mut self,
@@ -312,26 +290,13 @@ impl OpenFileTable {
         Some(result)
     }
 
-    pub(super) fn notify(&mut self, id: FileId) {
-        if self.changed_files.last() != Some(&id) {
-            self.changed_files.push(id);
-        }
-        for index in 0..self.get(id).watchers.len() {
-            let (epoll, fd) = self.get(id).watchers[index];
-            if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll)
-                && let Some(interest) = &mut interests[fd as usize]
-                && !std::mem::replace(&mut interest.listed, true)
-            {
-                ready.push(fd);
-            }
-        }
-    }
-
     /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
     pub(super) fn poll(&self, id: FileId, events: u32) -> u32 {
         let ready = match self.open(id).map(|file| &file.kind) {
             Some(EmulatedFileKind::Stream(stream)) => stream.readiness(),
             Some(EmulatedFileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
+            Some(EmulatedFileKind::Datagram(socket)) if socket.inbox.is_empty() => WRITABLE,
+            Some(EmulatedFileKind::Datagram(_)) => READABLE | WRITABLE,
             Some(EmulatedFileKind::Random) => READABLE,
             Some(
                 EmulatedFileKind::Socket
@@ -356,6 +321,9 @@ impl OpenFileTable {
 
     /// Returns the peer of a connected socket.
     pub(super) fn peer(&self, id: FileId) -> Option<SocketAddrV4> {
+        if let EmulatedFileKind::Datagram(socket) = &self.open(id)?.kind {
+            return socket.peer;
+        }
         let stream = self.stream(id)?;
         stream.peer.filter(|_| !stream.connecting && !stream.failed)
     }
@@ -364,80 +332,6 @@ impl OpenFileTable {
     pub(super) fn would_drain(&self, id: FileId) -> bool {
         let ends = |stream: &EmulatedStreamEnd| stream.split.is_none() && !stream.is_over();
         self.stream(id).is_some_and(ends) && self.open(id).is_some_and(|file| file.nonblocking)
-    }
-
-    /// Returns whether `epoll` watches `file` by the descriptor `fd`.
-    pub(super) fn is_watched(&self, epoll: FileId, fd: u32, file: FileId) -> bool {
-        (self.open(file)).is_some_and(|file| file.watchers.contains(&(epoll, fd)))
-    }
-
-    /// Returns the server's descriptor of an epoll instance that watches `file`.
-    pub(super) fn watcher_fd(&self, file: FileId) -> Option<usize> {
-        let (epoll, _) = self.open(file)?.watchers.first()?;
-        self.open(*epoll)?.server_fd
-    }
-
-    /// Sets or removes what `epoll` watches `fd` for.
-    pub(super) fn watch(&mut self, epoll: FileId, fd: u32, file: FileId, on: Option<(u32, u64)>) {
-        let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) else {
-            return;
-        };
-        interests.resize(interests.len().max(fd as usize + 1), None);
-        let listed = interests[fd as usize].take().is_some_and(|old| old.listed);
-        if let Some((events, data)) = on {
-            let interest = EpollInterest {
-                file,
-                events,
-                data,
-                listed,
-            };
-            interests[fd as usize] = Some(interest);
-        } else if listed {
-            ready.retain(|other| *other != fd);
-        }
-        let watchers = &mut self.get(file).watchers;
-        watchers.retain(|watcher| *watcher != (epoll, fd));
-        watchers.extend(on.map(|_| (epoll, fd)));
-        self.notify(file);
-    }
-
-    /// Returns whether `epoll` has an event to report.
-    pub(super) fn has_events(&self, epoll: FileId) -> bool {
-        self.epoll(epoll).is_some_and(|epoll| {
-            let mut interests = epoll
-                .ready
-                .iter()
-                .filter_map(|fd| epoll.interests[*fd as usize]);
-            interests.any(|interest| self.poll(interest.file, interest.events) != 0)
-        })
-    }
-
-    /// Lists each ready descriptor of `epoll` with its interest, narrowed to the ready events.
-    pub(super) fn list_events(&mut self, epoll: FileId, events: &mut Vec<(u32, EpollInterest)>) {
-        events.clear();
-        let Some(instance) = self.epoll(epoll) else {
-            return;
-        };
-        let polled = instance.ready.iter().filter_map(|fd| {
-            let interest = instance.interests[*fd as usize]?;
-            let events = self.poll(interest.file, interest.events);
-            Some((*fd, EpollInterest { events, ..interest }))
-        });
-        events.extend(polled);
-        if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) {
-            // Level-triggered: a descriptor stays on the list until a poll finds it idle.
-            ready.clear();
-            events.retain(|(fd, interest)| {
-                if interest.events != 0 {
-                    ready.push(*fd);
-                } else if let Some(idle) = &mut interests[*fd as usize] {
-                    idle.listed = false;
-                }
-                interest.events != 0
-            });
-        }
-        // The sort is stable, so the other descriptors keep the order of the ready list.
-        events.sort_by_key(|(_, interest)| Some(interest.file) != self.priority_socket);
     }
 
     /// Creates a pipe and returns its two ends.
@@ -491,6 +385,10 @@ impl OpenFileTable {
 
     /// Returns what [`read`](Self::read) would, and leaves the bytes in the stream.
     pub(super) fn peek(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+        if let Some(socket) = self.datagram_socket(id) {
+            let datagram = socket.inbox.front().ok_or(Errno::AGAIN)?;
+            return Ok(datagram[..capacity.min(datagram.len())].to_vec());
+        }
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         if stream.readable_bytes() > 0 {
             return Ok(stream.peek(capacity.min(stream.readable_bytes())).concat());
@@ -507,7 +405,9 @@ impl OpenFileTable {
     /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
     pub(super) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
         let bytes = self.peek(id, capacity)?;
-        if !bytes.is_empty() {
+        if let Some(socket) = self.datagram_socket(id) {
+            socket.inbox.pop_front();
+        } else if !bytes.is_empty() {
             self.consume(id, bytes.len());
         }
         Ok(bytes)
@@ -521,6 +421,9 @@ impl OpenFileTable {
 
     /// Writes as many bytes as the window allows, and returns how many.
     pub(super) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
+        if self.datagram_socket(id).is_some() {
+            return self.send_datagram(id, bytes);
+        }
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         let (pipe, failed) = (stream.pipe, stream.failed);
         let over = failed || stream.peer_closed;
@@ -617,7 +520,10 @@ impl OpenFileTable {
                     self.release(socket);
                 }
             }
-            EmulatedFileKind::Socket | EmulatedFileKind::Epoll(_) | EmulatedFileKind::Random => {}
+            EmulatedFileKind::Socket
+            | EmulatedFileKind::Datagram(_)
+            | EmulatedFileKind::Epoll(_)
+            | EmulatedFileKind::Random => {}
         }
     }
 

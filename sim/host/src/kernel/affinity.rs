@@ -18,16 +18,17 @@ fn lock_runs() -> MutexGuard<'static, BTreeMap<usize, u32>> {
 }
 
 /// Holds a thread on one processor until it is dropped.
-pub(super) struct CpuPin {
+pub(crate) struct CpuPin {
     thread: Pid,
     processor: usize,
     previous_affinity: CpuSet,
 }
 
 impl CpuPin {
-    /// Pins the calling thread to the processor with the fewest runs, if the system allows it.
-    pub(super) fn to_idlest_processor() -> Option<CpuPin> {
-        let before = sched_getaffinity(None).ok()?;
+    /// Pins the calling thread to the processor with the fewest runs, if the system allows it and the
+    /// thread is not pinned yet.
+    pub(crate) fn to_idlest_processor() -> Option<CpuPin> {
+        let before = sched_getaffinity(None).ok().filter(|set| set.count() > 1)?;
         let mut runs = lock_runs();
         // Among equals, the kernel's own choice accounts for other programs.
         let current = sched_getcpu();

@@ -1,0 +1,137 @@
+//! Epoll instances: their interest lists and ready lists.
+
+use super::{EmulatedFileKind, FileId, OpenFileTable};
+
+/// A descriptor's entry in the interest list of an epoll instance.
+#[derive(Copy, Clone, Debug)]
+pub(in crate::kernel) struct EpollInterest {
+    pub(in crate::kernel) file: FileId,
+    pub(in crate::kernel) events: u32,
+    pub(in crate::kernel) data: u64,
+    /// True if the descriptor is on the ready list.
+    pub(in crate::kernel) listed: bool,
+}
+
+/// A level-triggered epoll instance.
+#[derive(Debug, Default)]
+pub(in crate::kernel) struct EmulatedEpoll {
+    /// By descriptor.
+    interests: Vec<Option<EpollInterest>>,
+    /// Descriptors that may be ready, in the order in which they changed, as in Linux.
+    ready: Vec<u32>,
+}
+
+impl OpenFileTable {
+    fn epoll(&self, id: FileId) -> Option<&EmulatedEpoll> {
+        let EmulatedFileKind::Epoll(epoll) = &self.open(id)?.kind else {
+            return None;
+        };
+        Some(epoll)
+    }
+
+    fn epoll_mut(&mut self, id: FileId) -> Option<&mut EmulatedEpoll> {
+        let EmulatedFileKind::Epoll(epoll) = &mut self.open_mut(id)?.kind else {
+            return None;
+        };
+        Some(epoll)
+    }
+
+    pub(in crate::kernel) fn notify(&mut self, id: FileId) {
+        if self.changed_files.last() != Some(&id) {
+            self.changed_files.push(id);
+        }
+        for index in 0..self.get(id).watchers.len() {
+            let (epoll, fd) = self.get(id).watchers[index];
+            if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll)
+                && let Some(interest) = &mut interests[fd as usize]
+                && !std::mem::replace(&mut interest.listed, true)
+            {
+                ready.push(fd);
+            }
+        }
+    }
+
+    /// Returns whether `epoll` watches `file` by the descriptor `fd`.
+    pub(in crate::kernel) fn is_watched(&self, epoll: FileId, fd: u32, file: FileId) -> bool {
+        (self.open(file)).is_some_and(|file| file.watchers.contains(&(epoll, fd)))
+    }
+
+    /// Returns the server's descriptor of an epoll instance that watches `file`.
+    pub(in crate::kernel) fn watcher_fd(&self, file: FileId) -> Option<usize> {
+        let (epoll, _) = self.open(file)?.watchers.first()?;
+        self.open(*epoll)?.server_fd
+    }
+
+    /// Sets or removes what `epoll` watches `fd` for.
+    pub(in crate::kernel) fn watch(
+        &mut self,
+        epoll: FileId,
+        fd: u32,
+        file: FileId,
+        on: Option<(u32, u64)>,
+    ) {
+        let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) else {
+            return;
+        };
+        interests.resize(interests.len().max(fd as usize + 1), None);
+        let listed = interests[fd as usize].take().is_some_and(|old| old.listed);
+        if let Some((events, data)) = on {
+            let interest = EpollInterest {
+                file,
+                events,
+                data,
+                listed,
+            };
+            interests[fd as usize] = Some(interest);
+        } else if listed {
+            ready.retain(|other| *other != fd);
+        }
+        let watchers = &mut self.get(file).watchers;
+        watchers.retain(|watcher| *watcher != (epoll, fd));
+        watchers.extend(on.map(|_| (epoll, fd)));
+        self.notify(file);
+    }
+
+    /// Returns whether `epoll` has an event to report.
+    pub(in crate::kernel) fn has_events(&self, epoll: FileId) -> bool {
+        self.epoll(epoll).is_some_and(|epoll| {
+            let mut interests = epoll
+                .ready
+                .iter()
+                .filter_map(|fd| epoll.interests[*fd as usize]);
+            interests.any(|interest| self.poll(interest.file, interest.events) != 0)
+        })
+    }
+
+    /// Lists each ready descriptor of `epoll` with its interest, narrowed to the ready events.
+    pub(in crate::kernel) fn list_events(
+        &mut self,
+        epoll: FileId,
+        events: &mut Vec<(u32, EpollInterest)>,
+    ) {
+        events.clear();
+        let Some(instance) = self.epoll(epoll) else {
+            return;
+        };
+        let polled = instance.ready.iter().filter_map(|fd| {
+            let interest = instance.interests[*fd as usize]?;
+            let events = self.poll(interest.file, interest.events);
+            Some((*fd, EpollInterest { events, ..interest }))
+        });
+        events.extend(polled);
+        if let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) {
+            // Level-triggered: a descriptor stays on the list until a poll finds it idle.
+            ready.clear();
+            events.retain(|(fd, interest)| {
+                if interest.events != 0 {
+                    ready.push(*fd);
+                } else if let Some(idle) = &mut interests[*fd as usize] {
+                    idle.listed = false;
+                }
+                interest.events != 0
+            });
+        }
+        // The sort is stable, so the other descriptors keep the order of the ready list.
+        events.sort_by_key(|(_, interest)| Some(interest.file) != self.priority_socket);
+    }
+}
