@@ -31,6 +31,8 @@ pub mod info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
 mod program;
+#[doc(hidden)]
+pub mod programs;
 pub mod reply;
 pub mod resp;
 mod selection;

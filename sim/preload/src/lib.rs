@@ -22,6 +22,9 @@ mod seccomp;
 #[cfg(not(preload))]
 mod spawn;
 mod syscall;
+#[cfg(not(preload))]
+#[doc(hidden)]
+pub mod traced;
 
 #[cfg(not(preload))]
 pub use {channel::SharedMemoryChannel, spawn::PreloadProcessBuilder};

@@ -6,6 +6,7 @@ use crate::syscall::{PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
 
 pub(crate) const ALLOW: u32 = 0x7fff_0000;
 pub(crate) const TRAP: u32 = 0x0003_0000;
+pub(crate) const TRACE: u32 = 0x7ff0_0000;
 const KILL_PROCESS: u32 = 0x8000_0000;
 
 /// Returns the action that fails a call with `errno`.

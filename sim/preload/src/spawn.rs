@@ -48,13 +48,7 @@ pub struct PreloadProcessBuilder<'a> {
 
 /// The data of the child, which shares the parent's memory until `exec`.
 struct PreExecArgs<'a> {
-    program: &'a CStr,
-    directory: &'a CStr,
-    arguments: &'a [*const c_char],
-    environment: &'a [*const c_char],
-    /// Each descriptor with the number that it gets.
-    descriptors: [(BorrowedFd<'a>, u64); 5],
-    parent: i64,
+    prepare_and_exec: &'a dyn Fn() -> io::Result<()>,
     error: Option<io::Error>,
 }
 
@@ -109,26 +103,32 @@ impl<'a> PreloadProcessBuilder<'a> {
         let arguments = c_strings(self.arguments)?;
         let paths = c_strings([self.program, self.directory])?;
         let null = std::fs::File::open("/dev/null")?;
-        start_child(&mut PreExecArgs {
-            program: &paths[0],
-            directory: &paths[1],
-            arguments: &pointers(&arguments),
-            environment: &pointers(&environment),
-            descriptors: [
+        let (arguments, environment) = (pointers(&arguments), pointers(&environment));
+        let parent = std::process::id().into();
+        let run_child = || {
+            inherit([
                 (null.as_fd(), 0),
                 (output, 1),
                 (output, 2),
                 (channel, CHANNEL_FD),
                 (library, LIBRARY_FD),
-            ],
-            parent: std::process::id().into(),
-            error: None,
-        })
+            ])?;
+            detach(&paths[1])?;
+            confine(parent)?;
+            let filter =
+                SeccompFilter::new().on(&[sys::SOCKET, sys::IO_URING_SETUP], fail_with(sys::EPERM));
+            checked(filter.install(ALLOW))?;
+            // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
+            unsafe { execvpe(paths[0].as_ptr(), arguments.as_ptr(), environment.as_ptr()) };
+            Err(io::Error::last_os_error())
+        };
+        // SAFETY: The closure makes raw system calls, and `execvpe` uses only the stack.
+        unsafe { start_child(&run_child) }
     }
 }
 
 /// Fails unless the child can have the descriptors that [`inherit`] needs.
-fn check_open_file_limit() -> io::Result<()> {
+pub(crate) fn check_open_file_limit() -> io::Result<()> {
     const RLIMIT_NOFILE: u64 = 7;
     const NEEDED: u64 = 128;
     let mut limits = [0_u64; 2];
@@ -142,7 +142,9 @@ fn check_open_file_limit() -> io::Result<()> {
     }
 }
 
-fn c_strings(texts: impl IntoIterator<Item = impl AsRef<OsStr>>) -> io::Result<Vec<CString>> {
+pub(crate) fn c_strings(
+    texts: impl IntoIterator<Item = impl AsRef<OsStr>>,
+) -> io::Result<Vec<CString>> {
     let convert = |text: &OsStr| Ok(CString::new(text.as_bytes())?);
     texts
         .into_iter()
@@ -151,12 +153,12 @@ fn c_strings(texts: impl IntoIterator<Item = impl AsRef<OsStr>>) -> io::Result<V
 }
 
 /// Returns the null-terminated array that `exec` takes.
-fn pointers(texts: &[CString]) -> Vec<*const c_char> {
+pub(crate) fn pointers(texts: &[CString]) -> Vec<*const c_char> {
     let all = texts.iter().map(|text| text.as_ptr());
     all.chain([ptr::null()]).collect()
 }
 
-fn checked(result: i64) -> io::Result<u64> {
+pub(crate) fn checked(result: i64) -> io::Result<u64> {
     u64::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32))
 }
 
@@ -169,16 +171,23 @@ fn swap_signal_mask(mask: u64) -> u64 {
     previous
 }
 
-/// Runs [`run_child`] in a new process, and waits until that has called `exec`, as `posix_spawn`
-/// does.
-fn start_child(pre_exec: &mut PreExecArgs<'_>) -> io::Result<i32> {
+/// Runs `prepare_and_exec` in a new process, and waits until that has called `exec`, as
+/// `posix_spawn` does.
+///
+/// # Safety
+/// The closure runs on the parent's memory, so it must not allocate, take locks or panic.
+pub(crate) unsafe fn start_child(prepare_and_exec: &dyn Fn() -> io::Result<()>) -> io::Result<i32> {
     const FLAGS: u64 = sys::CLONE_VM | sys::CLONE_VFORK | sys::SIGCHLD;
     // The elements give the stack its alignment of 16 bytes.
     let mut stack = Box::<[u128]>::new_uninit_slice(STACK_BYTES / size_of::<u128>());
     let top: *mut MaybeUninit<u128> = stack.as_mut_ptr_range().end;
     // A handler of the simulator must not run in the child, on the simulator's memory.
     let mask = swap_signal_mask(u64::MAX);
-    let argument = ptr::from_mut(pre_exec).cast();
+    let mut pre_exec = PreExecArgs {
+        prepare_and_exec,
+        error: None,
+    };
+    let argument = (&raw mut pre_exec).cast();
     // SAFETY: This thread is suspended until the child has called `exec` or ended, so the child is
     // the only user of the stack, of `pre_exec` and of this thread's `errno`.
     let pid = unsafe { clone(run_child, top.cast(), FLAGS as c_int, argument) };
@@ -192,24 +201,17 @@ fn start_child(pre_exec: &mut PreExecArgs<'_>) -> io::Result<i32> {
     failure.map_or(Ok(pid), Err)
 }
 
-/// The child's entry point. It neither allocates nor takes locks, and returns only on failure.
+/// The child's entry point. It does not return.
 extern "C" fn run_child(argument: *mut c_void) -> c_int {
     // SAFETY: `start_child` passes a `PreExecArgs` and does not use it meanwhile.
     let pre_exec = unsafe { &mut *argument.cast::<PreExecArgs<'_>>() };
-    let prepared = inherit(pre_exec.descriptors)
-        .and_then(|()| detach(pre_exec.directory))
-        .and_then(|()| confine(pre_exec.parent));
-    pre_exec.error = prepared.err().or_else(|| {
-        let (arguments, environment) = (pre_exec.arguments.as_ptr(), pre_exec.environment.as_ptr());
-        // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
-        unsafe { execvpe(pre_exec.program.as_ptr(), arguments, environment) };
-        Some(io::Error::last_os_error())
-    });
-    1
+    pre_exec.error = (pre_exec.prepare_and_exec)().err();
+    // SAFETY: The call ends only the child. Its filter may forbid the exit through libc.
+    unsafe { syscall(sys::EXIT_GROUP, [1]) as c_int }
 }
 
 /// Gives each descriptor the number that is paired with it, and keeps it open across `exec`.
-fn inherit(descriptors: [(BorrowedFd<'_>, u64); 5]) -> io::Result<()> {
+pub(crate) fn inherit<const N: usize>(descriptors: [(BorrowedFd<'_>, u64); N]) -> io::Result<()> {
     const F_DUPFD_CLOEXEC: u64 = 1030;
     // One descriptor may already have another's target number, so all are copied first.
     let copies = descriptors.map(|(fd, target)| {
@@ -227,7 +229,7 @@ fn inherit(descriptors: [(BorrowedFd<'_>, u64); 5]) -> io::Result<()> {
 }
 
 /// Gives the process its own directory and process group, and the default handling of signals.
-fn detach(directory: &CStr) -> io::Result<()> {
+pub(crate) fn detach(directory: &CStr) -> io::Result<()> {
     let default_action = [0_u64; 4];
     // SAFETY: These calls only change attributes of the process. The kernel reads the path and the
     // `struct sigaction`.
@@ -243,7 +245,7 @@ fn detach(directory: &CStr) -> io::Result<()> {
     Ok(())
 }
 
-fn confine(parent: i64) -> io::Result<()> {
+pub(crate) fn confine(parent: i64) -> io::Result<()> {
     const ADDR_NO_RANDOMIZE: u64 = 0x4_0000;
     const RLIMIT_CORE: u64 = 4;
     let no_core_dump = [0_u64; 2];
@@ -259,7 +261,5 @@ fn confine(parent: i64) -> io::Result<()> {
     if orphaned {
         return Err(io::ErrorKind::Interrupted.into());
     }
-    let filter =
-        SeccompFilter::new().on(&[sys::SOCKET, sys::IO_URING_SETUP], fail_with(sys::EPERM));
-    checked(filter.install(ALLOW)).map(drop)
+    Ok(())
 }

@@ -62,7 +62,7 @@ impl RunTempDir {
 /// Describes a failure to write below the temporary directory.
 pub(crate) fn write_error(error: &io::Error) -> ServerError {
     ServerError::new(format!(
-        "cannot write the servers' files in {}: {error}; free some space, or set TMPDIR to another directory",
+        "cannot write a run's files in {}: {error}; free some space, or set TMPDIR to another directory",
         PARENT.display()
     ))
 }

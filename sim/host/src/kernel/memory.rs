@@ -89,6 +89,23 @@ impl ProcessMemory {
             .collect()
     }
 
+    /// Writes `bytes` to `buffers`, after their first `skip` bytes.
+    pub(super) fn scatter(
+        &self,
+        buffers: &[RemoteBuffer],
+        mut skip: usize,
+        mut bytes: &[u8],
+    ) -> io::Result<()> {
+        for buffer in buffers {
+            let skipped = skip.min(buffer.length);
+            skip -= skipped;
+            let part;
+            (part, bytes) = bytes.split_at((buffer.length - skipped).min(bytes.len()));
+            self.0.write_all_at(part, buffer.address + skipped as u64)?;
+        }
+        Ok(())
+    }
+
     /// Returns the contents of `buffers` after their first `skip` bytes, up to [`TRANSFER_LIMIT`].
     pub(super) fn gather(&self, buffers: &[RemoteBuffer], mut skip: usize) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();

@@ -21,6 +21,7 @@ mod scheduler;
 mod socket_calls;
 mod sockets;
 mod system;
+pub(crate) mod traced;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -259,8 +260,7 @@ impl EmulatedKernel {
 
     /// Returns whether the server runs without address randomization.
     pub(crate) fn has_fixed_addresses(&self) -> bool {
-        let server = self.processes.get(&self.server_pid);
-        server.is_some_and(SandboxedServerProcess::has_fixed_addresses)
+        self.real_pid().is_some_and(process::has_fixed_addresses)
     }
 }
 

@@ -77,13 +77,22 @@ pub(super) fn processor_seconds(pid: i32) -> Option<u64> {
 /// a processor or for the disk is not.
 pub(super) fn is_asleep(pid: i32) -> bool {
     let sleeps = |thread: io::Result<fs::DirEntry>| {
-        let stat = thread.and_then(|thread| fs::read_to_string(thread.path().join("stat")));
-        stat.is_ok_and(|stat| {
-            stat.rsplit_once(") ")
-                .is_some_and(|(_, rest)| rest.starts_with('S'))
-        })
+        thread.is_ok_and(|thread| is_thread_asleep(&thread.path()))
     };
     fs::read_dir(format!("/proc/{pid}/task")).is_ok_and(|mut threads| threads.all(sleeps))
+}
+
+/// Returns whether the thread with this directory in `/proc` is in an interruptible sleep.
+pub(super) fn is_thread_asleep(thread: &Path) -> bool {
+    let stat = fs::read_to_string(thread.join("stat")).unwrap_or_default();
+    stat.rsplit_once(") ")
+        .is_some_and(|(_, rest)| rest.starts_with('S'))
+}
+
+/// Returns whether a process runs without address randomization.
+pub(super) fn has_fixed_addresses(pid: i32) -> bool {
+    let text = fs::read_to_string(format!("/proc/{pid}/personality")).unwrap_or_default();
+    i32::from_str_radix(text.trim(), 16).is_ok_and(|flags| flags & libc::ADDR_NO_RANDOMIZE != 0)
 }
 
 /// A server or one of its children. Dropping it kills the real process.
@@ -166,12 +175,6 @@ impl SandboxedServerProcess {
             let path = &line[line.find('/')?..];
             wanted(start?..end?, path).then(|| path.into())
         })
-    }
-
-    pub(super) fn has_fixed_addresses(&self) -> bool {
-        const ADDR_NO_RANDOMIZE: u32 = 0x4_0000;
-        let text = fs::read_to_string(self.proc_path("personality")).unwrap_or_default();
-        u32::from_str_radix(text.trim(), 16).is_ok_and(|flags| flags & ADDR_NO_RANDOMIZE != 0)
     }
 }
 

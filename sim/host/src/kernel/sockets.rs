@@ -44,12 +44,6 @@ impl EmulatedKernel {
             Sysno::epoll_create | Sysno::epoll_create1 => {
                 return Some(self.open(pid, EmulatedFileKind::Epoll(EmulatedEpoll::default()), 0));
             }
-            Sysno::ioctl if second as u32 == libc::FIONREAD as u32 => {
-                |kernel, pid, id, [_, _, count, ..]| {
-                    kernel.socket_of(pid, id).write_readable_bytes(count)?;
-                    SUCCESS
-                }
-            }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
             Sysno::read => {
                 |kernel, pid, id, [fd, to, size, ..]| kernel.read(pid, id, [fd, to, size, 0, 0, 0])

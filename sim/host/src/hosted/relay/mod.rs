@@ -21,7 +21,6 @@ use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Message, ReplOp, ReplicationStatus, ServerEvent};
-use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) use self::blocked_pops::OtherBlockedClients;
@@ -146,23 +145,14 @@ impl Relay {
         socket: FileId,
         why: ConnectFailure,
     ) {
-        let errno = if why == ConnectFailure::Refused {
-            Errno::CONNREFUSED
-        } else {
-            Errno::TIMEDOUT
-        };
-        servers.with_files(socket, |files| files.fail(socket, errno));
+        servers.with_files(socket, |files| files.fail_connect(socket, why));
         self.links.remove(servers, socket);
     }
 
     /// Tells a socket that its connection has ended. The relay keeps the connection until the server
     /// closes the socket, because the server may first read what has arrived.
     pub(super) fn notify_closed(servers: &mut RealServers, socket: FileId, how: CloseReason) {
-        servers.with_files(socket, |files| match how {
-            CloseReason::Fin => files.finish(socket),
-            CloseReason::Reset => files.fail(socket, Errno::CONNRESET),
-            CloseReason::TimedOut => files.fail(socket, Errno::TIMEDOUT),
-        });
+        servers.with_files(socket, |files| files.close_remotely(socket, how));
     }
 
     /// Puts the bytes of a message into a server's socket.

@@ -12,7 +12,7 @@ pub(in crate::kernel) struct EpollInterest {
     pub(in crate::kernel) listed: bool,
 }
 
-/// A level-triggered epoll instance.
+/// An epoll instance.
 #[derive(Debug, Default)]
 pub(in crate::kernel) struct EmulatedEpoll {
     /// By descriptor.
@@ -48,6 +48,12 @@ impl OpenFileTable {
             {
                 ready.push(fd);
             }
+            if self
+                .open(epoll)
+                .is_some_and(|nested| !nested.watchers.is_empty())
+            {
+                self.notify(epoll);
+            }
         }
     }
 
@@ -74,7 +80,9 @@ impl OpenFileTable {
             return;
         };
         interests.resize(interests.len().max(fd as usize + 1), None);
-        let listed = interests[fd as usize].take().is_some_and(|old| old.listed);
+        // A child can keep a file open after its parent has reused the descriptor for another.
+        let replaced = interests[fd as usize].take_if(|old| on.is_some() || old.file == file);
+        let listed = replaced.is_some_and(|old| old.listed);
         if let Some((events, data)) = on {
             let interest = EpollInterest {
                 file,
@@ -101,6 +109,27 @@ impl OpenFileTable {
                 .filter_map(|fd| epoll.interests[*fd as usize]);
             interests.any(|interest| self.poll(interest.file, interest.events) != 0)
         })
+    }
+
+    /// Records that `epoll` has reported `fd`. An edge-triggered descriptor leaves the ready list, a
+    /// one-shot descriptor is disarmed, and any other moves to the end, so that none starves.
+    pub(in crate::kernel) fn mark_reported(&mut self, epoll: FileId, fd: u32) {
+        let Some(EmulatedEpoll { interests, ready }) = self.epoll_mut(epoll) else {
+            return;
+        };
+        ready.retain(|other| *other != fd);
+        let entry = &mut interests[fd as usize];
+        entry.take_if(|interest| interest.events & libc::EPOLLONESHOT as u32 != 0);
+        if let Some(interest) = entry {
+            interest.listed = interest.events & libc::EPOLLET as u32 == 0;
+            ready.extend(interest.listed.then_some(fd));
+        }
+    }
+
+    /// Returns whether `outer` is `inner`, or an epoll instance that watches it through any others.
+    pub(in crate::kernel) fn encloses(&self, outer: FileId, inner: FileId) -> bool {
+        let mut watchers = self.open(inner).into_iter().flat_map(|file| &file.watchers);
+        outer == inner || watchers.any(|(epoll, _)| self.encloses(outer, *epoll))
     }
 
     /// Lists each ready descriptor of `epoll` with its interest, narrowed to the ready events.

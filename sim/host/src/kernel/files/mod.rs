@@ -1,15 +1,17 @@
 //! The simulated kernel's open sockets, pipes and epoll instances. This module does no real I/O.
 
+mod counters;
 mod datagrams;
 mod epoll;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use rebound_net::TcpKeepalive;
+use rebound_net::{CloseReason, ConnectFailure, TcpKeepalive};
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
+pub(super) use self::counters::EmulatedCounter;
 use self::datagrams::EmulatedDatagramSocket;
 pub(super) use self::epoll::{EmulatedEpoll, EpollInterest};
 use super::keepalive::KeepaliveSocketOptions;
@@ -88,8 +90,8 @@ pub(crate) enum KernelOutput {
 pub(super) struct EmulatedStreamEnd {
     pub(super) peer: Option<SocketAddrV4>,
     /// The other end, if this is a pipe.
-    pipe: Option<FileId>,
-    is_read_end_of_pipe: bool,
+    pub(super) pipe: Option<FileId>,
+    pub(super) is_read_end_of_pipe: bool,
     pub(super) connecting: bool,
     inbox: VecDeque<u8>,
     /// The length at which the next read stops, to split a message over two reads.
@@ -168,6 +170,8 @@ pub(super) enum EmulatedFileKind {
     Stream(EmulatedStreamEnd),
     Datagram(EmulatedDatagramSocket),
     Epoll(EmulatedEpoll),
+    /// An eventfd or a timerfd.
+    Counter(EmulatedCounter),
     Random,
 }
 
@@ -232,7 +236,7 @@ impl OpenFileTable {
         id.0.wrapping_sub(self.first_id.0) as usize
     }
 
-    fn open(&self, id: FileId) -> Option<&File> {
+    pub(super) fn open(&self, id: FileId) -> Option<&File> {
         self.files.get(self.index(id))?.as_deref()
     }
 
@@ -297,6 +301,9 @@ impl OpenFileTable {
             Some(EmulatedFileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
             Some(EmulatedFileKind::Datagram(socket)) if socket.inbox.is_empty() => WRITABLE,
             Some(EmulatedFileKind::Datagram(_)) => READABLE | WRITABLE,
+            Some(EmulatedFileKind::Counter(EmulatedCounter { value: 0, .. })) => WRITABLE,
+            Some(EmulatedFileKind::Counter(_)) => READABLE | WRITABLE,
+            Some(EmulatedFileKind::Epoll(_)) if self.has_events(id) => READABLE,
             Some(EmulatedFileKind::Random) => READABLE,
             Some(
                 EmulatedFileKind::Socket
@@ -522,6 +529,7 @@ impl OpenFileTable {
             }
             EmulatedFileKind::Socket
             | EmulatedFileKind::Datagram(_)
+            | EmulatedFileKind::Counter(_)
             | EmulatedFileKind::Epoll(_)
             | EmulatedFileKind::Random => {}
         }
@@ -612,6 +620,23 @@ impl OpenFileTable {
     /// Records that the peer has ended its direction of the connection, and still reads.
     pub(crate) fn end_input(&mut self, id: FileId) {
         self.update(id, |stream| stream.input_ended = true);
+    }
+
+    /// Records that the network has failed a connection attempt.
+    pub(crate) fn fail_connect(&mut self, id: FileId, why: ConnectFailure) {
+        match why {
+            ConnectFailure::Refused => self.fail(id, Errno::CONNREFUSED),
+            ConnectFailure::TimedOut => self.fail(id, Errno::TIMEDOUT),
+        }
+    }
+
+    /// Records that the peer or the network has ended a connection.
+    pub(crate) fn close_remotely(&mut self, id: FileId, how: CloseReason) {
+        match how {
+            CloseReason::Fin => self.finish(id),
+            CloseReason::Reset => self.fail(id, Errno::CONNRESET),
+            CloseReason::TimedOut => self.fail(id, Errno::TIMEDOUT),
+        }
     }
 
     /// Fails a connection or a connection attempt.

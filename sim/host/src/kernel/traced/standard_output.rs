@@ -1,0 +1,73 @@
+//! Splits a traced program's standard output and standard error into lines.
+
+use std::collections::BTreeMap;
+
+use super::descriptors::DescriptorTarget;
+use super::filesystem::OpenRealFile;
+use super::{TracedKernelError, TracedOutput};
+use crate::kernel::{FileId, OpenFileTable};
+
+const MAX_MEBIBYTES: usize = 8;
+const MAX_LINES: usize = 100_000;
+
+/// The read ends of the two pipes.
+pub(super) struct StandardOutputReader {
+    /// Each pipe with its incomplete last line.
+    pipes: [(FileId, Vec<u8>); 2],
+    total_bytes: usize,
+    total_lines: usize,
+}
+
+fn take_line(bytes: &mut Vec<u8>) -> TracedOutput {
+    TracedOutput::Line(String::from_utf8_lossy(std::mem::take(bytes).trim_ascii_end()).into_owned())
+}
+
+impl StandardOutputReader {
+    /// Creates the pipes. Also returns the descriptors of the first process.
+    pub(super) fn create(
+        files: &mut OpenFileTable,
+    ) -> (StandardOutputReader, BTreeMap<i32, DescriptorTarget>) {
+        let pipes = [files.create_pipe(), files.create_pipe()];
+        let input = DescriptorTarget::Real(OpenRealFile::new("/dev/null".into(), false));
+        let [output, error] = pipes.map(|[_, writer]| DescriptorTarget::Emulated(writer));
+        let reader = StandardOutputReader {
+            pipes: pipes.map(|[reader, _]| (reader, Vec::new())),
+            total_bytes: 0,
+            total_lines: 0,
+        };
+        (reader, (0..).zip([input, output, error]).collect())
+    }
+
+    pub(super) fn read_lines(
+        &mut self,
+        files: &mut OpenFileTable,
+        output: &mut Vec<TracedOutput>,
+    ) -> Result<(), TracedKernelError> {
+        for (pipe, line) in &mut self.pipes {
+            let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
+            self.total_bytes += bytes.len();
+            for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+                line.extend_from_slice(part);
+                if part.ends_with(b"\n") {
+                    self.total_lines += 1;
+                    output.push(take_line(line));
+                }
+            }
+        }
+        if self.total_bytes > MAX_MEBIBYTES << 20 {
+            Err(TracedKernelError::OutputFlood(format!(
+                "{MAX_MEBIBYTES} MiB"
+            )))
+        } else if self.total_lines > MAX_LINES {
+            Err(TracedKernelError::OutputFlood(format!("{MAX_LINES} lines")))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Reports the last lines, which have no line feed.
+    pub(super) fn flush(&mut self, output: &mut Vec<TracedOutput>) {
+        let lines = self.pipes.iter_mut().map(|(_, line)| line);
+        output.extend(lines.filter(|line| !line.is_empty()).map(take_line));
+    }
+}

@@ -1,0 +1,142 @@
+//! Runs, waits for and kills the real threads of a traced program.
+//!
+//! All real processes are children of the simulator, in one process group. Their virtual parents
+//! and groups are emulated, so no process can detach itself or be left behind as a zombie.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::io;
+use std::path::Path;
+
+use rebound_preload::traced::{Registers, Tracee, TraceeStatus, spawn_traced, wait_for_group};
+
+use super::TracedKernelError;
+use super::watchdog::SpinWatchdog;
+
+/// The real threads of one machine. Dropping it kills and reaps them.
+pub(super) struct Tracer {
+    group_leader: Tracee,
+    /// The threads that have stopped at least once and have not been reaped.
+    alive: BTreeSet<Tracee>,
+    watchdog: SpinWatchdog,
+}
+
+/// Returns the error for a stop that the protocol of `ptrace` does not allow at this point.
+pub(super) fn unexpected_stop(status: TraceeStatus) -> TracedKernelError {
+    io::Error::other(format!("Linux reported the status {status:?}")).into()
+}
+
+impl Tracer {
+    /// Starts a program, and returns its thread, stopped before its first instruction.
+    pub(super) fn spawn(
+        program: &Path,
+        arguments: &[OsString],
+        environment: &[OsString],
+    ) -> Result<(Tracer, Tracee), TracedKernelError> {
+        let watchdog = SpinWatchdog::start().map_err(TracedKernelError::Spawn)?;
+        let tracee =
+            spawn_traced(program, arguments, environment).map_err(TracedKernelError::of_spawn)?;
+        let mut tracer = Tracer {
+            group_leader: tracee,
+            alive: BTreeSet::from([tracee]),
+            watchdog,
+        };
+        // A seccomp policy, such as systemd's, may kill the caller of `ptrace`.
+        if tracer.wait_for(tracee)? == TraceeStatus::Killed(libc::SIGSYS) {
+            return Err(TracedKernelError::PtraceForbidden);
+        }
+        tracee.trace_descendants()?;
+        Ok((tracer, tracee))
+    }
+
+    /// Waits for any thread. Waiting for one alone could block forever, because Linux reports the
+    /// end of a process's first thread only after the others have been reaped.
+    fn next_status(&mut self) -> io::Result<(Tracee, TraceeStatus)> {
+        let (tracee, status) = wait_for_group(self.group_leader)?;
+        if matches!(status, TraceeStatus::Exited | TraceeStatus::Killed(_)) {
+            self.alive.remove(&tracee);
+        } else if status == TraceeStatus::Signal(libc::SIGSTOP) {
+            self.alive.insert(tracee);
+        }
+        Ok((tracee, status))
+    }
+
+    fn wait_for(&mut self, tracee: Tracee) -> Result<TraceeStatus, TracedKernelError> {
+        self.watchdog.arm(tracee);
+        let status = loop {
+            match self.next_status() {
+                Ok((reporter, status)) if reporter == tracee => break Ok(status),
+                // `execve` gives its caller the ID of the process's first thread.
+                Ok((_, TraceeStatus::Executed)) => {
+                    self.alive.remove(&tracee);
+                    break Ok(TraceeStatus::Executed);
+                }
+                Ok(_) => {}
+                Err(error) => break Err(error),
+            }
+        };
+        self.watchdog.disarm()?;
+        let status = status?;
+        // A simulated `SIGKILL` goes through `kill`, so this one is real.
+        if status == TraceeStatus::Killed(libc::SIGKILL) {
+            return Err(TracedKernelError::Killed);
+        }
+        Ok(status)
+    }
+
+    /// Runs a thread until its next stop. It receives `signal`, unless that is zero.
+    pub(super) fn resume(
+        &mut self,
+        tracee: Tracee,
+        signal: i32,
+    ) -> Result<TraceeStatus, TracedKernelError> {
+        tracee.resume(signal)?;
+        self.wait_for(tracee)
+    }
+
+    /// Makes Linux execute `call` instead of the call at whose entry the thread has stopped.
+    pub(super) fn start_call(
+        &mut self,
+        tracee: Tracee,
+        call: &Registers,
+    ) -> Result<TraceeStatus, TracedKernelError> {
+        tracee.set_registers(call)?;
+        self.continue_call(tracee)
+    }
+
+    /// Runs a thread until the end of its call, or the next event within it.
+    pub(super) fn continue_call(
+        &mut self,
+        tracee: Tracee,
+    ) -> Result<TraceeStatus, TracedKernelError> {
+        tracee.resume_call()?;
+        self.wait_for(tracee)
+    }
+
+    /// Returns the thread that `parent` has just created, once it has stopped.
+    pub(super) fn adopt_child_of(&mut self, parent: Tracee) -> Result<Tracee, TracedKernelError> {
+        let child = parent.new_child()?;
+        if self.alive.insert(child) {
+            self.wait_for(child)?;
+        }
+        self.continue_call(parent)?;
+        Ok(child)
+    }
+
+    /// Kills and reaps the process whose first thread is `leader`.
+    pub(super) fn kill(&mut self, leader: Tracee) {
+        // Until a thread is reaped, its ID cannot belong to another.
+        if self.alive.contains(&leader) && leader.send_signal(libc::SIGKILL).is_ok() {
+            while self.alive.contains(&leader) && self.next_status().is_ok() {}
+        }
+        self.alive.remove(&leader);
+    }
+}
+
+impl Drop for Tracer {
+    fn drop(&mut self) {
+        while let Some(tracee) = self.alive.first() {
+            self.kill(*tracee);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The command line of a program, with the parts of the caller's environment that it inherits.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fmt;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use super::ProgramError;
+use crate::program::{binary_hash, find};
+
+/// The variables through which runtimes find their code. Any other variable could change a run
+/// without the user's knowledge, so the program does not inherit it.
+const SEARCH_PATH_VARIABLES: [&str; 13] = [
+    "CLASSPATH",
+    "GEM_HOME",
+    "GEM_PATH",
+    "JAVA_HOME",
+    "LD_LIBRARY_PATH",
+    "NODE_PATH",
+    "PATH",
+    "PERL5LIB",
+    "PYENV_VERSION",
+    "PYTHONHOME",
+    "PYTHONPATH",
+    "PYTHONUSERBASE",
+    "RUBYLIB",
+];
+
+/// A program with its arguments, environment and working directory.
+#[derive(Clone)]
+pub struct ProgramCommand {
+    /// An absolute path, or one that is relative to `directory`.
+    pub(super) executable: PathBuf,
+    arguments: Vec<OsString>,
+    pub(super) search_paths: BTreeMap<OsString, OsString>,
+    pub(super) variables: BTreeMap<OsString, OsString>,
+    pub(super) directory: PathBuf,
+    pub(super) home: Option<PathBuf>,
+    hash: String,
+}
+
+impl ProgramCommand {
+    /// Finds the program that the first of the `arguments` names. It will run in the current
+    /// directory, with `variables` and the search paths of the current environment.
+    ///
+    /// # Errors
+    /// If the program is missing or cannot be read.
+    pub fn resolve(
+        arguments: Vec<OsString>,
+        variables: Vec<(OsString, OsString)>,
+    ) -> Result<ProgramCommand, ProgramError> {
+        let name = arguments
+            .first()
+            .filter(|name| !name.is_empty())
+            .map(Path::new);
+        let name = name.ok_or_else(|| ProgramError("is empty; expected a command".to_owned()))?;
+        let is_bare = name.parent() == Some(Path::new(""));
+        if !is_bare && name.is_dir() {
+            return Err(ProgramError(
+                "is a directory; expected an executable file".to_owned(),
+            ));
+        }
+        let found = find(name).map_err(ProgramError)?;
+        let mut hashes = (File::open(&found).and_then(binary_hash))
+            .map_err(|error| ProgramError(format!("cannot be read: {error}")))?;
+        let files = arguments[1..]
+            .iter()
+            .filter(|path| Path::new(path).is_file());
+        hashes.extend(files.flat_map(|path| File::open(path).and_then(binary_hash)));
+        let inherit = |name: &str| Some((name.into(), std::env::var_os(name)?));
+        Ok(ProgramCommand {
+            executable: if is_bare { found } else { name.to_owned() },
+            search_paths: SEARCH_PATH_VARIABLES
+                .into_iter()
+                .filter_map(inherit)
+                .collect(),
+            variables: variables.into_iter().collect(),
+            directory: std::env::current_dir()
+                .map_err(|error| ProgramError(format!("has no working directory: {error}")))?,
+            home: std::env::home_dir().and_then(|home| home.canonicalize().ok()),
+            hash: format!("{:032x}", xxhash_rust::xxh3::xxh3_128(hashes.as_bytes())),
+            arguments,
+        })
+    }
+
+    /// Returns the command line, starting with the program's name.
+    pub fn arguments(&self) -> &[OsString] {
+        &self.arguments
+    }
+
+    /// Returns a hash of the executable and of the files that the arguments name.
+    pub fn hash(&self) -> String {
+        self.hash.clone()
+    }
+
+    /// Returns the names of the variables that the user has passed, in order.
+    pub fn variable_names(&self) -> Vec<String> {
+        (self.variables.keys())
+            .map(|name| name.display().to_string())
+            .collect()
+    }
+}
+
+/// Omits the values of variables, which may be secrets.
+impl fmt::Debug for ProgramCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ProgramCommand")
+            .field("arguments", &self.arguments)
+            .field("hash", &self.hash)
+            .finish_non_exhaustive()
+    }
+}

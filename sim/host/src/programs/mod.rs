@@ -1,0 +1,145 @@
+//! Unmodified programs of any language, run in virtual time.
+//!
+//! A [`ProgramMachine`] is one simulated host with a program's process tree. It does no network I/O:
+//! the caller gives it turns and inputs, and carries out its [`ProgramOutput`].
+
+mod command;
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    path = "unavailable.rs"
+)]
+mod machine;
+
+use std::fmt;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
+
+use rebound_engine::Duration;
+use rebound_net::TcpKeepalive;
+
+pub use command::ProgramCommand;
+pub use machine::ProgramMachine;
+
+/// The parameters of a [`ProgramMachine`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ProgramMachineOptions {
+    /// Decides the random bytes, the process IDs and the order of ready threads.
+    pub seed: u64,
+    /// The machine's own IP address.
+    pub address: Ipv4Addr,
+    /// The result of `hostname`.
+    pub host_name: String,
+    /// Environment variables, in addition to those of the command.
+    pub variables: Vec<(String, String)>,
+    /// The time since 1970 at `Time::ZERO`.
+    pub wall_clock: Duration,
+    /// A real directory that the program sees as `/data`, and may change.
+    pub volume: Option<PathBuf>,
+    /// If true, executing a server yields [`ProgramOutput::ServerExec`].
+    pub intercepts_servers: bool,
+}
+
+impl ProgramMachineOptions {
+    /// Returns the options of a machine called `client`, whose clock starts in 2025.
+    pub fn new(seed: u64, address: Ipv4Addr) -> ProgramMachineOptions {
+        ProgramMachineOptions {
+            seed,
+            address,
+            host_name: "client".to_owned(),
+            variables: Vec::new(),
+            wall_clock: Duration::secs(1_750_000_000),
+            volume: None,
+            intercepts_servers: false,
+        }
+    }
+}
+
+/// A socket of a program. A machine never reuses a number.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProgramSocket(pub u32);
+
+/// Something that a program has done.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProgramOutput {
+    /// It wants a TCP connection to a port on which it does not listen itself.
+    Connect {
+        /// The initiating socket.
+        socket: ProgramSocket,
+        /// The destination.
+        to: SocketAddrV4,
+        /// The virtual ID of the calling process.
+        process: u32,
+    },
+    /// It has written to a connection.
+    Wrote {
+        /// The connection.
+        socket: ProgramSocket,
+        /// The data.
+        bytes: Vec<u8>,
+    },
+    /// It has read from a connection.
+    Read {
+        /// The connection.
+        socket: ProgramSocket,
+        /// The number of bytes.
+        count: usize,
+    },
+    /// It has set the keepalive options of a connection or an attempt.
+    Keepalive(ProgramSocket, Option<TcpKeepalive>),
+    /// It has ended its own direction of a connection, and can still read.
+    HalfClosed(ProgramSocket),
+    /// It has closed a connection or abandoned an attempt.
+    Closed {
+        /// The connection.
+        socket: ProgramSocket,
+        /// True if input was unread, so that Linux would send a reset.
+        reset: bool,
+    },
+    /// It has sent a UDP datagram to port 53.
+    DnsQuery {
+        /// The socket to pass to [`ProgramMachine::answer_dns`].
+        socket: ProgramSocket,
+        /// The DNS message.
+        bytes: Vec<u8>,
+    },
+    /// It has printed a line to its standard output or standard error.
+    Line(String),
+    /// It has tried to execute a server or a Sentinel. The calling thread stays suspended.
+    ServerExec {
+        /// The arguments, starting with the server's name.
+        arguments: Vec<String>,
+    },
+    /// Its first process has ended, and the others have been killed.
+    Exited(ProgramExit),
+}
+
+/// The exit status of a program.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ProgramExit {
+    /// It exited with this code.
+    Code(i32),
+    /// This signal killed it.
+    Signal(i32),
+}
+
+impl fmt::Display for ProgramExit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ProgramExit::Code(code) => write!(f, "exited with code {code}"),
+            ProgramExit::Signal(signal) => write!(f, "was killed by signal {signal}"),
+        }
+    }
+}
+
+/// A reason why a program cannot run. Its text continues a sentence whose subject is the program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProgramError(String);
+
+impl fmt::Display for ProgramError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for ProgramError {}

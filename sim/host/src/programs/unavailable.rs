@@ -1,0 +1,37 @@
+//! The stand-in for a program's machine on platforms other than Linux on x86-64.
+
+use rebound_engine::Time;
+use rebound_net::{CloseReason, ConnectFailure};
+
+use super::{ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput, ProgramSocket};
+
+/// A machine that cannot be started on this platform.
+pub enum ProgramMachine {}
+
+macro_rules! unreachable_methods {
+    ($($name:ident($($parameter:ty),*) -> $result:ty;)*) => {
+        $(pub fn $name(&self, $(_: $parameter),*) -> $result { match *self {} })*
+    };
+}
+
+#[allow(missing_docs, reason = "see the implementation for Linux")]
+impl ProgramMachine {
+    pub fn start(_: &ProgramCommand, _: ProgramMachineOptions) -> Result<Self, ProgramError> {
+        let reason = "runs in virtual time only on Linux on x86-64; use `rebound serve` here";
+        Err(ProgramError(reason.to_owned()))
+    }
+
+    unreachable_methods! {
+        next_turn() -> Time;
+        run(Time) -> Result<Vec<ProgramOutput>, ProgramError>;
+        complete_connect(ProgramSocket) -> ();
+        fail_connect(ProgramSocket, ConnectFailure) -> ();
+        receive(ProgramSocket, &[u8]) -> ();
+        close(ProgramSocket, CloseReason) -> ();
+        answer_dns(ProgramSocket, &[u8]) -> ();
+        terminate() -> ();
+        read_file(&str) -> std::io::Result<Vec<u8>>;
+        unsupported_calls() -> Vec<String>;
+        warnings() -> Vec<String>;
+    }
+}

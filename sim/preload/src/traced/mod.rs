@@ -1,0 +1,9 @@
+//! The primitives with which the simulator runs any program under `ptrace`, without the guest.
+
+mod launch;
+mod ptrace;
+mod vdso;
+
+pub use launch::spawn_traced;
+pub use ptrace::{Registers, Tracee, TraceeStatus, cpuid, wait_for_group};
+pub use vdso::VirtualClockImage;

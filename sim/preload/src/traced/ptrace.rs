@@ -1,0 +1,199 @@
+//! Safe wrappers of `ptrace` and `wait4`.
+//!
+//! The `nix` crate has these, but its signal type cannot hold the real-time signals that glibc and
+//! the JVM send.
+
+use std::io;
+
+use crate::spawn::checked;
+use crate::syscall::{self as sys, syscall};
+
+// The requests of include/uapi/linux/ptrace.h.
+const CONT: u64 = 7;
+const GETREGS: u64 = 12;
+const SETREGS: u64 = 13;
+const SYSCALL: u64 = 24;
+const SETOPTIONS: u64 = 0x4200;
+const GETEVENTMSG: u64 = 0x4201;
+const SETSIGINFO: u64 = 0x4203;
+const GETSIGMASK: u64 = 0x420a;
+
+/// The general registers of a thread: `struct user_regs_struct`.
+#[derive(Copy, Clone, Debug, Default)]
+#[repr(C)]
+#[expect(missing_docs, reason = "the fields are the registers of x86-64")]
+pub struct Registers {
+    r15_to_rbp: [u64; 5],
+    pub rbx: u64,
+    r11: u64,
+    r10: u64,
+    r9: u64,
+    r8: u64,
+    pub rax: u64,
+    pub rcx: u64,
+    pub rdx: u64,
+    rsi: u64,
+    rdi: u64,
+    /// The number of the system call in progress.
+    pub orig_rax: u64,
+    pub rip: u64,
+    cs_and_flags: [u64; 2],
+    pub rsp: u64,
+    segments: [u64; 7],
+}
+
+const _: () = assert!(size_of::<Registers>() == 27 * 8);
+
+impl Registers {
+    /// Returns the arguments of a system call.
+    pub fn arguments(&self) -> [u64; 6] {
+        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9]
+    }
+
+    /// Returns these registers with another system call. Missing arguments are zero.
+    #[must_use]
+    pub fn with_call<const N: usize>(mut self, number: u64, arguments: [u64; N]) -> Registers {
+        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9] = sys::arguments(arguments);
+        (self.orig_rax, self.rax) = (number, number);
+        self
+    }
+}
+
+/// The reason that a traced thread has stopped or ended.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum TraceeStatus {
+    /// It is about to make a system call that the filter traps.
+    CallEntry,
+    /// Linux has executed its system call.
+    CallExit,
+    /// It has created a thread or a process.
+    Cloned,
+    /// It has loaded another executable.
+    Executed,
+    /// It is about to receive this signal.
+    Signal(i32),
+    /// It has exited.
+    Exited,
+    /// This signal has killed it.
+    Killed(i32),
+}
+
+/// Waits until a traced thread of the process group that `leader` has founded stops or ends.
+///
+/// # Errors
+/// If the group has no thread left.
+pub fn wait_for_group(leader: Tracee) -> io::Result<(Tracee, TraceeStatus)> {
+    const WALL_WNOTHREAD: u64 = 0x6000_0000;
+    let (group, mut status) = (i64::from(-leader.0) as u64, 0_i32);
+    let thread = loop {
+        // SAFETY: The kernel writes one `int`.
+        match checked(unsafe {
+            syscall(sys::WAIT4, [group, &raw mut status as u64, WALL_WNOTHREAD])
+        }) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => break Tracee(result? as i32),
+        }
+    };
+    // The fields are the fatal signal or 0x7f, the stop signal, and the `PTRACE_EVENT`.
+    let status = match (status & 0x7f, status >> 8 & 0xff, status >> 16) {
+        (0, ..) => TraceeStatus::Exited,
+        (0x7f, _, 1..=3) => TraceeStatus::Cloned,
+        (0x7f, _, 4) => TraceeStatus::Executed,
+        (0x7f, _, 7) => TraceeStatus::CallEntry,
+        (0x7f, 0x85, _) => TraceeStatus::CallExit,
+        (0x7f, signal, _) => TraceeStatus::Signal(signal),
+        (signal, ..) => TraceeStatus::Killed(signal),
+    };
+    Ok((thread, status))
+}
+
+/// The real ID of a thread that the calling thread traces. Every method fails if it has ended, and
+/// all but [`send_signal`](Self::send_signal) unless it is stopped.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tracee(i32);
+
+impl Tracee {
+    pub(crate) fn new(real_id: i32) -> Tracee {
+        Tracee(real_id)
+    }
+
+    /// Returns the ID that Linux has given the thread.
+    pub fn real_id(self) -> i32 {
+        self.0
+    }
+
+    /// # Safety
+    /// If the request takes a pointer, `data` must point to a value of the right size.
+    unsafe fn request(self, request: u64, address: u64, data: u64) -> io::Result<()> {
+        // SAFETY: A tracee has its own memory, and the caller vouches for `data`.
+        checked(unsafe { syscall(sys::PTRACE, [request, self.0 as u64, address, data]) }).map(drop)
+    }
+
+    /// Traces all descendants too, reports every [`TraceeStatus`], and makes Linux kill the tracees
+    /// when the calling thread ends.
+    pub fn trace_descendants(self) -> io::Result<()> {
+        // `EXITKILL`, and `TRACE` with `SECCOMP`, `EXEC`, `CLONE`, `VFORK`, `FORK` and `SYSGOOD`.
+        const OPTIONS: u64 = 0x10_009f;
+        // SAFETY: The request takes no pointer.
+        unsafe { self.request(SETOPTIONS, 0, OPTIONS) }
+    }
+
+    /// Continues the thread, and delivers `signal` unless that is zero.
+    pub fn resume(self, signal: i32) -> io::Result<()> {
+        // SAFETY: The request takes no pointer.
+        unsafe { self.request(CONT, 0, signal as u64) }
+    }
+
+    /// Continues the thread until the end of its system call.
+    pub fn resume_call(self) -> io::Result<()> {
+        // SAFETY: The request takes no pointer.
+        unsafe { self.request(SYSCALL, 0, 0) }
+    }
+
+    /// Reads the thread's registers.
+    pub fn registers(self) -> io::Result<Registers> {
+        let mut registers = Registers::default();
+        // SAFETY: The kernel writes a `struct user_regs_struct`.
+        unsafe { self.request(GETREGS, 0, &raw mut registers as u64) }.map(|()| registers)
+    }
+
+    /// Replaces the thread's registers.
+    pub fn set_registers(self, registers: &Registers) -> io::Result<()> {
+        // SAFETY: The kernel reads a `struct user_regs_struct`.
+        unsafe { self.request(SETREGS, 0, std::ptr::from_ref(registers) as u64) }
+    }
+
+    /// Returns the new thread after [`TraceeStatus::Cloned`].
+    pub fn new_child(self) -> io::Result<Tracee> {
+        let mut id = 0_u64;
+        // SAFETY: The kernel writes an `unsigned long`.
+        unsafe { self.request(GETEVENTMSG, 0, &raw mut id as u64) }.map(|()| Tracee(id as i32))
+    }
+
+    /// Returns the set of signals that the thread blocks.
+    pub fn signal_mask(self) -> io::Result<u64> {
+        let mut mask = 0_u64;
+        // SAFETY: The kernel writes eight bytes.
+        unsafe { self.request(GETSIGMASK, 8, &raw mut mask as u64) }.map(|()| mask)
+    }
+
+    /// Replaces the `siginfo_t` after [`TraceeStatus::Signal`].
+    pub fn set_signal_info(self, info: &[u8; 128]) -> io::Result<()> {
+        // SAFETY: The kernel reads a `siginfo_t`, which has 128 bytes.
+        unsafe { self.request(SETSIGINFO, 0, info.as_ptr() as u64) }
+    }
+
+    /// Queues a signal for the thread. `SIGKILL` ends its whole process.
+    pub fn send_signal(self, signal: i32) -> io::Result<()> {
+        // SAFETY: The call affects no memory of this process.
+        checked(unsafe { syscall(sys::TKILL, [self.0 as u64, signal as u64]) }).map(drop)
+    }
+}
+
+/// Executes `cpuid`, and returns `eax`, `ebx`, `ecx` and `edx`.
+#[allow(unused_unsafe, reason = "the intrinsic is unsafe in Rust 1.91")]
+pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
+    // SAFETY: Every x86-64 processor has the instruction.
+    let result = unsafe { core::arch::x86_64::__cpuid_count(leaf, subleaf) };
+    [result.eax, result.ebx, result.ecx, result.edx]
+}
