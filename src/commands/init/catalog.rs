@@ -6,11 +6,12 @@
 
 use std::sync::LazyLock;
 
-use rebound_sim::scenario::{server_config_refusal, setting_name};
+use rebound_sim::scenario::{is_access_setting, server_config_refusal, setting_name};
 use rebound_sim::valkey::{Config, parse_bytes};
 use serde_json::{Value, json};
 
 use super::report::SettingTreatment;
+use super::source::matches_glob;
 
 /// The settings that describe the nodes and their addresses.
 pub const TOPOLOGY: [&str; 5] = [
@@ -24,6 +25,7 @@ pub const TOPOLOGY: [&str; 5] = [
 /// The settings that can change a failover, with their defaults. A value reaches the scenario
 /// unless `server_config` refuses the setting, so a setting with a secret must be a refused one.
 const RELEVANT: &[(&str, &str)] = &[
+    ("acl-pubsub-default", "resetchannels"),
     ("aof-load-truncated", "yes"),
     ("aof-use-rdb-preamble", "yes"),
     ("auto-aof-rewrite-min-size", "64mb"),
@@ -50,7 +52,6 @@ const RELEVANT: &[(&str, &str)] = &[
     ("propagation-error-behavior", "ignore"),
     ("rdb-del-sync-files", "no"),
     ("rdb-version-check", "strict"),
-    ("rename-command", ""),
     ("repl-backlog-ttl", "3600"),
     ("repl-disable-tcp-nodelay", "no"),
     ("repl-rdb-channel", "yes"),
@@ -70,20 +71,16 @@ const RELEVANT: &[(&str, &str)] = &[
     ("tls-replication", "no"),
 ];
 
-const NO_ACL: &str = "needs ACL users, which are not simulated";
+const OF_ELASTICACHE: &str = "exists only in ElastiCache";
 
 /// The settings that can change a failover and that Rebound itself leaves out, with the reason.
-const UNSUPPORTED: [(&str, &str); 8] = [
-    ("include", "is not followed: pass that file to init as well"),
-    ("user", NO_ACL),
-    ("aclfile", NO_ACL),
-    ("primaryuser", NO_ACL),
-    ("sentinel auth-user", NO_ACL),
-    ("sentinel sentinel-user", NO_ACL),
-    (
-        "sentinel rename-command",
-        "needs renamed commands, which are not simulated",
-    ),
+const UNSUPPORTED: &[(&str, &str)] = &[
+    ("include", "names a file that is not among the inputs"),
+    ("aclfile", "names a file that is not among the inputs"),
+    ("close-on-replica-write", OF_ELASTICACHE),
+    ("replica-allow-chaining", OF_ELASTICACHE),
+    ("reserved-memory", OF_ELASTICACHE),
+    ("reserved-memory-percent", OF_ELASTICACHE),
     (
         "cluster-preferred-endpoint-type",
         "is replaced by the nodes' names, which they announce to clients",
@@ -106,7 +103,7 @@ const IRRELEVANT: &str = "
 
 /// The same for the words that follow `sentinel`.
 const IRRELEVANT_TO_SENTINEL: &str =
-    "*-epoch announce-* deny-scripts-reconfig myid notification-script sentinel-pass";
+    "*-epoch announce-* deny-scripts-reconfig myid notification-script";
 
 /// Returns whether the model has the setting with this current name.
 pub fn is_modelled(name: &str) -> bool {
@@ -119,6 +116,8 @@ pub fn is_known(written: &str) -> bool {
     let name = setting_name(written);
     super::directive::is_name(written)
         && (is_modelled(&name)
+            || is_access_setting(&name)
+            || name == "rename-commands"
             || TOPOLOGY.contains(&&*name)
             || classify(&name, "").0 != SettingTreatment::Unknown)
 }
@@ -136,7 +135,7 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
             reason => (SettingTreatment::Unsupported, reason),
         };
     }
-    if let Some(reason) = find(&UNSUPPORTED) {
+    if let Some(reason) = find(UNSUPPORTED) {
         let is_default = value.is_empty() || name.starts_with("cluster-") && value == "ip";
         return if is_default {
             (SettingTreatment::Default, None)
@@ -148,18 +147,51 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
         Some(word) => (IRRELEVANT_TO_SENTINEL, word),
         None => (IRRELEVANT, name),
     };
-    if patterns.split_whitespace().any(|it| matches(word, it)) {
+    if patterns.split_whitespace().any(|it| matches_glob(word, it)) {
         (SettingTreatment::Irrelevant, None)
     } else {
         (SettingTreatment::Unknown, None)
     }
 }
 
-fn matches(name: &str, pattern: &str) -> bool {
-    match pattern.split_once('*') {
-        Some((start, end)) => name.starts_with(start) && name.ends_with(end),
-        None => name == pattern,
-    }
+/// Checks the value of a setting for real servers against the syntax that its default has.
+///
+/// # Errors
+/// A description of the valid values.
+pub fn check_value(name: &str, value: &str) -> Result<(), String> {
+    let default = RELEVANT
+        .iter()
+        .find(|it| it.0 == name)
+        .map_or("", |it| it.1);
+    let words: &[&str] = match default {
+        "yes" | "no" => &["yes", "no"],
+        "noeviction" => &[
+            "noeviction",
+            "volatile-lru",
+            "volatile-lfu",
+            "volatile-lrm",
+            "volatile-random",
+            "volatile-ttl",
+            "allkeys-lru",
+            "allkeys-lfu",
+            "allkeys-lrm",
+            "allkeys-random",
+        ],
+        "ignore" => &["ignore", "panic", "panic-on-replicas"],
+        "strict" => &["strict", "relaxed"],
+        _ => {
+            let is_number = value == "-1"
+                || parse_bytes(value).is_some()
+                || name == "maxmemory-clients" && value.ends_with('%');
+            let fits = is_number || parse_bytes(default).is_none();
+            return fits
+                .then_some(())
+                .ok_or("a number, or a size such as 64mb".to_owned());
+        }
+    };
+    let fits = words.iter().any(|it| it.eq_ignore_ascii_case(value));
+    fits.then_some(())
+        .ok_or_else(|| format!("one of {}", words.join(", ")))
 }
 
 #[cfg(test)]
@@ -169,16 +201,11 @@ mod tests {
     #[test]
     fn a_setting_that_may_hold_a_secret_is_never_kept() {
         for name in [
-            "user",
-            "primaryuser",
-            "rename-command",
             "loadmodule",
             "tls-key-file-pass",
             "tls-client-key-file-pass",
             "hash-seed",
             "ldap.search_bind_passwd",
-            "sentinel sentinel-pass",
-            "sentinel rename-command",
             "sentinel client-reconfig-script",
         ] {
             let (treatment, _) = classify(name, "secret");

@@ -5,6 +5,7 @@ use rebound_sim::scenario::{hint, quoted};
 use serde_json::{Value, json};
 
 use super::deployment::ImportedDeployment;
+use super::notes::ImportNotes;
 use super::options::{Arguments, DeploymentMode, MAX_CLIENTS};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
@@ -19,10 +20,10 @@ pub fn group(
     deployment: &ImportedDeployment,
     mode: DeploymentMode,
     arguments: &Arguments,
-    assumptions: &mut Vec<String>,
+    notes: &mut ImportNotes,
 ) -> Result<Value, String> {
     let library = arguments.client.as_deref().unwrap_or_else(|| {
-        assumptions.push(format!("The clients use {DEFAULT_LIBRARY} (--client)."));
+        notes.assume(format!("The clients use {DEFAULT_LIBRARY} (--client)."));
         DEFAULT_LIBRARY
     });
     let count = arguments.clients.unwrap_or_else(|| {
@@ -32,7 +33,7 @@ pub fn group(
         let connected = connected.filter(|connected| *connected > 1);
         let count = connected.map_or(DEFAULT_CLIENTS, |it| it.min(MAX_CLIENTS.into()) as u32);
         let origin = connected.map_or("", |_| ", as INFO reports");
-        assumptions.push(format!("There are {count} clients{origin} (--clients)."));
+        notes.assume(format!("There are {count} clients{origin} (--clients)."));
         count
     });
     Ok(json!({"name": "app", "count": count, "policy": preset_for(library, mode)?}))

@@ -1,118 +1,131 @@
 //! Merges the input files of `rebound init` into one description of the user's deployment.
 
-use rebound_host::info::member;
 use rebound_sim::client::preset;
-use rebound_sim::scenario::{MONITORED, no_such, quoted};
 
+use super::access;
 use super::clients::mode_of;
-use super::cluster_nodes::ClusterNodesEntry;
-use super::directive::InputLineError;
-use super::info::InfoOutput;
-use super::input::{InitInput, InitInputContent};
+use super::input::{ClusterNodesEntry, InfoOutput, InitInputs};
+use super::notes::ImportNotes;
 use super::options::{Arguments, DeploymentMode};
-use super::report::{InitInputFileEntry, SettingImportReport};
-use super::sentinel::{self, MonitoredPrimary};
+use super::process::ProcessConfig;
+use super::service::MonitoredPrimary;
 use super::settings::ImportedSettings;
 
 /// The facts that the inputs give about a deployment.
 #[derive(Default)]
 pub struct ImportedDeployment {
-    /// The settings of the files without `replicaof`, merged in order.
+    /// The settings of the files that describe no other node, merged in order.
     pub primary: Option<ImportedSettings>,
-    /// The settings of each file with `replicaof`.
+    /// The settings of each file with `replicaof`, outside a cluster.
     pub replicas: Vec<ImportedSettings>,
+    /// The settings of each file with `cluster-enabled yes`.
+    pub cluster_members: Vec<ImportedSettings>,
+    /// The settings of each server that a manifest starts. If there are any, there are no files.
+    pub containers: Vec<ImportedSettings>,
     /// The settings that `INFO` shows. Those of files take precedence.
     pub observed: ImportedSettings,
     pub server_infos: Vec<InfoOutput>,
     pub sentinel_infos: Vec<InfoOutput>,
     pub service: MonitoredPrimary,
     pub cluster_nodes: Vec<ClusterNodesEntry>,
+    /// The replicas per shard with which a manifest creates its cluster.
+    pub cluster_replicas: Option<usize>,
     has_sentinels: bool,
 }
 
 impl ImportedDeployment {
-    /// Combines `inputs`, and returns the treatment of their settings.
+    /// Combines `inputs`. The result is incomplete if `notes` has errors.
     pub fn collect(
-        inputs: Vec<InitInput>,
+        mut inputs: InitInputs,
         arguments: &Arguments,
-        assumptions: &mut Vec<String>,
-    ) -> Result<(ImportedDeployment, Vec<InitInputFileEntry>), String> {
+        notes: &mut ImportNotes,
+    ) -> ImportedDeployment {
+        access::mask_command_names(&mut inputs.processes);
         let mut deployment = ImportedDeployment::default();
-        deployment.service.name = choose_service(&inputs, arguments, assumptions)?;
-        let mut reports = Vec::new();
-        for input in inputs {
-            let settings = deployment.add(&input.file, input.content, assumptions);
-            reports.push(InitInputFileEntry {
-                settings: settings.map_err(|error| error.in_file(&input.file))?,
-                file: input.file,
-                format: input.format,
-            });
+        for process in inputs.processes.iter().filter(|it| !it.is_sentinel) {
+            deployment.add_server(ImportedSettings::read(process, notes), notes);
         }
-        Ok((deployment, reports))
+        deployment.service = MonitoredPrimary::collect(&inputs, arguments, notes);
+        (deployment.sentinel_infos, deployment.server_infos) =
+            inputs.infos.into_iter().partition(InfoOutput::is_sentinel);
+        for info in &deployment.server_infos {
+            let process = ProcessConfig {
+                directives: info.settings(),
+                ..ProcessConfig::default()
+            };
+            deployment
+                .observed
+                .overlay(&ImportedSettings::read(&process, notes));
+        }
+        deployment.has_sentinels = inputs.processes.iter().any(|it| it.is_sentinel)
+            || !inputs.sentinel_replies.is_empty()
+            || !deployment.sentinel_infos.is_empty();
+        deployment.cluster_nodes = inputs.cluster_nodes;
+        deployment.cluster_replicas = inputs.cluster_replicas;
+        deployment
     }
 
-    fn add(
-        &mut self,
-        file: &str,
-        content: InitInputContent,
-        assumptions: &mut Vec<String>,
-    ) -> Result<Vec<SettingImportReport>, InputLineError> {
-        match content {
-            InitInputContent::Server(directives) => {
-                let (settings, reports) = ImportedSettings::read(&directives)?;
-                if settings.is_replica() {
-                    self.replicas.push(settings);
-                    return Ok(reports);
+    fn add_server(&mut self, settings: ImportedSettings, notes: &mut ImportNotes) {
+        if settings.container.is_some() {
+            self.containers.push(settings);
+        } else if settings.is_cluster() {
+            let mut member = self.primary.clone().unwrap_or_default();
+            member.overlay(&settings);
+            self.cluster_members.push(member);
+        } else if settings.is_replica() {
+            self.replicas.push(settings);
+        } else {
+            for earlier in self
+                .cluster_members
+                .iter_mut()
+                .chain([self.primary.get_or_insert_default()])
+            {
+                let names = earlier.overlay(&settings).join(", ");
+                if !names.is_empty() {
+                    notes.assume(format!(
+                        "{} overrides an earlier file: {names}.",
+                        settings.place.file
+                    ));
                 }
-                let changed = self.primary.get_or_insert_default().overlay(&settings);
-                if !changed.is_empty() {
-                    let names = changed.join(", ");
-                    assumptions.push(format!("{file} overrides an earlier file: {names}."));
-                }
-                Ok(reports)
-            }
-            InitInputContent::Sentinel(directives) => {
-                self.has_sentinels = true;
-                self.service.add_file(&directives)
-            }
-            InitInputContent::Info(info) if info.is_sentinel() => {
-                self.has_sentinels = true;
-                self.service.add_info(&info);
-                self.sentinel_infos.push(info);
-                Ok(Vec::new())
-            }
-            InitInputContent::Info(info) => {
-                let (settings, reports) = ImportedSettings::read(&info.settings())?;
-                self.observed.overlay(&settings);
-                self.server_infos.push(info);
-                Ok(reports)
-            }
-            InitInputContent::ClusterNodes(nodes) => {
-                if !self.cluster_nodes.is_empty() {
-                    assumptions.push(format!("{file} replaces an earlier table of nodes."));
-                }
-                self.cluster_nodes = nodes;
-                Ok(Vec::new())
             }
         }
+    }
+
+    /// Returns the settings of every server that has a file or a container.
+    pub fn servers(&self) -> impl Iterator<Item = &ImportedSettings> {
+        self.primary
+            .iter()
+            .chain(&self.replicas)
+            .chain(&self.cluster_members)
+            .chain(&self.containers)
+    }
+
+    /// Returns whether a reply shows a replica that is connected.
+    pub fn shows_replication(&self) -> bool {
+        let mut replicas = self.server_infos.iter().flat_map(|it| it.list("slave"));
+        replicas.next().is_some() || !self.service.replica_settings.is_empty()
     }
 
     /// Returns the mode that the inputs show, or else the one that the arguments ask for.
     pub fn mode(
         &self,
         arguments: &Arguments,
-        assumptions: &mut Vec<String>,
+        notes: &mut ImportNotes,
     ) -> Result<DeploymentMode, String> {
         let is_cluster = !self.cluster_nodes.is_empty()
-            || self.primary.iter().any(ImportedSettings::is_cluster)
+            || self.servers().any(ImportedSettings::is_cluster)
             || self.server_infos.iter().any(InfoOutput::is_cluster);
         let shown = match (is_cluster, self.has_sentinels) {
+            (true, true) if arguments.mode.is_some() && !self.containers.is_empty() => None,
             (true, true) => {
-                return Err(
-                    "the files describe both a cluster and Sentinels: expected the \
-                            files of one deployment"
-                        .to_owned(),
-                );
+                let fix = if self.containers.is_empty() {
+                    "expected the files of one deployment"
+                } else {
+                    "choose one with --mode"
+                };
+                return Err(format!(
+                    "the files describe both a cluster and Sentinels: {fix}"
+                ));
             }
             (true, false) => Some(DeploymentMode::Cluster),
             (false, true) => Some(DeploymentMode::Sentinel),
@@ -139,44 +152,7 @@ impl ImportedDeployment {
                         (--mode).";
             (DeploymentMode::Standalone, text)
         };
-        assumptions.push(assumption.to_owned());
+        notes.assume(assumption);
         Ok(mode)
-    }
-}
-
-/// Returns the name of the monitored primary to rehearse.
-fn choose_service(
-    inputs: &[InitInput],
-    arguments: &Arguments,
-    assumptions: &mut Vec<String>,
-) -> Result<String, String> {
-    let mut names = Vec::new();
-    for input in inputs {
-        match &input.content {
-            InitInputContent::Sentinel(directives) => names.extend(sentinel::services(directives)),
-            InitInputContent::Info(info) => {
-                let own = info.list("master").filter_map(|it| member(it, "name"));
-                names.extend(own.map(str::to_owned));
-            }
-            InitInputContent::Server(_) | InitInputContent::ClusterNodes(_) => {}
-        }
-    }
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    match (arguments.service.as_deref(), names.first()) {
-        (Some(wanted), Some(_)) if !names.contains(&wanted) => {
-            let message = no_such("monitored primary", "names", wanted, &names);
-            Err(format!("--service: {message}"))
-        }
-        (Some(wanted), _) => Ok(wanted.to_owned()),
-        (None, None) => Ok(MONITORED.to_owned()),
-        (None, Some(first)) => {
-            if names.iter().any(|name| name != first) {
-                assumptions.push(format!(
-                    "The Sentinels monitor several primaries, and the drill is for {} (--service).",
-                    quoted(first)
-                ));
-            }
-            Ok((*first).to_owned())
-        }
     }
 }

@@ -6,18 +6,27 @@ use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
 use super::options::FailoverDrill;
+use super::servers::ZONES;
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
-const START: u64 = 10;
+pub const START: u64 = 10;
 /// The seconds for which a fault continues after the primary could have been replaced.
 const OVERRUN: u64 = 15;
 /// The seconds within which Sentinel demotes a returning primary: one `INFO` period and four hello
 /// periods (`sentinelRefreshInstanceInfo`, 8.0.1, sentinel.c).
 const DEMOTION: u64 = 18;
-/// Kubernetes' default `terminationGracePeriodSeconds`.
-const GRACE: &str = "30s";
 /// The name through which the clients of standalone servers reach the primary.
 pub const SERVICE: &str = "primary-service";
+
+/// The facts about a drill that its plan lacks.
+pub struct DrillParameters {
+    /// The version that an upgrade installs.
+    pub upgrade_to: Option<String>,
+    /// The seconds from SIGTERM until SIGKILL for each node.
+    pub grace_periods: Vec<u64>,
+    /// The number of Sentinels that are down, but that their peers still count.
+    pub sentinels_down: usize,
+}
 
 /// The timeline of a drill.
 pub struct DrillTimeline {
@@ -37,15 +46,34 @@ pub fn seconds(span: Duration) -> u64 {
     span.as_nanos().div_ceil(1_000_000_000)
 }
 
-/// Returns the steps of `drill` for the servers of `plan`. An upgrade installs `upgrade_to`.
+/// Returns the steps of `drill` for the servers of `plan`.
 pub fn timeline(
     drill: FailoverDrill,
     plan: &Plan,
-    upgrade_to: Option<&str>,
+    parameters: &DrillParameters,
+) -> Result<DrillTimeline, String> {
+    let mut timeline = drill_steps(drill, plan, parameters)?;
+    let down = running_sentinels(plan, parameters)..plan.sentinels().count();
+    let lose =
+        |index| json!({"at": "1s", "do": {"host_down": {"node": format!("sentinel/{index}")}}});
+    timeline.steps.splice(..0, down.map(lose));
+    Ok(timeline)
+}
+
+fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
+    plan.sentinels()
+        .count()
+        .saturating_sub(parameters.sentinels_down)
+}
+
+fn drill_steps(
+    drill: FailoverDrill,
+    plan: &Plan,
+    parameters: &DrillParameters,
 ) -> Result<DrillTimeline, String> {
     let (primary, replica) = failover_pair(plan);
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
-    let lasts = detection_seconds(plan, node) + OVERRUN;
+    let lasts = detection_seconds(plan) + OVERRUN;
     let span = format!("{lasts}s");
     let (what, action) = match drill {
         FailoverDrill::PlannedFailover => {
@@ -54,7 +82,20 @@ pub fn timeline(
             return Ok(planned_failover(plan, primary, replica));
         }
         FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
-            return Ok(rolling_restart(plan, upgrade_to));
+            return Ok(rolling_restart(plan, parameters));
+        }
+        FailoverDrill::AllPodsRestart => return Ok(all_pods_restart(plan, parameters)),
+        FailoverDrill::ZoneLoss if replica.is_none() && plan.cluster.is_none() => {
+            return Err("zone-loss needs a second node: choose another --drill".to_owned());
+        }
+        FailoverDrill::ZoneLoss => {
+            let zone = plan.written["nodes"][usize::from(primary.0)]["zone"]
+                .as_str()
+                .unwrap_or(ZONES[0]);
+            (
+                "loses its whole zone, which stays silent for",
+                json!({"host_down": {"node": format!("zone/{zone}"), "lasts": span}}),
+            )
         }
         FailoverDrill::PrimaryCrash => (
             "crashes, and restarts after",
@@ -98,13 +139,13 @@ fn failover_pair(plan: &Plan) -> (NodeId, Option<NodeId>) {
 }
 
 /// Returns the seconds within which a failed primary is replaced, or zero if it never is.
-fn detection_seconds(plan: &Plan, node: &NodePlan) -> u64 {
-    match (&plan.sentinel, &plan.cluster) {
-        (Some(sentinels), _) => seconds(sentinels.config.down_after) + 5,
-        // Failure reports spread within another half of the timeout.
-        (None, Some(_)) => seconds(node.config.cluster_node_timeout) * 3 / 2 + 2,
-        (None, None) => 0,
-    }
+fn detection_seconds(plan: &Plan) -> u64 {
+    let sentinels = plan.sentinels().filter_map(|id| plan.sentinel_plan(id));
+    let by_sentinels = sentinels.map(|it| seconds(it.config.down_after) + 5);
+    let members = plan.nodes.iter().filter(|_| plan.cluster.is_some());
+    // Failure reports spread within another half of the timeout.
+    let by_cluster = members.map(|it| seconds(it.config.cluster_node_timeout) * 3 / 2 + 2);
+    by_sentinels.chain(by_cluster).max().unwrap_or(0)
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.
@@ -163,14 +204,66 @@ fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimel
     }
 }
 
+/// Stops all servers and Sentinels at once, and starts them when the last one has exited.
+fn all_pods_restart(plan: &Plan, parameters: &DrillParameters) -> DrillTimeline {
+    let sentinels =
+        (0..running_sentinels(plan, parameters)).map(|index| format!("sentinel/{index}"));
+    let names: Vec<String> = plan
+        .nodes
+        .iter()
+        .map(|it| it.name.clone())
+        .chain(sentinels)
+        .collect();
+    let graces = &parameters.grace_periods;
+    let mut steps = Vec::new();
+    for (name, grace) in names.iter().zip(graces.iter().cycle()) {
+        steps.push(json!({"at": format!("{START}s"), "do": terminate(name, *grace)}));
+    }
+    steps.extend(
+        names
+            .iter()
+            .map(|name| json!({"then": true, "wait_for": {"node": name, "is": "stopped"}})),
+    );
+    steps.extend(
+        names
+            .iter()
+            .map(|name| json!({"then": true, "do": {"restart": {"node": name}}})),
+    );
+    let primary = &plan.nodes[0];
+    let shutdown = seconds(primary.config.shutdown_timeout + primary.config.snapshot_save);
+    DrillTimeline {
+        description: "All processes get SIGTERM at once, and restart together.".to_owned(),
+        steps,
+        ends_at: START + shutdown + startup_seconds(primary) + 2,
+        recovery: detection_seconds(plan) + recovery_seconds(plan, primary),
+        moves_service: false,
+    }
+}
+
+fn terminate(name: &str, grace: u64) -> Value {
+    // A scenario's durations are positive, and at most an hour.
+    let grace = if grace == 0 {
+        "1ms".to_owned()
+    } else {
+        format!("{}s", grace.min(3_600))
+    };
+    json!({"terminate": {"node": name, "grace": grace}})
+}
+
 /// Replaces each server like a StatefulSet: from the last replica to the first, then the primaries.
-fn rolling_restart(plan: &Plan, upgrade_to: Option<&str>) -> DrillTimeline {
-    let mut order: Vec<&NodePlan> = plan.nodes.iter().rev().collect();
-    order.compact_sort_by_key(|node| node.replica_of.is_none());
+fn rolling_restart(plan: &Plan, parameters: &DrillParameters) -> DrillTimeline {
+    let upgrade_to = parameters.upgrade_to.as_deref();
+    let mut order: Vec<_> = plan
+        .nodes
+        .iter()
+        .zip(&parameters.grace_periods)
+        .rev()
+        .collect();
+    order.compact_sort_by_key(|(node, _)| node.replica_of.is_none());
     let (mut steps, mut ends_at) = (Vec::new(), START);
-    for node in order {
+    for (node, grace) in order {
         let name = &node.name;
-        let terminate = json!({"terminate": {"node": name, "grace": GRACE}});
+        let terminate = terminate(name, *grace);
         steps.push(if steps.is_empty() {
             json!({"at": format!("{START}s"), "do": terminate})
         } else {

@@ -1,50 +1,70 @@
 //! `rebound init`: generates a failover scenario from a deployment's configuration files.
 //!
-//! `input` recognises and parses each file. `deployment` collects their content, `scenario` turns
-//! that into servers and clients, and `drill` adds the steps.
+//! `input` recognises and parses each file, with `containers` for manifests. `deployment` collects
+//! their content, `scenario` turns that into servers and clients, and `drill` adds the steps.
 //!
 //! The inputs hold passwords. A value is therefore copied or quoted only if its setting is known to
-//! be harmless, and an error about a line never quotes the line.
+//! be harmless or it is masked, and an error about a line never quotes the line.
 
+mod access;
+mod all_drills;
 mod catalog;
 mod clients;
-mod cluster_nodes;
-mod config_get;
+mod containers;
 mod deployment;
 mod directive;
 mod drill;
-mod info;
+mod include;
 mod input;
+mod notes;
 mod options;
+mod process;
 mod report;
 mod scenario;
 mod sentinel;
+mod servers;
+mod service;
 mod settings;
+mod source;
+mod template;
 mod topology;
+mod versions;
+mod warnings;
 
 use std::path::Path;
 
+use clap::ValueEnum;
 use rebound_batch::files;
+use serde_json::Value;
 
+use crate::arguments::report_all;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
+use all_drills::DrillOutcome;
 use deployment::ImportedDeployment;
+use input::InitInputs;
+use notes::ImportNotes;
 pub use options::Arguments;
+use options::{DrillSelection, FailoverDrill};
 pub use report::InitReport;
 
-/// Writes the scenario, and reports how each setting was treated.
+/// The most errors that are printed.
+const MAX_ERRORS: usize = 50;
+
+/// Writes the scenario or runs all drills, and reports how each setting was treated.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let selection = arguments.drill().map_err(Failure::usage)?;
     if let Some(path) = &arguments.out {
         check_output(path, arguments)?;
     }
-    let report = build(arguments).map_err(Failure::usage)?;
+    let report = build(selection, arguments, out)?;
     let scenario = rebound_batch::shrink::text(&report.scenario);
     if let Some(path) = &arguments.out {
         files::write(path, scenario.as_bytes())?;
     }
     if out.json_wanted() {
         out.json(&report)?;
-    } else if arguments.out.is_some() {
+    } else if arguments.out.is_some() || !report.drills.is_empty() {
         out.text(&report.text(out))?;
     } else {
         out.text(&scenario)?;
@@ -54,7 +74,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             print_multiline(summary.trim_end());
         }
     }
-    Ok(Exit::Clean)
+    Ok(all_drills::exit_code(&report.drills))
 }
 
 fn check_output(path: &Path, arguments: &Arguments) -> Result<(), Failure> {
@@ -70,17 +90,70 @@ fn check_output(path: &Path, arguments: &Arguments) -> Result<(), Failure> {
     Ok(files::probe(path)?)
 }
 
-fn build(arguments: &Arguments) -> Result<InitReport, String> {
-    let mut assumptions = Vec::new();
-    let inputs = arguments.files.iter().map(|path| input::read(path));
-    let inputs = inputs.collect::<Result<Vec<_>, _>>()?;
-    let (deployment, inputs) = ImportedDeployment::collect(inputs, arguments, &mut assumptions)?;
-    let scenario = scenario::build(&deployment, arguments, &mut assumptions)?;
+fn read_deployment(arguments: &Arguments) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+    let mut notes = ImportNotes::default();
+    let inputs = InitInputs::read(&arguments.files, &mut notes);
+    let deployment = ImportedDeployment::collect(inputs, arguments, &mut notes);
+    notes.remove_repetitions();
+    if !notes.errors.is_empty() {
+        let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
+        let last = (omitted > 0).then(|| format!("and {omitted} more"));
+        return Err(report_all(
+            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
+        ));
+    }
+    let names: Vec<String> = arguments
+        .files
+        .iter()
+        .map(|it| source::display_name(it))
+        .collect();
+    notes.inputs.sort_by_key(|input| {
+        names
+            .iter()
+            .position(|it| *it == input.file)
+            .unwrap_or(names.len())
+    });
+    Ok((deployment, notes))
+}
+
+fn build(
+    selection: Option<DrillSelection>,
+    arguments: &Arguments,
+    out: &Output,
+) -> Result<InitReport, Failure> {
+    let (deployment, mut notes) = read_deployment(arguments)?;
+    let mut plan_of = |drill| {
+        // A drill that does not fit leaves no notes.
+        let mut own = notes.clone();
+        scenario::build(&deployment, drill, arguments, &mut own).inspect(|_| notes = own)
+    };
+    let plan = match selection {
+        Some(DrillSelection::One(drill)) => plan_of(drill),
+        Some(DrillSelection::All) => plan_of(FailoverDrill::PrimaryCrash),
+        // A single server has no planned failover.
+        None => plan_of(FailoverDrill::PlannedFailover)
+            .or_else(|_| plan_of(FailoverDrill::PrimaryCrash)),
+    };
+    let plan = plan.map_err(Failure::usage)?;
+    let mut drills = Vec::new();
+    if selection == Some(DrillSelection::All) {
+        if arguments.to.is_some() {
+            plan_of(FailoverDrill::RollingUpgrade).map_err(Failure::usage)?;
+        }
+        for &drill in FailoverDrill::value_variants() {
+            let run = || DrillOutcome::measure(drill, plan_of(drill), &arguments.servers);
+            drills.push(out.with_spinner(&drill.to_string(), run)?);
+        }
+    }
+    notes.remove_repetitions();
     Ok(InitReport {
         schema: InitReport::SCHEMA,
         file: (arguments.out.as_ref()).map(|path| path.display().to_string()),
-        inputs,
-        assumptions,
-        scenario,
+        inputs: notes.inputs,
+        warnings: notes.warnings,
+        assumptions: notes.assumptions,
+        scenario: Value::clone(&plan.written),
+        needs_real_servers: plan.unsimulated_setting().filter(|_| drills.is_empty()),
+        drills,
     })
 }

@@ -2,28 +2,31 @@
 
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum, value_parser};
 use rebound_sim::scenario::ScenarioOverride;
 
-use crate::arguments::OverrideArguments;
+use crate::arguments::{OverrideArguments, RealServerArguments};
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
 pub struct Arguments {
-    /// valkey.conf, redis.conf, sentinel.conf, nodes.conf, or the output of CLUSTER NODES, INFO or
-    /// CONFIG GET *; - is standard input [default: write a starter scenario]
+    /// valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a Compose file, an ElastiCache
+    /// parameter group, or the output of CLUSTER NODES, INFO, CONFIG GET * or SENTINEL MASTERS; - is
+    /// standard input [default: write a starter scenario]
     #[arg(value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
-    /// The operation or fault to rehearse [default: planned-failover, or rolling-upgrade with --to]
-    #[arg(long, value_name = "DRILL")]
-    pub(super) drill: Option<FailoverDrill>,
+    /// The operation or fault to rehearse; all runs every drill that fits and prints a table
+    /// [default: planned-failover, or rolling-upgrade with --to]
+    #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
+    pub(super) drill: Option<DrillSelection>,
     /// The client library, such as lettuce; `rebound policies` lists them [default: valkey-go]
     #[arg(long, value_name = "LIBRARY")]
     pub(super) client: Option<String>,
     /// The number of clients [default: connected_clients of INFO, or 50]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=MAX_CLIENTS.into()))]
     pub(super) clients: Option<u32>,
-    /// The version that the servers run [default: that of INFO, or the latest]
+    /// The version that the servers run [default: that of INFO or the image, or the latest]
     #[arg(long, value_name = "VERSION", aliases = ["behaviour", "behavior"])]
     pub(super) from: Option<String>,
     /// The version that rolling-upgrade installs [default: the latest]
@@ -46,6 +49,8 @@ pub struct Arguments {
     /// Replace the file if it exists
     #[arg(long, requires = "out")]
     pub(super) force: bool,
+    #[command(flatten)]
+    pub(super) servers: RealServerArguments,
 }
 
 /// The most clients that a scenario can have.
@@ -62,6 +67,33 @@ pub enum FailoverDrill {
     Partition,
     RollingRestart,
     RollingUpgrade,
+    AllPodsRestart,
+    ZoneLoss,
+}
+
+impl FailoverDrill {
+    pub fn is_rolling(self) -> bool {
+        matches!(
+            self,
+            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
+        )
+    }
+}
+
+/// The value of `--drill`.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum DrillSelection {
+    One(FailoverDrill),
+    All,
+}
+
+fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
+    let names = FailoverDrill::value_variants()
+        .iter()
+        .filter_map(ValueEnum::to_possible_value);
+    PossibleValuesParser::new(names.chain([PossibleValue::new("all")])).map(|name| {
+        FailoverDrill::from_str(&name, false).map_or(DrillSelection::All, DrillSelection::One)
+    })
 }
 
 /// The way in which a deployment replaces a primary.
@@ -74,12 +106,37 @@ pub enum DeploymentMode {
 }
 
 impl Arguments {
-    /// Returns the drill that was chosen or implied.
-    pub(super) fn drill(&self) -> FailoverDrill {
-        let implied = self.to.as_ref().map(|_| FailoverDrill::RollingUpgrade);
-        self.drill
-            .or(implied)
-            .unwrap_or(FailoverDrill::PlannedFailover)
+    /// Returns the drill that was chosen or implied, if any.
+    ///
+    /// # Errors
+    /// If another option does not fit it.
+    pub(super) fn drill(&self) -> Result<Option<DrillSelection>, &'static str> {
+        const UPGRADE: DrillSelection = DrillSelection::One(FailoverDrill::RollingUpgrade);
+        match self.drill.or(self.to.as_ref().map(|_| UPGRADE)) {
+            Some(DrillSelection::All) if self.out.is_some() => Err(
+                "--drill all prints a table and writes no scenario: remove --out, or name one drill",
+            ),
+            all @ Some(DrillSelection::All) => Ok(all),
+            _ if self.servers.is_given() => Err(
+                "--server applies only to --drill all: pass it to `rebound run` with the scenario",
+            ),
+            Some(drill) if drill != UPGRADE && self.to.is_some() => {
+                Err("--to applies only to --drill rolling-upgrade")
+            }
+            drill => Ok(drill),
+        }
+    }
+
+    /// Returns the value that `--set` gives to `TARGET:KEY`.
+    pub(super) fn override_value(&self, name: &str) -> Option<String> {
+        let overrides = self.overrides.parse().ok()?;
+        Some(
+            overrides
+                .iter()
+                .rfind(|it| it.name().replace('.', ":") == name)?
+                .value()
+                .to_owned(),
+        )
     }
 
     /// Returns whether `--set` changes `key`.

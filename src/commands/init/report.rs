@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 use strum::VariantArray;
 
+use super::all_drills::{self, DrillOutcome};
 use crate::output::Output;
 use crate::render::text::format::{count, labelled, wrap};
 
@@ -16,23 +17,32 @@ const COLUMN: usize = 19;
 const SHORT_LIST: usize = 8;
 
 /// A scenario and its origin: `rebound init --format json`.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InitReport {
     /// Always `rebound.init/1`.
     pub(super) schema: &'static str,
     /// The file that was written, if any.
     pub(super) file: Option<String>,
-    /// The inputs, in the order of the command line.
+    /// The inputs, in the order of the command line, and then the files that they mount.
     pub(super) inputs: Vec<InitInputFileEntry>,
+    /// The reasons why a failover will go wrong or the drill may mislead, each with its fix.
+    #[serde(default)]
+    pub(super) warnings: Vec<String>,
     /// The facts that no input gave, as sentences.
     pub(super) assumptions: Vec<String>,
-    /// The scenario.
+    /// The scenario. With `--drill all`, that of `primary-crash`.
     pub(super) scenario: Value,
+    /// The results of `--drill all`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) drills: Vec<DrillOutcome>,
+    /// The reason why the model cannot judge the scenario.
+    #[serde(skip)]
+    pub(super) needs_real_servers: Option<String>,
 }
 
 /// An input file.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "InitInputReport")]
 pub struct InitInputFileEntry {
@@ -45,7 +55,7 @@ pub struct InitInputFileEntry {
 }
 
 /// The format of an input.
-#[derive(Copy, Clone, Serialize, JsonSchema, strum::Display)]
+#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum InitInputFormat {
     /// `valkey.conf` or `redis.conf`.
@@ -63,10 +73,22 @@ pub enum InitInputFormat {
     /// The output of `CONFIG GET`.
     #[strum(to_string = "CONFIG GET")]
     ConfigGet,
+    /// The output of `SENTINEL MASTERS`, `MASTER`, `REPLICAS` or `SENTINELS`.
+    #[strum(to_string = "reply of a Sentinel")]
+    SentinelReply,
+    /// Kubernetes manifests.
+    #[strum(to_string = "Kubernetes manifests")]
+    Kubernetes,
+    /// A Compose file.
+    #[strum(to_string = "Compose file")]
+    Compose,
+    /// An ElastiCache parameter group.
+    #[strum(to_string = "ElastiCache parameter group")]
+    Elasticache,
 }
 
 /// A line of an input. The value is left out, because it may be a password.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "SettingReport")]
 pub struct SettingImportReport {
@@ -119,22 +141,42 @@ impl InitReport {
     /// The value of the `schema` field.
     pub(super) const SCHEMA: &str = "rebound.init/1";
 
-    /// Returns the report as text. With `--quiet`, it has only the settings that are left out.
+    /// Returns the report as text. With `--quiet`, it has only the warnings and the settings that
+    /// are left out, or the table of drills.
     pub(super) fn text(&self, out: &Output) -> String {
-        let inputs = self.inputs.iter().map(|input| input.text(out));
-        let inputs: String = inputs.collect();
-        if out.quiet() {
-            return inputs;
+        let warning = |text: &String| labelled("warning:", 9, &escape(text)) + "\n";
+        let mut text: String = self.warnings.iter().map(warning).collect();
+        if !out.quiet() {
+            text += &(self.summary() + "\n");
         }
-        let mut text = format!("{}\n{inputs}", self.summary());
+        if !self.drills.is_empty() {
+            text += &all_drills::table(&self.drills, out);
+        }
+        text.extend(self.inputs.iter().map(|input| input.text(out)));
+        if out.quiet() {
+            return text;
+        }
         if !self.assumptions.is_empty() {
             text += "Assumed:\n";
         }
         for assumption in &self.assumptions {
-            text += &labelled("  -", 4, assumption);
+            text += &labelled("  -", 4, &escape(assumption));
+        }
+        if let Some(reason) = &self.needs_real_servers {
+            text += &format!(
+                "\n{}",
+                wrap(
+                    &format!("Only real servers can run this drill, because {reason}."),
+                    ""
+                )
+            );
         }
         if let Some(file) = &self.file {
-            let file = shell_path(file);
+            let server = self
+                .needs_real_servers
+                .as_ref()
+                .map_or("", |_| " --server valkey-server");
+            let file = format!("{}{server}", shell_path(file));
             text += &format!("\nNext:\n  rebound run {file}\n  rebound compare {file} --suggest\n");
         }
         text
@@ -149,14 +191,22 @@ impl InitReport {
             sentinels.map_or(String::new(), |it| format!(", {}", count(it, "Sentinel")));
         let group = &scenario["clients"][0];
         let policy = group["policy"].get("preset").unwrap_or(&group["policy"]);
+        let (name, description) = if self.drills.is_empty() {
+            (text(&scenario["name"]), text(&scenario["description"]))
+        } else {
+            (
+                "All drills".to_owned(),
+                "Each runs once, with seed 1.".to_owned(),
+            )
+        };
         let summary = format!(
             "{}: {} of {}{sentinels} and {} of {}. {}",
-            escape(self.file.as_deref().unwrap_or(&text(&scenario["name"]))),
+            escape(self.file.as_deref().unwrap_or(&name)),
             count(nodes, "server"),
             text(&scenario["behaviour"]),
             count(group["count"].as_u64().unwrap_or(1), "client"),
             text(policy),
-            text(&scenario["description"]),
+            description,
         );
         wrap(&summary, "")
     }

@@ -1,14 +1,19 @@
-//! The Sentinels' view of one monitored primary, from `sentinel.conf` or a Sentinel's `INFO`.
+//! Imports the settings that one Sentinel has for one monitored primary.
 
-use rebound_host::info::member;
-use rebound_sim::scenario::{is_sentinel_setting, quoted, setting_name};
-use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
 
-use super::catalog;
-use super::directive::{ConfigDirective, InputLineError, is_name};
-use super::info::InfoOutput;
-use super::report::{SettingImportReport, SettingTreatment};
-use super::settings::node_name;
+use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, setting_name};
+
+use super::directive::{ConfigDirective, is_name};
+use super::notes::ImportNotes;
+use super::process::ProcessConfig;
+use super::report::SettingTreatment;
+use super::settings::{
+    ImportedSettings, node_name, note_placeholder_address, warn_of_missing_file,
+};
+use super::template::find_placeholder;
+use super::{access, catalog};
 
 /// The subcommands whose first argument is not the name of a monitored primary.
 const GLOBAL: [&str; 9] = [
@@ -23,155 +28,213 @@ const GLOBAL: [&str; 9] = [
     "sentinel-user",
 ];
 
-/// A primary that Sentinels monitor.
-#[derive(Default)]
-pub struct MonitoredPrimary {
-    /// The name under which it is monitored.
-    pub name: String,
-    pub primary: Option<String>,
+/// A Sentinel, as its file or its reply describes it.
+#[derive(Clone, Default)]
+pub struct ImportedSentinel {
+    /// Its `config` holds fields of a scenario's `sentinel`, by their names in `sentinel.conf`.
+    pub settings: ImportedSettings,
+    /// The host and port of the primary.
+    pub primary: Option<(String, String)>,
     pub replicas: Vec<String>,
-    /// The number of replicas, if `INFO` gives it.
-    pub replica_count: Option<usize>,
-    /// The number of Sentinels, if an input shows it.
-    pub sentinel_count: Option<u64>,
-    pub quorum: Option<u64>,
-    /// Fields of a scenario's `sentinel`, by their names in `sentinel.conf`.
-    pub section: Map<String, Value>,
-    pub server_config: Map<String, Value>,
+    /// The other Sentinels that it knows.
+    pub peers: BTreeSet<String>,
+    /// Whether the input would show a password if it had one.
+    pub shows_credentials: bool,
 }
 
-fn arguments_of<'d>(
-    directives: &'d [ConfigDirective],
-    subcommand: &'d str,
-) -> impl Iterator<Item = &'d [String]> {
-    directives.iter().filter_map(move |directive| {
-        let (word, arguments) = directive.arguments.split_first()?;
-        (directive.name == "sentinel" && word.eq_ignore_ascii_case(subcommand)).then_some(arguments)
-    })
+/// Returns the names of the primaries for which `process` has the subcommand `wanted`.
+pub fn services_with(
+    process: &ProcessConfig,
+    wanted: fn(&str) -> bool,
+) -> impl Iterator<Item = &str> {
+    process
+        .directives
+        .iter()
+        .filter_map(move |directive| match &directive.arguments[..] {
+            [word, name, _, ..] if directive.name == "sentinel" && wanted(&setting_name(word)) => {
+                Some(&**name)
+            }
+            _ => None,
+        })
 }
 
-/// Returns the names that a `sentinel.conf` monitors.
-pub fn services(directives: &[ConfigDirective]) -> Vec<String> {
-    let monitors = arguments_of(directives, "monitor");
-    monitors.filter_map(|it| it.first().cloned()).collect()
+/// Returns the names that `process` monitors.
+pub fn services(process: &ProcessConfig) -> impl Iterator<Item = &str> {
+    services_with(process, |word| word == "monitor")
 }
 
-impl MonitoredPrimary {
-    /// Adds what a Sentinel's `INFO` says about this service.
-    pub fn add_info(&mut self, info: &InfoOutput) {
-        let mut entries = info.list("master");
-        let Some(entry) = entries.find(|it| member(it, "name") == Some(&self.name)) else {
-            return;
+impl ImportedSentinel {
+    /// Applies the directives that concern `service`.
+    pub fn read(
+        process: &ProcessConfig,
+        service: &str,
+        notes: &mut ImportNotes,
+    ) -> ImportedSentinel {
+        let mut sentinel = ImportedSentinel {
+            settings: ImportedSettings::empty(process),
+            shows_credentials: !process.is_reply,
+            ..ImportedSentinel::default()
         };
-        let address = member(entry, "address").and_then(|it| it.rsplit_once(':'));
-        let primary = address.and_then(|(host, port)| node_name(host, port));
-        self.primary = self.primary.take().or(primary);
-        self.replica_count = member(entry, "slaves").and_then(|it| it.parse().ok());
-        let count = member(entry, "sentinels").and_then(|it| it.parse().ok());
-        self.sentinel_count = self.sentinel_count.max(count);
+        let monitored: BTreeSet<&str> = services(process).collect();
+        for directive in &process.directives {
+            let result = if directive.name == "sentinel" {
+                sentinel.apply(directive, service, &monitored, notes)
+            } else {
+                sentinel.apply_to_process(directive, notes)
+            };
+            notes.accept(result);
+        }
+        sentinel
     }
 
-    /// Adds a `sentinel.conf`, and returns the treatment of each directive.
-    pub fn add_file(
-        &mut self,
-        directives: &[ConfigDirective],
-    ) -> Result<Vec<SettingImportReport>, InputLineError> {
-        let peers = arguments_of(directives, "known-sentinel");
-        let peers = peers.filter(|it| it.first() == Some(&self.name)).count() as u64;
-        self.sentinel_count = self.sentinel_count.max((peers > 0).then_some(peers + 1));
-        let report = |directive: &ConfigDirective| {
-            if directive.name == "sentinel" {
-                self.apply(directive)
-            } else {
-                Ok(process_setting(directive))
-            }
-        };
-        directives.iter().map(report).collect()
+    pub fn quorum(&self) -> Option<u64> {
+        self.settings.config.get("quorum")?.as_u64()
+    }
+
+    /// Returns whether its file names the primary by a host name that it may not resolve.
+    pub fn lacks_resolve_hostnames(&self) -> bool {
+        let is_host_name =
+            |host: &str| host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none();
+        self.shows_credentials
+            && self
+                .primary
+                .as_ref()
+                .is_some_and(|(host, _)| is_host_name(host))
+            && !self
+                .settings
+                .server_config
+                .contains_key("sentinel resolve-hostnames")
     }
 
     /// `sentinelHandleConfiguration` (8.0.1, sentinel.c:1812)
-    fn apply(&mut self, line: &ConfigDirective) -> Result<SettingImportReport, InputLineError> {
-        let (written, mut arguments) = match &line.arguments[..] {
+    fn apply(
+        &mut self,
+        line: &ConfigDirective,
+        service: &str,
+        monitored: &BTreeSet<&str>,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
+        let (written, arguments) = match &line.arguments[..] {
             [word, arguments @ ..] if is_name(word) && !arguments.is_empty() => (word, arguments),
             _ => return Err(line.error("expected a subcommand and its arguments")),
         };
         let word = setting_name(written);
-        let mut is_ours = true;
-        if !GLOBAL.contains(&&*word) {
-            is_ours = arguments[0] == self.name;
-            arguments = &arguments[1..];
-        }
+        let subject = (!GLOBAL.contains(&&*word)).then(|| &*arguments[0]);
         let directive = ConfigDirective {
-            line: line.line,
+            place: line.place.clone(),
             name: format!("sentinel {}", written.to_ascii_lowercase()),
-            arguments: arguments.to_vec(),
+            arguments: arguments[usize::from(subject.is_some())..].to_vec(),
         };
         let name = format!("sentinel {word}");
-        Ok(
-            directive.report(match catalog::classify(&name, &directive.value()) {
-                (SettingTreatment::Unknown, _) if !is_simulated(&word) => {
-                    (SettingTreatment::Unknown, None)
-                }
-                _ if !is_ours => (SettingTreatment::OtherService, None),
-                (SettingTreatment::Unknown, _) => {
-                    self.set(word, &directive)?;
-                    (SettingTreatment::Simulated, None)
-                }
-                (SettingTreatment::RealServers, _) => {
-                    self.server_config.insert(name, directive.value().into());
-                    (SettingTreatment::RealServers, None)
-                }
-                other => other,
-            }),
-        )
+        let is_simulated = is_sentinel_setting(&word)
+            || matches!(&*word, "monitor" | "known-replica" | "known-sentinel");
+        let is_known = is_simulated
+            || is_access_setting(&name)
+            || catalog::classify(&name, "").0 != SettingTreatment::Unknown;
+        let treatment = match subject {
+            _ if !is_known => (SettingTreatment::Unknown, None),
+            Some(other) if !monitored.is_empty() && !monitored.contains(other) => {
+                let expected = format!(
+                    "expected the name of a monitored primary first, such as {}",
+                    quoted(service)
+                );
+                return Err(directive.error(&expected));
+            }
+            Some(other) if other != service => (SettingTreatment::OtherService, None),
+            _ if is_simulated => {
+                self.set(word, &directive, notes)?;
+                (SettingTreatment::Simulated, None)
+            }
+            _ if is_access_setting(&name) => {
+                access::import(
+                    (&name, subject),
+                    &directive,
+                    &mut self.settings.server_config,
+                    notes,
+                )?;
+                (
+                    if word == "auth-pass" {
+                        SettingTreatment::Simulated
+                    } else {
+                        SettingTreatment::RealServers
+                    },
+                    None,
+                )
+            }
+            _ => self.settings.set_unmodelled(name, &directive)?,
+        };
+        notes.record(&directive, treatment);
+        Ok(())
     }
 
-    fn set(&mut self, word: String, directive: &ConfigDirective) -> Result<(), InputLineError> {
+    fn set(
+        &mut self,
+        word: String,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
         let number = |text: &str, least: u64| {
+            directive.check_rendered(text)?;
             let number = text.parse::<u64>().ok().filter(|number| *number >= least);
             number.ok_or_else(|| directive.error(&format!("expected a number, at least {least}")))
         };
         match (&*word, &directive.arguments[..]) {
             ("monitor", [host, port, quorum]) => {
-                self.primary = node_name(host, port);
-                self.quorum = Some(number(quorum, 1)?);
+                self.primary = Some((host.clone(), port.clone()));
+                self.settings
+                    .config
+                    .insert("quorum".to_owned(), number(quorum, 1)?.into());
+                if self.settings.container.is_none() {
+                    note_placeholder_address(directive, notes);
+                }
             }
             ("monitor", _) => {
+                directive.check_rendered(&directive.value())?;
                 return Err(directive.error("expected a name, a host, a port and a quorum"));
             }
+            // A manifest lists the processes itself.
+            ("known-replica" | "known-sentinel", _) if self.settings.container.is_some() => {}
             ("known-replica", [host, port]) => self.replicas.extend(node_name(host, port)),
             ("known-replica", _) => {
                 return Err(directive.error("expected a name, a host and a port"));
             }
-            // `add_file` counts the peers, and simulated Sentinels always know the password.
-            ("known-sentinel" | "auth-pass", _) => {}
+            ("known-sentinel", _) => drop(self.peers.insert(directive.value())),
             (_, [value]) => {
-                let least = u64::from(!word.contains("reboot"));
-                self.section.insert(word, number(value, least)?.into());
+                let least = u64::from(!word.contains("reboot") && word != "parallel-syncs");
+                self.settings
+                    .config
+                    .insert(word, number(value, least)?.into());
             }
-            _ => {
-                let expected = format!("expected {} and one number", quoted(&self.name));
-                return Err(directive.error(&expected));
-            }
+            _ => return Err(directive.error("expected the primary's name and one number")),
         }
         Ok(())
     }
-}
 
-fn is_simulated(word: &str) -> bool {
-    is_sentinel_setting(word)
-        || matches!(
-            word,
-            "monitor" | "known-replica" | "known-sentinel" | "auth-pass"
-        )
-}
-
-/// Classifies a setting of the Sentinel's own process, which holds no data.
-fn process_setting(directive: &ConfigDirective) -> SettingImportReport {
-    let name = setting_name(&directive.name);
-    directive.report(match catalog::classify(&name, &directive.value()) {
-        unsupported @ (SettingTreatment::Unsupported, _) => unsupported,
-        _ if catalog::is_known(&name) => (SettingTreatment::Irrelevant, None),
-        unknown => unknown,
-    })
+    /// Applies a setting of the Sentinel's own process, which holds no data.
+    fn apply_to_process(
+        &mut self,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
+        let name = setting_name(&directive.name);
+        if matches!(&*name, "include" | "aclfile") {
+            warn_of_missing_file(directive, notes);
+        }
+        let treatment = match catalog::classify(&name, &directive.value()) {
+            _ if matches!(&*name, "requirepass" | "user") => {
+                access::import(
+                    (&name, None),
+                    directive,
+                    &mut self.settings.server_config,
+                    notes,
+                )?;
+                (SettingTreatment::RealServers, None)
+            }
+            unsupported @ (SettingTreatment::Unsupported, _) => unsupported,
+            _ if catalog::is_known(&name) => (SettingTreatment::Irrelevant, None),
+            unknown => unknown,
+        };
+        notes.record(directive, treatment);
+        Ok(())
+    }
 }

@@ -1,12 +1,17 @@
 //! Sorts a server's imported settings into simulated ones and those only for real servers.
 
-use rebound_sim::scenario::{parse, setting_name};
-use rebound_sim::valkey::{ConfigSetting, Parameter};
+use rebound_sim::scenario::{is_access_setting, parse, setting_name};
+use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
 
+use super::access;
 use super::catalog::{self, TOPOLOGY};
-use super::directive::{ConfigDirective, InputLineError};
-use super::report::{SettingImportReport, SettingTreatment};
+use super::directive::ConfigDirective;
+use super::notes::ImportNotes;
+use super::process::{ContainerFacts, ProcessConfig};
+use super::report::SettingTreatment;
+use super::source::InputPlace;
+use super::template::find_placeholder;
 
 /// The settings of a server.
 #[derive(Clone, Default)]
@@ -17,8 +22,14 @@ pub struct ImportedSettings {
     pub server_config: Map<String, Value>,
     /// The values of the [`TOPOLOGY`] settings.
     topology: Map<String, Value>,
-    /// Whether the file includes another one.
+    /// Whether it includes a file that is not among the inputs.
     pub has_include: bool,
+    /// Whether it may have ACL users that the inputs do not show.
+    pub has_hidden_users: bool,
+    /// The line that limits it to connections from its own machine.
+    pub loopback_bind: Option<InputPlace>,
+    pub place: InputPlace,
+    pub container: Option<ContainerFacts>,
 }
 
 /// Returns the name in a scenario of the node at this address, if that is a valid name.
@@ -34,15 +45,52 @@ pub fn node_name(host: &str, port: &str) -> Option<String> {
     parse(&scenario.to_string(), "").is_ok().then_some(name)
 }
 
+/// Returns whether `address` is a loopback address, with or without a port.
+pub fn is_loopback(address: &str) -> bool {
+    let address = address.trim_start_matches(['-', '[']);
+    ["127.", "::1", "localhost"]
+        .iter()
+        .any(|it| address.starts_with(it))
+}
+
+/// Warns that `directive` has no effect on the drill, because its file is missing.
+pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
+    notes.warn(directive.error("the file is not among the inputs, so the drill lacks its settings. Pass it to init as well."));
+}
+
+/// Tells the user if an address of a plain file is a placeholder.
+pub fn note_placeholder_address(directive: &ConfigDirective, notes: &mut ImportNotes) {
+    if find_placeholder(&directive.value()).is_some() {
+        notes.assume(
+            directive.error("the address is a template's placeholder, and is taken to be correct."),
+        );
+    }
+}
+
 impl ImportedSettings {
-    /// Applies the directives of one file in order, and returns the treatment of each.
-    pub fn read(
-        directives: &[ConfigDirective],
-    ) -> Result<(ImportedSettings, Vec<SettingImportReport>), InputLineError> {
-        let mut settings = ImportedSettings::default();
-        let reports = directives.iter().map(|it| settings.apply(it));
-        let reports = reports.collect::<Result<_, _>>()?;
-        Ok((settings, reports))
+    /// Applies the directives of a server in order.
+    pub fn read(process: &ProcessConfig, notes: &mut ImportNotes) -> ImportedSettings {
+        let mut settings = ImportedSettings::empty(process);
+        for directive in &process.directives {
+            match settings.apply(directive, notes) {
+                Ok(treatment) => notes.record(directive, treatment),
+                Err(error) => notes.errors.push(error),
+            }
+        }
+        settings
+    }
+
+    /// Returns the facts about `process`, without its directives.
+    pub fn empty(process: &ProcessConfig) -> ImportedSettings {
+        let bind = process.directives.iter().rfind(|it| it.name == "bind");
+        let bind = bind.filter(|it| it.value().split(' ').all(is_loopback));
+        ImportedSettings {
+            has_hidden_users: process.is_reply,
+            loopback_bind: bind.map(|it| it.place.clone()),
+            place: process.place.clone(),
+            container: process.container.clone(),
+            ..ImportedSettings::default()
+        }
     }
 
     /// Adds the settings of `later`. Returns the names of those whose value it changes.
@@ -53,11 +101,22 @@ impl ImportedSettings {
             (&mut self.server_config, &later.server_config),
         ] {
             for (name, value) in other {
+                if let Value::Array(lines) = value {
+                    lines
+                        .iter()
+                        .filter_map(Value::as_str)
+                        .for_each(|line| access::add_line(own, name, line));
+                    continue;
+                }
                 let old = own.insert(name.clone(), value.clone());
                 changed.extend(old.filter(|old| old != value).map(|_| name.clone()));
             }
         }
         self.topology.extend(later.topology.clone());
+        self.has_hidden_users |= later.has_hidden_users;
+        self.loopback_bind = later.loopback_bind.clone().or(self.loopback_bind.take());
+        self.place = later.place.clone();
+        self.container.clone_from(&later.container);
         changed
     }
 
@@ -74,10 +133,19 @@ impl ImportedSettings {
         self.topology_setting("replicaof").is_some()
     }
 
+    pub fn port(&self) -> &str {
+        self.topology_setting("port").unwrap_or("6379")
+    }
+
+    /// Returns the host and port that this node replicates.
+    pub fn primary_address(&self) -> Option<(&str, &str)> {
+        self.topology_setting("replicaof")?.split_once(' ')
+    }
+
     /// Returns the name of the node that this one replicates.
     pub fn primary_name(&self) -> Option<String> {
-        let (host, port) = self.topology_setting("replicaof")?.split_once(' ')?;
-        node_name(host, port)
+        self.primary_address()
+            .and_then(|(host, port)| node_name(host, port))
     }
 
     /// Returns the name that this node announces.
@@ -94,34 +162,69 @@ impl ImportedSettings {
     fn apply(
         &mut self,
         directive: &ConfigDirective,
-    ) -> Result<SettingImportReport, InputLineError> {
+        notes: &mut ImportNotes,
+    ) -> Result<(SettingTreatment, Option<&'static str>), String> {
         let name = setting_name(&directive.name);
         let value = directive.value();
-        let treatment = if TOPOLOGY.contains(&&*name) {
+        if TOPOLOGY.contains(&&*name) {
             self.set_topology(name, directive)?;
-            (SettingTreatment::Simulated, None)
-        } else if catalog::is_modelled(&name) {
-            check_arity(&name, directive)?;
-            (self.set_modelled(name, directive)?, None)
-        } else {
-            self.has_include |= name == "include";
-            let (treatment, reason) = catalog::classify(&name, &value);
-            if treatment == SettingTreatment::RealServers {
-                check_arity(&name, directive)?;
-                self.server_config.insert(name, value.into());
-            } else {
-                self.server_config.remove(&name);
+            if self.container.is_none() {
+                note_placeholder_address(directive, notes);
             }
-            (treatment, reason)
-        };
-        Ok(directive.report(treatment))
+            return Ok((SettingTreatment::Simulated, None));
+        }
+        if is_access_setting(&name) {
+            access::import((&name, None), directive, &mut self.server_config, notes)?;
+            let treatment = match &*name {
+                "requirepass" | "primaryauth" => SettingTreatment::Simulated,
+                _ if value.is_empty() => SettingTreatment::Default,
+                _ => SettingTreatment::RealServers,
+            };
+            return Ok((treatment, None));
+        }
+        if catalog::is_modelled(&name) {
+            check_arity(&name, directive)?;
+            directive.check_rendered(&value)?;
+            return Ok((self.set_modelled(name, directive)?, None));
+        }
+        if name == "sentinel" {
+            return Err(directive.error("a server refuses this line: start it with --sentinel"));
+        }
+        if matches!(&*name, "include" | "aclfile") && !value.is_empty() {
+            self.has_include |= name == "include";
+            self.has_hidden_users = true;
+            warn_of_missing_file(directive, notes);
+        }
+        self.set_unmodelled(name, directive)
     }
 
-    fn set_topology(
+    /// Keeps a setting that the model lacks for real servers, if it matters and they can use it.
+    pub fn set_unmodelled(
         &mut self,
         name: String,
         directive: &ConfigDirective,
-    ) -> Result<(), InputLineError> {
+    ) -> Result<(SettingTreatment, Option<&'static str>), String> {
+        let value = directive.value();
+        if name == "cluster-announce-hostname" && !value.is_empty() {
+            return Ok((
+                SettingTreatment::Unsupported,
+                Some("is replaced by the node's name"),
+            ));
+        }
+        let (treatment, reason) = catalog::classify(&name, &value);
+        if treatment == SettingTreatment::RealServers {
+            check_arity(&name, directive)?;
+            directive.check_rendered(&value)?;
+            catalog::check_value(&name, &value)
+                .map_err(|it| directive.error(&format!("expected {it}")))?;
+            self.server_config.insert(name, value.into());
+        } else {
+            self.server_config.remove(&name);
+        }
+        Ok((treatment, reason))
+    }
+
+    fn set_topology(&mut self, name: String, directive: &ConfigDirective) -> Result<(), String> {
         let mut value = directive.value().to_ascii_lowercase();
         if name != "replicaof" {
             check_arity(&name, directive)?;
@@ -132,6 +235,7 @@ impl ImportedSettings {
                 return Err(directive.error("expected a host and a port"));
             }
             "cluster-enabled" if value != "yes" && value != "no" => {
+                directive.check_rendered(&directive.value())?;
                 return Err(directive.error("expected yes or no"));
             }
             _ => {}
@@ -144,11 +248,12 @@ impl ImportedSettings {
         &mut self,
         name: String,
         directive: &ConfigDirective,
-    ) -> Result<SettingTreatment, InputLineError> {
+    ) -> Result<SettingTreatment, String> {
         let text = directive.value();
+        check_server_syntax(&name, &text)
+            .map_err(|it| directive.error(&format!("expected {it}")))?;
         let earlier = self.config.get(&name).and_then(Value::as_str);
         let value: Value = match (&*name, earlier) {
-            ("requirepass" | "primaryauth", _) => (!text.is_empty()).into(),
             // The server clamps it (`loadServerConfigFromString`, 8.0.1, config.c:413).
             ("hz", _) => (text.parse::<u32>()).map_or(json!(text), |hz| hz.clamp(1, 500).into()),
             // Their lines add up, until `save ""` (`setConfigSaveOption`, 8.0.1, config.c:2728).
@@ -179,8 +284,33 @@ impl ImportedSettings {
     }
 }
 
+/// Refuses the spellings that a scenario accepts and a server does not, such as `30s` and `true`.
+fn check_server_syntax(name: &str, text: &str) -> Result<(), String> {
+    let parameter = Parameter::ALL.iter().find(|it| it.name() == name);
+    let accepts = |text| parameter.is_some_and(|it| ConfigSetting::read(*it, text).is_ok());
+    let (fits, expected) = if name == "repl-backlog-size" {
+        (
+            parse_bytes(text).is_some_and(|it| it > 0),
+            "at least one byte, such as 16384 or 1mb",
+        )
+    } else if accepts("100") {
+        (
+            text.parse::<u64>().is_ok_and(|it| it.to_string() == text),
+            "a number without a unit, a sign or leading zeros",
+        )
+    } else {
+        (
+            !["true", "false"]
+                .iter()
+                .any(|it| it.eq_ignore_ascii_case(text)),
+            "yes or no",
+        )
+    };
+    fits.then_some(()).ok_or_else(|| expected.to_owned())
+}
+
 /// Requires one argument, unless the setting is a `MULTI_ARG_CONFIG` (8.0.1, config.c).
-fn check_arity(name: &str, directive: &ConfigDirective) -> Result<(), InputLineError> {
+fn check_arity(name: &str, directive: &ConfigDirective) -> Result<(), String> {
     let takes_several =
         matches!(name, "save" | "client-output-buffer-limit") || name.starts_with("shutdown-on-");
     if takes_several || directive.arguments.len() == 1 {

@@ -82,6 +82,8 @@ pub use replay_command::{replay_command, scenario_arguments};
 pub use resolve::{MAX_NODES, is_access_setting, server_config_refusal};
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
+#[doc(hidden)]
+pub use syntax::ManifestNode;
 pub use syntax::{
     SCENARIO_EXTENSIONS, decode_text, is_unrelated_yaml, position_of, resembles_scenario,
 };

@@ -2,6 +2,7 @@
 
 mod encoding;
 mod json;
+mod manifest;
 mod yaml;
 
 use std::path::Path;
@@ -13,6 +14,7 @@ use super::json_path::{join, split_index, strip_key};
 use rebound_server::text::{nearest, quoted};
 
 pub use encoding::decode_text;
+pub use manifest::ManifestNode;
 pub(super) use yaml::plain_scalar;
 
 /// The extensions of scenario files, in the order in which a bare name tries them.

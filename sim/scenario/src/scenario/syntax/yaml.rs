@@ -16,11 +16,7 @@ const MAX_COPIED_BYTES: usize = 2 << 20;
 type Result<T> = std::result::Result<T, ScenarioSyntaxError>;
 
 pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
-    let mut reader = YamlReader {
-        events: Parser::new_from_str(text),
-        anchors: BTreeMap::new(),
-        copied_bytes: 0,
-    };
+    let mut reader = YamlReader::new(text);
     let mut root = None;
     loop {
         let (event, offset) = reader.next()?;
@@ -41,10 +37,26 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
         .ok_or_else(|| ScenarioSyntaxError::new(0, format!("not JSON or YAML data: {FORMATS}")))
 }
 
+/// Parses every document of another tool's file. Scalars other than null stay text.
+pub(super) fn parse_verbatim(text: &str) -> Result<Vec<SyntaxNode>> {
+    let mut reader = YamlReader::new(text);
+    reader.is_verbatim = true;
+    let mut documents = Vec::new();
+    loop {
+        let (event, offset) = reader.next()?;
+        if matches!(event, Event::StreamEnd) {
+            return Ok(documents);
+        }
+        documents.push(reader.read_node(event, offset, 0)?);
+    }
+}
+
 struct YamlReader<'t> {
     events: Parser<'t, StrInput<'t>>,
     anchors: BTreeMap<usize, SyntaxNode>,
     copied_bytes: usize,
+    /// Whether to ignore tags, and to keep numbers and booleans as they are written.
+    is_verbatim: bool,
 }
 
 fn offset_of(marker: &Marker) -> usize {
@@ -52,6 +64,15 @@ fn offset_of(marker: &Marker) -> usize {
 }
 
 impl<'t> YamlReader<'t> {
+    fn new(text: &'t str) -> YamlReader<'t> {
+        YamlReader {
+            events: Parser::new_from_str(text),
+            anchors: BTreeMap::new(),
+            copied_bytes: 0,
+            is_verbatim: false,
+        }
+    }
+
     /// Returns the next event that is a value or ends one, and its offset.
     fn next(&mut self) -> Result<(Event<'t>, usize)> {
         for event in self.events.by_ref() {
@@ -83,13 +104,14 @@ impl<'t> YamlReader<'t> {
             self.count_copy(&node, offset, depth)?;
             return Ok(node);
         }
-        if event.tag().is_some_and(|tag| tag.is_custom()) {
+        if !self.is_verbatim && event.tag().is_some_and(|tag| tag.is_custom()) {
             return Err(fail("a YAML tag: put a text that starts with ! in quotes"));
         }
         let content = if let Some((text, style)) = event.scalar() {
             let is_text = event
                 .tag()
-                .is_some_and(|it| it.is_yaml_core_schema_tag("str"));
+                .is_some_and(|it| it.is_yaml_core_schema_tag("str"))
+                || self.is_verbatim && !plain_scalar(text).is_null();
             SyntaxNodeValue::Scalar(if style == ScalarStyle::Plain && !is_text {
                 plain_scalar(text)
             } else {

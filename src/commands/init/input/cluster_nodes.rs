@@ -2,7 +2,8 @@
 
 use rebound_host::cluster_nodes::ClusterNodesLine;
 
-use super::directive::{InputLine, InputLineError, is_skipped};
+use crate::commands::init::notes::ImportNotes;
+use crate::commands::init::source::InputLine;
 
 /// A valid line of `CLUSTER NODES`.
 pub struct ClusterNodesEntry {
@@ -31,14 +32,18 @@ fn is_node_id(word: &str) -> bool {
 }
 
 /// Parses the table. Returns `None` if the text is something else.
-pub fn parse(lines: &[InputLine<'_>]) -> Option<Result<Vec<ClusterNodesEntry>, InputLineError>> {
-    let is_entry = |(_, text): &&InputLine<'_>| !is_skipped(text) && !text.starts_with("vars ");
+pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ClusterNodesEntry>> {
+    let is_entry =
+        |line: &&InputLine| line.has_content() && !line.text.trim_start().starts_with("vars ");
     let mut lines = lines.iter().filter(is_entry).peekable();
-    let (id, _) = lines.peek()?.1.trim_start().split_once(' ')?;
+    let (id, _) = lines.peek()?.text.trim_start().split_once(' ')?;
     let expected = "expected a line of CLUSTER NODES: ID, IP:PORT@BUS-PORT, flags, primary, two \
                     times, epoch, link state and slots from 0 to 16383";
-    let entries = lines
-        .map(|(line, text)| parse_entry(text).ok_or_else(|| InputLineError::new(*line, expected)));
+    let entries = lines.filter_map(|line| {
+        notes.accept(
+            parse_entry(line.text.trim()).ok_or_else(|| format!("{}: {expected}", line.place)),
+        )
+    });
     is_node_id(id).then(|| entries.collect())
 }
 

@@ -2,7 +2,8 @@
 
 use rebound_host::info;
 
-use super::directive::{ConfigDirective, InputLine};
+use crate::commands::init::directive::{ConfigDirective, is_name};
+use crate::commands::init::source::InputLine;
 
 /// The fields that show a setting, with the setting's name.
 const SETTINGS: [(&str, &str); 6] = [
@@ -30,13 +31,16 @@ pub struct InfoOutput(Vec<ConfigDirective>);
 
 impl InfoOutput {
     /// Parses the reply. Returns `None` if the text is something else.
-    pub fn parse(lines: &[InputLine<'_>]) -> Option<InfoOutput> {
-        let fields = lines.iter().filter_map(|(line, text)| {
-            let (name, value) = info::field(text.trim_start())?;
-            Some(ConfigDirective::new(*line, name, value))
+    pub fn parse(lines: &[InputLine]) -> Option<InfoOutput> {
+        let fields = lines.iter().filter_map(|line| {
+            let (name, value) = info::field(line.text.trim())?;
+            // YAML has a space after the colon.
+            let is_field = is_name(name) && !value.is_empty() && !value.starts_with(' ');
+            is_field.then(|| ConfigDirective::new(&line.place, name, &[value]))
         });
         let info = InfoOutput(fields.collect());
-        let is_info = LANDMARKS.iter().any(|name| info.get(name).is_some());
+        let is_info = LANDMARKS.iter().any(|name| info.get(name).is_some())
+            && 2 * info.0.len() >= lines.iter().filter(|it| it.has_content()).count();
         is_info.then_some(info)
     }
 
@@ -85,7 +89,7 @@ impl InfoOutput {
                 ("appendonly", _) => "yes",
                 (_, value) => value,
             };
-            Some(ConfigDirective::new(field.line, name, value))
+            Some(ConfigDirective::new(&field.place, name, &[value]))
         };
         self.0.iter().filter_map(setting).collect()
     }

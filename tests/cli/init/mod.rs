@@ -1,9 +1,16 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
+mod containers;
+mod formats;
+mod mistakes;
+
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::commands::validator;
 use crate::program::Lab;
+
+const LIGHT_LOAD: &str = "--client go-redis --clients 1 --set pace.closed.think=1s";
 
 const VALKEY: &str = "# production\r\n\
     PORT 6379\r\n\
@@ -51,20 +58,46 @@ fn cluster_nodes(shards: u32) -> String {
 
 fn lab() -> Lab {
     let lab = Lab::empty();
+    for entry in std::fs::read_dir(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/cli/init/inputs"
+    ))
+    .unwrap()
+    .flatten()
+    {
+        std::fs::copy(entry.path(), lab.path("").join(entry.file_name())).unwrap();
+    }
     lab.write("valkey", VALKEY);
     lab.write("sentinel", SENTINEL);
     lab.write("nodes", &cluster_nodes(3));
     lab
 }
 
+/// Returns the report. Passwords in the inputs contain `canary`, which it must not.
 fn init(lab: &Lab, arguments: &str) -> Value {
-    let words: Vec<&str> = ["init"]
-        .into_iter()
-        .chain(arguments.split_whitespace())
-        .collect();
-    let (code, report) = lab.json(&words);
-    assert_eq!(code, 0, "{arguments}");
-    report
+    let ended = lab.shell(&format!("rebound init --format json {arguments}"));
+    assert_eq!(ended.code, 0, "{arguments}: {}", ended.stderr);
+    assert!(!ended.stdout.contains("canary"), "{}", ended.stdout);
+    serde_json::from_str(&ended.stdout).expect("a report")
+}
+
+/// Returns the messages with which `init` refuses its arguments.
+fn refusal(lab: &Lab, arguments: &str) -> String {
+    let ended = lab.shell(&format!("rebound init {arguments}"));
+    assert!(
+        ended.code == 2 && !ended.stderr.contains("canary"),
+        "{arguments}: {}",
+        ended.stderr
+    );
+    ended.stderr
+}
+
+fn warnings(report: &Value) -> String {
+    report["warnings"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .join("\n")
 }
 
 fn names(scenario: &Value) -> Vec<&str> {
@@ -80,10 +113,14 @@ fn a_configuration_is_read_by_the_servers_rules_and_every_line_is_reported() {
     let scenario = &report["scenario"];
     let config = json!({
         "repl-timeout": "45s", "replica-priority": 7, "repl-backlog-size": 64 << 20,
-        "save": "300 10 60 10000", "requirepass": true, "primaryauth": true,
+        "save": "300 10 60 10000",
     });
     assert_eq!(scenario["config"], config);
-    assert_eq!(scenario["server_config"], json!({"maxmemory": "6gb"}));
+    let for_real_servers = json!({
+        "maxmemory": "6gb", "masterauth": "password-1", "requirepass": "password-2",
+        "user": ["app on >password-1 ~* +@all"], "rename-command": ["CONFIG renamed-1"],
+    });
+    assert_eq!(scenario["server_config"], for_real_servers);
     let settings = report["inputs"][0]["settings"].as_array().expect("a list");
     assert_eq!(settings.len(), VALKEY.lines().count() - 1);
     for (name, treatment) in [
@@ -135,6 +172,7 @@ fn sentinel_conf_gives_the_names_and_the_preset() {
     assert_eq!(first["clients"][0]["policy"], "lettuce-sentinel");
     let sentinel = json!({
         "service": "prod", "count": 3, "quorum": 2, "down_after": "2000ms", "version": "8.1",
+        "server_config": {"sentinel auth-pass": "prod password-1", "sentinel sentinel-pass": "password-1"},
     });
     assert_eq!(first["sentinel"], sentinel);
     let second = &init(&lab, "sentinel --service cache")["scenario"];
@@ -157,7 +195,7 @@ fn every_form_of_config_get_gives_the_same_settings() {
         lab.write("get", text);
         let report = init(&lab, "get");
         assert_eq!(report["inputs"][0]["format"], "config-get", "{text}");
-        let config = json!({"save": "", "requirepass": false, "replica-priority": 5});
+        let config = json!({"save": "", "replica-priority": 5});
         assert_eq!(report["scenario"]["config"], config, "{text}");
     }
 }
@@ -210,11 +248,12 @@ fn run_every_drill(inputs: &str) {
         "partition",
         "rolling-restart",
         "rolling-upgrade",
+        "all-pods-restart",
+        "zone-loss",
     ] {
-        let load = "--client go-redis --clients 1 --set pace.closed.think=1s";
         init(
             &lab,
-            &format!("{inputs} {load} --from 8.1 --drill {drill} --out {drill}.json"),
+            &format!("{inputs} {LIGHT_LOAD} --from 8.1 --drill {drill} --out {drill}.json"),
         );
         let (code, run) = lab.json(&["run", &format!("{drill}.json")]);
         assert!(code <= 1, "{drill}: {run}");
@@ -227,12 +266,12 @@ fn run_every_drill(inputs: &str) {
 
 #[test]
 fn every_drill_completes_on_standalone_servers() {
-    run_every_drill("valkey");
+    run_every_drill("password-both.conf");
 }
 
 #[test]
 fn every_drill_completes_with_sentinels() {
-    run_every_drill("valkey sentinel");
+    run_every_drill("chart.yaml");
 }
 
 #[test]
@@ -267,8 +306,7 @@ fn a_mistake_is_named_with_its_place_or_its_fix() {
         ("valkey --drill rolling-upgrade", "pass --from"),
         ("valkey --out valkey --force", "is also an input"),
     ] {
-        let ended = lab.shell(&format!("rebound init {line}"));
-        assert_eq!(ended.code, 2, "{line}");
-        assert!(ended.stderr.contains(expected), "{line}: {}", ended.stderr);
+        let message = refusal(&lab, line);
+        assert!(message.contains(expected), "{line}: {message}");
     }
 }

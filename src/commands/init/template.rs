@@ -1,0 +1,61 @@
+//! Recognition of the placeholders that templates leave in a text, such as `${PORT}`.
+
+use std::ops::Range;
+
+/// The brackets of Go templates, Jinja, ERB, the shell, Kubernetes and common `sed` markers, and
+/// whether they may contain spaces.
+const BRACKETS: [(&str, &str, bool); 10] = [
+    ("{{", "}}", true),
+    ("{%", "%}", true),
+    ("<%", "%>", true),
+    ("${", "}", true),
+    ("$(", ")", true),
+    ("<", ">", false),
+    ("{", "}", false),
+    ("%", "%", false),
+    ("@", "@", false),
+    ("__", "__", false),
+];
+
+/// The length of the longest placeholder, in bytes.
+const MAX_LENGTH: usize = 200;
+
+/// Returns the name of a variable with which `text` starts. It may be empty.
+pub fn leading_identifier(text: &str) -> &str {
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    &text[..end.unwrap_or(text.len())]
+}
+
+/// Returns the position of the first placeholder.
+pub fn find_placeholder(text: &str) -> Option<Range<usize>> {
+    text.match_indices(['{', '<', '$', '%', '@', '_'])
+        .find_map(|(start, _)| {
+            let rest = &text[start..text.floor_char_boundary(start + MAX_LENGTH)];
+            let bracketed = BRACKETS.iter().find_map(|(open, close, allows_spaces)| {
+                let (inner, _) = rest.strip_prefix(open)?.split_once(close)?;
+                let fits = !inner.is_empty() && (*allows_spaces || !inner.contains(' '));
+                fits.then_some(open.len() + inner.len() + close.len())
+            });
+            let name = rest
+                .strip_prefix('$')
+                .map(leading_identifier)
+                .filter(|name| !name.is_empty());
+            Some(start..start + bracketed.or(name.map(|name| name.len() + 1))?)
+        })
+}
+
+/// Returns whether all of `text` is one placeholder.
+pub fn is_placeholder(text: &str) -> bool {
+    find_placeholder(text) == Some(0..text.len())
+}
+
+/// Removes the spaces inside placeholders, so that each is one argument.
+pub fn join_placeholders(mut text: &str) -> String {
+    let mut joined = String::new();
+    while let Some(range) = find_placeholder(text) {
+        joined += &text[..range.start];
+        joined += &text[range.clone()].replace(' ', "");
+        text = &text[range.end..];
+    }
+    joined + text
+}

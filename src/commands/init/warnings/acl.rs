@@ -1,0 +1,86 @@
+//! Evaluates an ACL user's rules for the commands that a failover needs.
+
+/// A command, or a subcommand such as `config|rewrite`, with its ACL categories.
+pub type CategorisedCommand = (&'static str, &'static str);
+
+const ADMIN: &str = "admin slow dangerous";
+
+/// The commands that a replica sends to its primary.
+pub const REPLICA_COMMANDS: &[CategorisedCommand] = &[("psync", ADMIN), ("replconf", ADMIN)];
+
+/// The commands that a Sentinel sends to servers. Some versions send `REPLICAOF` for `SLAVEOF`.
+pub const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
+    ("ping", "fast connection"),
+    ("info", "slow dangerous"),
+    ("subscribe", "pubsub slow"),
+    ("publish", "pubsub fast"),
+    ("multi", "fast transaction"),
+    ("slaveof", ADMIN),
+    ("config|rewrite", ADMIN),
+    ("client|kill", "admin slow dangerous connection"),
+    ("exec", "slow transaction"),
+];
+
+/// The rules of a user, whose passwords are masked and so never hashed.
+pub struct AclUser(pub Vec<String>);
+
+impl AclUser {
+    /// Returns the decision of the last rule that makes one.
+    fn decide(&self, decision: impl Fn(&str) -> Option<bool>) -> bool {
+        let mut rules = self
+            .0
+            .iter()
+            .rev()
+            .map(|it| it.trim_matches(['(', ')']).to_ascii_lowercase());
+        rules
+            .find_map(|rule| {
+                if rule == "reset" {
+                    Some(false)
+                } else {
+                    decision(&rule)
+                }
+            })
+            .unwrap_or(false)
+    }
+
+    pub fn is_enabled(&self) -> bool {
+        self.decide(|rule| matches!(rule, "on" | "off").then_some(rule == "on"))
+    }
+
+    pub fn needs_password(&self) -> bool {
+        !self.decide(|rule| {
+            (rule.starts_with('>') || matches!(rule, "nopass" | "resetpass"))
+                .then_some(rule == "nopass")
+        })
+    }
+
+    pub fn has_password(&self, password: &str) -> bool {
+        self.decide(|rule| {
+            (rule == "resetpass" || rule.strip_prefix(['>', '<']) == Some(password))
+                .then(|| rule.starts_with('>'))
+        })
+    }
+
+    pub fn may_run(&self, (command, categories): CategorisedCommand) -> bool {
+        self.decide(|rule| {
+            let Some(subject) = rule.strip_prefix(['+', '-']) else {
+                return matches!(rule, "allcommands" | "nocommands")
+                    .then_some(rule == "allcommands");
+            };
+            let applies = match subject.strip_prefix('@') {
+                Some(category) => {
+                    category == "all" || categories.split(' ').any(|it| it == category)
+                }
+                None => subject == command || command.split('|').next() == Some(subject),
+            };
+            applies.then(|| rule.starts_with('+'))
+        })
+    }
+
+    /// Returns whether a rule grants the channel through which Sentinels find each other.
+    pub fn may_use_hello_channel(&self) -> bool {
+        let grants =
+            |rule: &str| rule == "allchannels" || rule == "&*" || rule.starts_with("&__sentinel");
+        self.decide(|rule| (grants(rule) || rule == "resetchannels").then(|| grants(rule)))
+    }
+}
