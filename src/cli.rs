@@ -4,9 +4,10 @@ use std::io::{Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
 use std::process::ExitCode;
 
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use rebound_sim::scenario::escape;
 
+use crate::arguments::{ProgramArguments, is_input_file};
 use crate::commands::{
     audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
     init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink,
@@ -130,10 +131,34 @@ pub fn command() -> clap::Command {
     crate::help::arrange(Cli::command())
 }
 
+/// Matches the command line. `--` introduces a program, unless it only ends the options, as in
+/// `rebound run -- scenario.json`.
+fn match_arguments() -> Result<ArgMatches, clap::Error> {
+    let matches = command().try_get_matches();
+    let may_be_inputs = matches.as_ref().map_or(true, |matches| {
+        let own = matches.subcommand().map(|(_, own)| own);
+        let first = own.and_then(|it| it.try_get_one::<String>(ProgramArguments::TRAILING).ok()?);
+        first.is_some_and(|word| is_input_file(word))
+    });
+    if !may_be_inputs {
+        return matches;
+    }
+    // Clap cannot remove an argument, but one that has a long name is no longer positional.
+    let disable = |argument: Arg| {
+        if argument.get_id() == ProgramArguments::TRAILING {
+            argument.last(false).long(ProgramArguments::TRAILING)
+        } else {
+            argument
+        }
+    };
+    let without_program = command().mut_subcommands(|own| own.mut_args(disable));
+    without_program.try_get_matches().or(matches)
+}
+
 /// Parses the command line. For help and usage errors, it prints the text and returns the exit
 /// code.
 pub fn parse() -> Result<Cli, ExitCode> {
-    let matches = command().try_get_matches();
+    let matches = match_arguments();
     let cli = matches.and_then(|matches| {
         Ok(Cli {
             command_name: matches.subcommand_name().unwrap_or_default().to_owned(),

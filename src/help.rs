@@ -34,6 +34,7 @@ const EXAMPLES: &[&str] = &[
     "run my-scenario.json --behaviour 9.1 --seed 7",
     "run clean-failover --set repl-timeout=10 --set command_timeout=500ms",
     "sweep clean-failover --seeds 0..1000",
+    "sweep sentinel-classic-crash --server valkey-server --seeds 0..200 -- python3 worker.py",
     "sweep anything --swarm --seeds 0..100 --keep finds",
     "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
     "compare clean-failover --vary command_timeout=100ms,2s",

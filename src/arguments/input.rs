@@ -233,25 +233,31 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
                 cause: None,
             }))
         }
-        ReportPageKind::Sweep => ReportDocument::Sweep(Box::new(match strip_timing(bytes) {
-            None => deserialize(bytes, kind)?,
-            Some(bytes) => deserialize(&bytes, kind)?,
-        })),
+        ReportPageKind::Sweep => {
+            ReportDocument::Sweep(Box::new(match strip_process_fields(bytes) {
+                None => deserialize(bytes, kind)?,
+                Some(bytes) => deserialize(&bytes, kind)?,
+            }))
+        }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }
 
-/// Returns a sweep's report without the fields of `--timing`, if it has them.
-fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
+/// Returns a sweep's report without the fields that describe one process, if it has any.
+fn strip_process_fields(bytes: &[u8]) -> Option<Vec<u8>> {
+    const FIELDS: [&str; 4] = [
+        "wall_ns",
+        "events_per_s",
+        "seeds_per_s",
+        "unsupported_calls",
+    ];
     let names: JsonFieldNames = serde_json::from_slice(bytes).ok()?;
-    names.get("wall_ns")?;
+    FIELDS.iter().find(|field| names.contains_key(**field))?;
     let mut report: Value = serde_json::from_slice(bytes).ok()?;
     let fields = report.as_object_mut()?;
-    fields.remove("wall_ns");
-    fields.remove("events_per_s");
-    fields.remove("seeds_per_s");
+    fields.retain(|name, _| !FIELDS.contains(&name.as_str()));
     serde_json::to_vec(&report).ok()
 }
 

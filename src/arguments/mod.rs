@@ -7,6 +7,7 @@ pub mod input;
 mod jobs;
 mod load;
 mod overrides;
+mod programs;
 mod run;
 mod seeds;
 mod servers;
@@ -22,6 +23,7 @@ pub use load::{
     load_plan, report_all,
 };
 pub use overrides::{OverrideArguments, check_modelled};
+pub use programs::{ProgramArguments, is_input_file};
 pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};
 pub use servers::{ModelOrServerArguments, RealServerArguments};

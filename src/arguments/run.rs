@@ -9,7 +9,7 @@ use rebound_sim::results::RecordedRandomChoices;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
-use super::{ModelOrServerArguments, OverrideArguments, session};
+use super::{ModelOrServerArguments, OverrideArguments, ProgramArguments, session};
 use crate::exit::Failure;
 use crate::output::print_message;
 
@@ -43,6 +43,8 @@ pub struct RunArguments {
     /// Stop at this virtual time, such as 1.5s, so that a debugger can attach to a server
     #[arg(long, value_name = "TIME", value_parser = Duration::parse, requires = "servers", help_heading = "Real servers")]
     pub stop_at: Option<Duration>,
+    #[command(flatten)]
+    pub programs: ProgramArguments,
 }
 
 /// The arguments of a run, including its seed.
@@ -77,6 +79,7 @@ impl RunArguments {
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
         }
+        case.plan = self.programs.apply(case.plan)?;
         Ok(case)
     }
 
@@ -93,6 +96,9 @@ impl RunArguments {
         }
         if self.behaviour.overrides.is_given() {
             session::reject(&case, "--set")?;
+        }
+        if self.programs.is_given() {
+            session::reject(&case, "a program")?;
         }
         if self.schedule.is_some() {
             session::reject(&case, "--schedule")?;

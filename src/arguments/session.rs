@@ -68,7 +68,7 @@ pub fn needs_scenario(path: &str, feature: &str) -> Failure {
 
 /// Fails if `case` is a session, because `feature` needs a scenario.
 pub fn reject(case: &RunSpec, feature: &str) -> Result<(), Failure> {
-    match case.plan.visit {
+    match case.plan.session() {
         Some(_) => Err(needs_scenario(&case.plan.path, feature)),
         None => Ok(()),
     }

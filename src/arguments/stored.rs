@@ -22,6 +22,9 @@ pub fn warn_if_other_model(subject: &str, model: &str) {
 ///
 /// A missing or edited scenario only gets a warning, because the finished seeds are still valid.
 pub fn find_scenario(scenario: CheckpointScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error> {
+    if scenario.has_programs() {
+        return Ok(None);
+    }
     let error = match scenario.load() {
         Ok(plan) => return Ok(Some(plan)),
         Err(error) => error,

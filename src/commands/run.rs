@@ -18,11 +18,11 @@ use crate::render::text::format::{
     RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, grouped, not_judged_row,
     required_steps, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
-use crate::render::text::latency;
 use crate::render::text::summary::{
     Abbreviations, OneScreenReport, SummaryOpening, model_limits, outages, paragraph, short_time,
     warnings,
 };
+use crate::render::text::{latency, programs};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -46,6 +46,7 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
+    let case = out.with_spinner(&case.title(), || case.recorded())?;
     let explained = out.with_spinner(&case.title(), || execute(arguments, &case))?;
     let report = &explained.report;
     if out.json_wanted() {
@@ -86,8 +87,10 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
     let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
     let mut worst = WorstOutages::new(&case.plan, history.as_mut().map(|it| it as &mut dyn Sink));
     let report = run_and_record(arguments, case, &mut worst)?;
-    // The explanation of an outage repeats the run, and compares the two.
-    if worst.is_empty() && (arguments.verify || report.verdict == Verdict::Flagged) {
+    // The explanation of an outage repeats the run, and compares the two. It only replays
+    // the traffic of programs.
+    let is_repeated = !worst.is_empty() && case.plan.programs().is_none();
+    if !is_repeated && (arguments.verify || report.verdict == Verdict::Flagged) {
         case.reproduce(&report)?;
     }
     let explanation = RunExplanation::new(case, &report, &worst)?;
@@ -122,7 +125,7 @@ fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
 /// Suggests the command to run after this one.
 fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
     // A schedule or a session fixes the run, and only `replay` can follow it.
-    if case.schedule.is_some() || case.plan.visit.is_some() {
+    if case.schedule.is_some() || case.plan.session().is_some() {
         return None;
     }
     let (path, behaviour) = (case.plan.arguments(), case.behaviour.options());
@@ -226,6 +229,7 @@ fn add_body(
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));
+    layout.required(programs::rows(&context.explanation.programs));
     layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
         layout.required(verbose_details(report));

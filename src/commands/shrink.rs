@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use rebound_batch::shrink::ShrinkSizeMetrics;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{ShrinkOptions, ShrinkReport, files};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::shell_path;
-use rebound_sim::valkey::Behaviour;
 
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
 use crate::exit::{Exit, Failure};
@@ -52,7 +51,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         files::write(path, report.text().as_bytes())?;
     }
     out.report(&report, |out| {
-        text(arguments, options.case.behaviour, &report, out.quiet())
+        text(arguments, &options.case, &report, out.quiet())
     })?;
     Ok(if report.complete {
         Exit::Clean
@@ -61,12 +60,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-fn text(
-    arguments: &Arguments,
-    behaviour: &Behaviour,
-    report: &ShrinkReport,
-    quiet: bool,
-) -> String {
+fn text(arguments: &Arguments, case: &RunSpec, report: &ShrinkReport, quiet: bool) -> String {
     let mut text = String::new();
     if !quiet {
         text = format!(
@@ -90,10 +84,10 @@ fn text(
     }
     match &arguments.out {
         Some(path) => {
-            let path = shell_path(&path.to_string_lossy());
+            let path = case.plan.arguments_of_variant(path);
             text.push_str(&format!(
                 "rebound replay {path} --seed 1{}\n",
-                server_options(behaviour)
+                server_options(case.behaviour)
             ));
         }
         None => text.push_str(&report.text()),

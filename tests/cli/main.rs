@@ -26,6 +26,8 @@ mod mutants;
 mod outputs;
 mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod programs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod real_servers;
 mod regressions;
 mod reports;

@@ -92,7 +92,7 @@ pub(crate) fn catch_run_panic<T>(
     })
 }
 
-fn input_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
+pub(crate) fn input_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
     Error::Input(format!("{}, seed {seed}: {message}", plan.name))
 }
 

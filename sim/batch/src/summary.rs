@@ -11,6 +11,7 @@ use crate::verify::RunSpec;
 /// # Errors
 /// If the model panics.
 pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>, Error> {
+    let case = &case.recorded()?;
     let mut filter = StoryFilter::story(finding.client_id().into_iter().collect());
     filter.kinds.retain(|kind| *kind != StoryKind::Log);
     let mut sink = NarratingSink::new(&case.plan, case.behaviour, filter, Vec::new());

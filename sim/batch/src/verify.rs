@@ -4,8 +4,9 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use std::thread;
 
-use rebound_engine::{RecordedChoice, Schedule};
+use rebound_engine::{RecordedChoice, ReplayFallback, Schedule};
 use rebound_sim::results::{CheckId, RecordedRandomChoices, RunReport};
+use rebound_sim::scenario::programs::RunChoices;
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
@@ -13,7 +14,7 @@ use rebound_sim::world::{RunProgress, ScenarioRunner};
 use rebound_view::{RunState, Story, StoryFilter};
 
 use crate::error::Error;
-use crate::panics::catch_run_panic;
+use crate::panics::{catch_run_panic, input_error};
 
 #[doc(hidden)]
 pub use crate::compat::verify::*;
@@ -57,6 +58,43 @@ impl RunSpec {
             seed,
             schedule: None,
         }
+    }
+
+    /// Executes the plan's programs, if it has any, and returns the run that replays their traffic.
+    /// Its plan has their clients, which a sink that describes the run needs.
+    ///
+    /// # Errors
+    /// If a program or a real server cannot continue.
+    pub fn recorded(&self) -> Result<RunSpec, Error> {
+        let mut case = self.clone();
+        if let Some(programs) = self.plan.programs().filter(|it| it.unrecorded.is_none()) {
+            let mut choices = RunChoices::of(&self.plan, self.seed);
+            if let Some(schedule) = &self.schedule {
+                choices.schedule = Some((&schedule.choices, ReplayFallback::Calm));
+            }
+            let record = || {
+                programs
+                    .launcher
+                    .record(&self.plan, self.behaviour, choices)
+            };
+            let plan = catch_run_panic(&self.plan, self.behaviour, self.seed, record)?;
+            case.plan = Arc::new(plan.map_err(|why| input_error(&self.plan, self.seed, &why))?);
+        }
+        Ok(case)
+    }
+
+    /// Undoes [`recorded`](Self::recorded), so that each run executes the programs again.
+    pub fn unrecorded(&self) -> RunSpec {
+        let original = self.plan.programs().and_then(|it| it.unrecorded.as_ref());
+        RunSpec {
+            plan: Arc::clone(original.unwrap_or(&self.plan)),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the hash of the recording of programs, if the run replays one.
+    fn program_digest(&self) -> Option<&str> {
+        self.plan.visit.as_ref()?.program_digest()
     }
 
     fn runner(&self) -> ScenarioRunner {
@@ -137,7 +175,18 @@ impl RunSpec {
     /// If the reports differ. The message names the seed, the trace hashes and, if two further runs
     /// also differ, their first differing event.
     pub fn reproduce(&self, first: &RunReport) -> Result<(), Error> {
-        self.compare(first, &self.run(&mut NoTrace)?)
+        let Some(digest) = self.program_digest() else {
+            return self.compare(first, &self.run(&mut NoTrace)?);
+        };
+        // The replay has repeated the servers' part already.
+        if self.unrecorded().recorded()?.program_digest() == Some(digest) {
+            return Ok(());
+        }
+        Err(Error::Nondeterminism(format!(
+            "seed {} is not deterministic: a program sent or printed something else when run \
+             again. It may read a file that has changed. The run's findings are not reported.",
+            self.seed
+        )))
     }
 
     /// Starts [`reproduce`](Self::reproduce) speculatively on another core. The returned closure
@@ -150,7 +199,7 @@ impl RunSpec {
     /// Repeats the run concurrently if it fits in `memory` bytes, and afterwards otherwise.
     fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
         // The memory estimate does not include the transcript of real clients.
-        let is_small = self.plan.peak_memory() <= memory && self.plan.visit.is_none();
+        let is_small = self.plan.peak_memory() <= memory && !self.plan.has_external_clients();
         let ahead = (is_small && crate::pool::available_threads() > 1).then(|| {
             let mut case = self.clone();
             let limits = &mut Arc::make_mut(&mut case.plan).limits;

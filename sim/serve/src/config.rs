@@ -1,9 +1,10 @@
-//! The configuration of a `rebound serve` run: scenario, server behaviour, seed and ports.
+//! The configuration of a run with real clients: scenario, server behaviour, seed and ports.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::external_clients::{ExternalClientIdentity, RecordedClients};
 use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, no_such};
 use rebound_sim::sentinel::SentinelCommand;
@@ -11,6 +12,12 @@ use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
 /// The address on which all servers listen.
 pub(crate) const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
+
+/// The port of the first node, unless real sockets have others.
+const FIRST_PORT: u16 = 6379;
+
+/// The wall clock at the start of a run with programs: 1 January 2026, 00:00 UTC.
+const PROGRAM_EPOCH_MS: i64 = 1_767_225_600_000;
 
 /// A scenario with the behaviour, seed and ports that it is served with.
 #[derive(Clone, Debug)]
@@ -64,9 +71,15 @@ impl SessionConfig {
                 plan.name
             ));
         }
+        if let Some(group) = plan.group_without_program() {
+            return Err(format!(
+                "{} stops or starts the program {group}, which serve cannot do: use `rebound run`",
+                plan.name
+            ));
+        }
         let listeners = plan.nodes.len() + plan.names.len() + plan.sentinels().count();
         Ok(SessionConfig {
-            ports: (6379..).take(listeners).collect(),
+            ports: (FIRST_PORT..).take(listeners).collect(),
             plan,
             behaviour,
             seed,
@@ -74,6 +87,52 @@ impl SessionConfig {
             unix_ms: 0,
             processes: Vec::new(),
         })
+    }
+
+    /// Creates the configuration for the programs of `plan`. Every address has a port, including
+    /// those to which nodes move.
+    pub(crate) fn for_programs(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        seed: u64,
+    ) -> Result<SessionConfig, String> {
+        if behaviour.binaries().is_none() && plan.actions().any(removes_primary) {
+            return Err(
+                "the model cannot answer programs after SENTINEL REMOVE: use --server PATH"
+                    .to_owned(),
+            );
+        }
+        let addresses = (0..).take_while(|index| plan.addresses.contains(Addr(*index)));
+        Ok(SessionConfig {
+            plan: Arc::clone(plan),
+            behaviour,
+            seed,
+            group: plan.modelled_groups().len(),
+            ports: addresses.map(|index| FIRST_PORT + index).collect(),
+            unix_ms: PROGRAM_EPOCH_MS,
+            processes: Vec::new(),
+        })
+    }
+
+    /// Returns the number of programs, which is zero under `serve`.
+    pub(crate) fn program_count(&self) -> usize {
+        self.plan
+            .programs()
+            .map_or(0, |it| self.plan.groups.len() - it.first_group)
+    }
+
+    /// Returns the IP address and port by which servers and the resolver know an address.
+    pub(crate) fn simulated_socket(&self, address: Addr) -> SocketAddrV4 {
+        SocketAddrV4::new(
+            simulated_ip(address),
+            self.plan.addresses.entry(address).port,
+        )
+    }
+
+    /// Returns the address behind a loopback port or a simulated socket address.
+    pub(crate) fn address_at(&self, to: SocketAddrV4) -> Option<Addr> {
+        let mut addresses = self.listeners().map(|(address, _)| address);
+        addresses.find(|it| self.socket(*it) == to.into() || self.simulated_socket(*it) == to)
     }
 
     /// Returns the node or host name at which clients start.

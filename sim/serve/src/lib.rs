@@ -14,6 +14,8 @@
 //! or give up. The complete transcript shows that, so a second pass replays the session with the
 //! trace events that simulated clients would have emitted.
 //!
+//! A [`ProgramSet`] takes its steps from programs that run in virtual time, instead of sockets.
+//!
 //! ```
 //! use std::sync::Arc;
 //! use rebound_serve::{Arg, ClientAction, Session, SessionConfig, TimedClientSocketAction};
@@ -31,12 +33,14 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod addresses;
 mod bridge;
 mod classify;
 mod commands;
 mod compat;
 mod config;
 mod live;
+mod programs;
 mod reconstruct;
 mod report;
 mod resp;
@@ -44,12 +48,12 @@ mod session;
 mod step;
 mod transcript;
 
+pub use addresses::{NamedListenAddress, ServerAddresses};
 #[doc(hidden)]
 pub use compat::root::*;
 pub use config::SessionConfig;
-pub use live::{
-    NamedListenAddress, ServeOptions, ServeOutcome, ServerAddresses, SimServersOnLoopback,
-};
+pub use live::{ServeOptions, ServeOutcome, SimServersOnLoopback};
+pub use programs::ProgramSet;
 pub use report::{RealClientStats, WireTrafficReport};
 pub use resp::{Arg, RequestReader};
 pub use session::{ClientRecordingFile, RealClientRecording};

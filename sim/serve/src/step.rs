@@ -1,5 +1,7 @@
 //! Timestamped actions of real clients, such as connecting, sending and closing, kept for replay.
 
+use rebound_sim::scenario::programs::ProgramEvent;
+use rebound_sim::valkey::Addr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +54,33 @@ pub enum ClientAction {
     },
     /// The session ends.
     End(ServeEndReason),
+}
+
+/// An input of the bridge. Only programs in virtual time have steps other than client actions.
+#[derive(Clone, Debug)]
+pub(crate) enum BridgeStep {
+    Client(ClientAction),
+    /// A program opens a connection.
+    Open(Addr, ProgramConnection),
+    /// A connection closes because its program has ended.
+    Abandon(u32),
+    /// The program with this index does something other than RESP traffic.
+    Event(usize, ProgramEvent),
+    /// A program has run, but has done nothing that the simulation can see.
+    Idle,
+}
+
+/// The origin of a program's connection.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct ProgramConnection {
+    /// The program's index.
+    pub index: usize,
+    /// The process, by a number that is unique in the run.
+    pub process: u32,
+    /// The local port.
+    pub port: u16,
+    /// True if it leads to a server's simulated address, and not to a loopback port.
+    pub is_direct: bool,
 }
 
 /// The reason that a session ends.

@@ -15,7 +15,7 @@ use crate::commands::{
     ServerSideClientState,
 };
 use crate::resp::{Arg, RespFrame};
-use crate::step::ServeEndReason;
+use crate::step::{ProgramConnection, ServeEndReason};
 
 /// One input to the bridge: a step or a network event. Its number is the same in every pass over
 /// the session.
@@ -115,6 +115,8 @@ pub(crate) struct TranscriptConnection {
     pub identity: DeclaredIdentity,
     /// The number of the process that opened it, if that is known.
     pub process: Option<u32>,
+    /// Its origin, if the client runs in virtual time.
+    pub program: Option<ProgramConnection>,
     /// The node that has read from the connection.
     pub node: Option<NodeId>,
     /// True once the simulated connection is established. The real one was accepted immediately.
@@ -135,7 +137,7 @@ pub(crate) enum ConnectionCloseCause {
     Client,
     /// The server, or the network.
     Server,
-    /// The session's end.
+    /// The end of the session, or of the connection's program.
     End,
 }
 

@@ -30,6 +30,7 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
         "gap" => format!("{subject} schedules its {nth} command {answer} after the previous one"),
         "kind" => format!("the {nth} command of {subject} is entry {answer} of its mix"),
         "key" => format!("the {nth} command of {subject} uses key {answer}"),
+        "machine-seed" => format!("{subject} has the entropy and thread schedule {answer}"),
         "arrival" => format!("{subject} starts at {answer}"),
         "redirect-wait" => format!("{subject} follows its {nth} redirect after {answer}"),
         "resend-wait" => format!("{subject} resends {answer} after its {nth} interruption"),

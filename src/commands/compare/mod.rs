@@ -20,14 +20,15 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::arguments::ci::CiSummaryArgument;
 use crate::arguments::{
-    JobsArgument, OverrideArguments, RealServerArguments, SeedArguments, behaviour_named,
-    check_runnable, load_plan,
+    JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, SeedArguments,
+    behaviour_named, check_runnable, load_plan,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::comparison::rows;
+use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 
 /// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
@@ -74,6 +75,8 @@ pub struct Arguments {
     table: TableFormatArgument,
     #[command(flatten)]
     summary: CiSummaryArgument,
+    #[command(flatten)]
+    programs: ProgramArguments,
 }
 
 /// `--table`, shared by `compare` and `merge`.
@@ -136,8 +139,14 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
     // Real servers follow the modelled versions that `--behaviours` names, if any.
     let upgrades = arguments.servers.is_given()
-        && (plans(&arguments.scenarios, &arguments.overrides, &[])?.iter())
-            .any(|plan| plan.changes_versions());
+        && (plans(
+            &arguments.scenarios,
+            &arguments.overrides,
+            &arguments.programs,
+            &[],
+        )?
+        .iter())
+        .any(|plan| plan.changes_versions());
     let real = if upgrades {
         Vec::from_iter(arguments.servers.together()?)
     } else {
@@ -177,7 +186,12 @@ fn compare_behaviours(
     let (seeds, part_of) = seed_arguments.resolve()?;
     let behaviours = behaviours(names)?;
     let options = CompareOptions {
-        plans: plans(&arguments.scenarios, &arguments.overrides, &behaviours)?,
+        plans: plans(
+            &arguments.scenarios,
+            &arguments.overrides,
+            &arguments.programs,
+            &behaviours,
+        )?,
         behaviours,
         seeds,
         part_of,
@@ -223,7 +237,16 @@ fn warnings_of(
         warnings::of_result(plan, &column.groups, &writes)
     });
     let of_scenario = warnings::of_scenario(plan, versions).into_iter();
-    of_scenario.chain(of_results).unique().collect()
+    let limited = plan
+        .program_reports()
+        .into_iter()
+        .filter(|it| !it.unsupported_calls.is_empty());
+    let of_programs = limited.map(|it| format!("The program for {}.", programs::describe(&it)));
+    of_scenario
+        .chain(of_programs)
+        .chain(of_results)
+        .unique()
+        .collect()
 }
 
 impl TableFormatArgument {
@@ -289,6 +312,7 @@ pub fn behaviours(
 pub fn plans(
     scenarios: &[PathBuf],
     overrides: &OverrideArguments,
+    programs: &ProgramArguments,
     behaviours: &[&'static Behaviour],
 ) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
@@ -296,7 +320,7 @@ pub fn plans(
         for behaviour in behaviours {
             check_runnable(&plan, behaviour)?;
         }
-        Ok(plan)
+        programs.apply(plan)
     });
     plans.collect()
 }

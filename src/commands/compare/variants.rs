@@ -81,7 +81,11 @@ fn scenario_variants(
         check_runnable(&plan, behaviour)?;
         Ok(ScenarioVariant::new(label, plan, behaviour))
     };
-    let load = |path| load_plan(path, &arguments.overrides);
+    let load = |path| {
+        arguments
+            .programs
+            .apply(load_plan(path, &arguments.overrides)?)
+    };
     let Some(vary) = &arguments.vary else {
         let files = arguments.scenarios.iter().map(|path| {
             let label = if arguments.suggest {

@@ -9,7 +9,9 @@ use rebound_batch::{MutateOptions, MutateReport, RegressionCheckOptions, Seeds};
 use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::InjectedDefect;
 
-use crate::arguments::{BehaviourAndSetArguments, JobsArgument, SeedRange, parse_seed_range};
+use crate::arguments::{
+    BehaviourAndSetArguments, JobsArgument, ProgramArguments, SeedRange, parse_seed_range,
+};
 use crate::commands::compare::plans;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -42,7 +44,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let overrides = &arguments.behaviour.overrides;
     overrides.parse_modelled()?;
     let options = MutateOptions {
-        plans: plans(&arguments.scenarios, overrides, &[])?,
+        plans: plans(
+            &arguments.scenarios,
+            overrides,
+            &ProgramArguments::default(),
+            &[],
+        )?,
         behaviour: arguments.behaviour.find()?,
         seeds: arguments
             .seeds

@@ -94,6 +94,7 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
 /// parallel.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
+    let case = out.with_spinner(&case.title(), || case.recorded())?;
     let mut filter = story_filter(arguments, &case)?;
     let drawn = match out.format() {
         OutputFormat::Text | OutputFormat::Json => arguments.diagram,

@@ -18,8 +18,8 @@ use serde::Serialize;
 use crate::arguments::baseline::findings_of;
 use crate::arguments::input::{ReportInput, read_input};
 use crate::arguments::{
-    JobsArgument, ModelOrServerArguments, ScenarioSource, SeedRange, TimeWindowArguments,
-    parse_seed_range,
+    JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedRange,
+    TimeWindowArguments, parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
@@ -75,6 +75,8 @@ pub struct Arguments {
     cause: bool,
     #[command(flatten)]
     jobs: JobsArgument,
+    #[command(flatten)]
+    programs: ProgramArguments,
 }
 
 const DEFAULT_FOLDER: &str = "reports/out";
@@ -187,6 +189,7 @@ impl Arguments {
             ("--seeds", self.seeds.is_some()),
             ("--behaviour", self.behaviour.behaviour.is_some()),
             ("--behaviours", self.behaviours.is_some()),
+            ("a program", self.programs.is_given()),
             ("--jobs", self.jobs.is_given()),
             // With `--scenario`, it says how the finished run was started.
             (

@@ -51,6 +51,11 @@ pub fn redraw(
     };
     let behaviour = behaviour_named(&report.behaviour);
     let details = match (plan, behaviour, report.seed.parse::<u64>()) {
+        _ if !explanation.programs.is_empty() => Err(
+            "The run had programs, which a stored result never starts: give `rebound report` the \
+             scenario, the seed and the programs to draw it."
+                .to_owned(),
+        ),
         (None, ..) => Err(format!(
             "The scenario ({}.json, hash {}) was found neither next to the report nor in \
              scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",

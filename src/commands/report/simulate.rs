@@ -57,7 +57,7 @@ fn sweep_document(
         behaviour,
         threads: arguments.jobs.threads(),
         detail: true,
-        ..SweepOptions::new(plan, seeds)
+        ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
     let swept = progress::sweep(&options, out)?;
     Ok(ReportDocument::Sweep(Box::new(swept.report)))
@@ -74,7 +74,12 @@ fn comparison_document(
         (None, Some(behaviour)) => vec![behaviour],
         (None, None) => compare::behaviours(compare::DEFAULT_BEHAVIOURS.split(','))?,
     };
-    let plans = compare::plans(scenarios, &arguments.behaviour.overrides, &behaviours)?;
+    let plans = compare::plans(
+        scenarios,
+        &arguments.behaviour.overrides,
+        &arguments.programs,
+        &behaviours,
+    )?;
     let options = CompareOptions {
         threads: arguments.jobs.threads(),
         ..CompareOptions::new(plans, behaviours, seeds)
@@ -103,6 +108,7 @@ pub fn check(
     let others = [
         ("--seed", arguments.seed.is_some()),
         ("--behaviour", arguments.behaviour.behaviour.is_some()),
+        ("a program", arguments.programs.is_given()),
         ("--behaviours", arguments.behaviours.is_some()),
     ];
     if let Some(option) = first_given(&others).or(arguments.diagram_option()) {
@@ -159,10 +165,11 @@ fn side_by_side_document(
     let window = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
     let (plan, _) = load(scenario, None, &arguments.behaviour.overrides)?;
+    let plan = arguments.programs.apply(plan)?;
     let cases = behaviours
         .into_iter()
-        .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed));
-    let cases: Vec<RunSpec> = cases.collect();
+        .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed).recorded());
+    let cases = cases.collect::<Result<Vec<_>, _>>()?;
     let runs = out.with_spinner(&cases[0].title(), || SideBySideRuns::new(&cases, window))?;
     Ok(ReportDocument::SideBySide(Box::new(runs)))
 }
@@ -178,10 +185,13 @@ fn run_document(
         behaviour: arguments.behaviour.clone(),
         schedule: None,
         stop_at: None,
+        programs: arguments.programs.clone(),
     };
     let case = run.case(arguments.seed)?;
     let window = arguments.window.window()?;
     let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
-    let run = out.with_spinner(&case.title(), || capture_verified(&case, window))?;
+    let run = out.with_spinner(&case.title(), || {
+        capture_verified(&case.recorded()?, window)
+    })?;
     Ok(ReportDocument::Run(Box::new(RunPageData { cause, ..run })))
 }

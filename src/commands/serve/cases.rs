@@ -33,7 +33,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         });
         ci_report.cases.push(CiCase { reproducer, ..case });
     };
-    let checks = judged_checks(report.real_servers.as_ref());
+    let checks = judged_checks(report.real_servers.as_ref(), false);
     for check in checks.filter(|check| run.plan.checks.enabled(*check)) {
         let findings = report.findings_total.get(check.name());
         let found = findings.map(|total| count(*total, "finding"));

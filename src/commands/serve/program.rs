@@ -5,9 +5,8 @@ use std::io;
 use std::path::Path;
 use std::process::{Child, ExitStatus};
 
-use itertools::Itertools;
 use rebound_conform::live::trampoline;
-use rebound_serve::{NamedListenAddress, ServerAddresses};
+use rebound_serve::ServerAddresses;
 use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
@@ -34,17 +33,8 @@ impl ChildProgram {
         if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
             return Err(failed(io::Error::other("there is no such program")));
         }
-        let join_addresses = |all: &[NamedListenAddress]| all.iter().map(|it| it.address).join(",");
         let mut command = trampoline::command(name, arguments).map_err(failed)?;
-        command
-            .env("REBOUND_MODE", addresses.mode)
-            .env("REBOUND_HOST", addresses.start.ip().to_string())
-            .env("REBOUND_PORT", addresses.start.port().to_string())
-            .env("REBOUND_NODES", join_addresses(&addresses.nodes))
-            .env("REBOUND_SENTINELS", join_addresses(&addresses.sentinels))
-            .env("REBOUND_SERVICE", plan.sentinel_service())
-            .env("REBOUND_SECONDS", format!("{:.3}", addresses.seconds))
-            .envs(plan.password.iter().map(|it| ("REBOUND_PASSWORD", it)));
+        command.envs(addresses.variables(plan));
         if out.json_wanted() {
             command.stdout(io::stderr());
         }

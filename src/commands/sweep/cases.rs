@@ -27,7 +27,10 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     let report = ReportDocument::Sweep(Box::new(finished.report.clone()));
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
-    let checks = judged_checks(finished.report.real_servers.as_ref());
+    let checks = judged_checks(
+        finished.report.real_servers.as_ref(),
+        finished.has_programs(),
+    );
     let checks =
         checks.filter(|check| finished.plan.is_none_or(|plan| plan.checks.enabled(*check)));
     ci_report

@@ -1,12 +1,14 @@
 //! The output and exit code of a finished sweep, shared by `sweep` and `merge`.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
 use rebound_sim::results::{SweepReport, Verdict};
-use rebound_sim::scenario::{Plan, replay_command};
+use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
+use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
 
 use super::{TimedSweepReport, cases, text};
@@ -76,10 +78,35 @@ impl<'a> FinishedSweep<'a> {
         scenario_file(&self.report.scenario_path, &self.report.scenario)
     }
 
+    /// Returns the shell words that run the variant of the scenario that is saved at `path`.
+    pub fn arguments_of_variant(&self, path: &Path) -> String {
+        match self.plan {
+            Some(plan) => plan.arguments_of_variant(path),
+            None => shell_path(&path.to_string_lossy()),
+        }
+    }
+
+    /// Returns whether programs took part.
+    pub fn has_programs(&self) -> bool {
+        let mut overrides = self.report.overrides.iter();
+        overrides.any(|it| split_program_option(it).is_some())
+    }
+
+    /// Describes the programs that this process has run.
+    pub fn programs(&self) -> Vec<ProgramReport> {
+        self.plan
+            .map_or_else(Vec::new, |plan| plan.program_reports())
+    }
+
     /// Returns the command that replays `seed`, or the reason why it cannot be replayed.
     pub fn replay(&self, seed: u64) -> String {
         match (model_notice(&self.report.model), self.plan) {
             (None, Some(plan)) => replay_command(plan, self.behaviour, seed),
+            (None, None) if self.has_programs() => format!(
+                "rebound replay {} --seed {seed} {}",
+                scenario_arguments(&self.path(), &self.report.overrides),
+                self.behaviour.options()
+            ),
             (None, None) => format!("Replaying seed {seed} needs the original scenario file."),
             (Some(notice), _) => format!("Seed {seed} is flagged. This result {notice}."),
         }
@@ -94,7 +121,12 @@ impl<'a> FinishedSweep<'a> {
             self.behaviour.name
         );
         cases::add(ci_report, self);
-        let timed = TimedSweepReport::new(self.report, self.progress.filter(|_| self.timing));
+        let mut timed = TimedSweepReport::new(self.report, self.progress.filter(|_| self.timing));
+        timed.unsupported_calls.extend(
+            self.programs()
+                .into_iter()
+                .flat_map(|it| it.unsupported_calls),
+        );
         out.report(&timed, |out| text::text(out, self))?;
         out.flush()
     }

@@ -22,8 +22,8 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    JobsArgument, ModelOrServerArguments, ScenarioSource, SeedArguments, parse_wall_time,
-    report_all,
+    JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedArguments,
+    parse_wall_time, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -60,6 +60,8 @@ pub struct Arguments {
     swarm: SwarmArguments,
     #[command(flatten)]
     formats: CiArguments,
+    #[command(flatten)]
+    programs: ProgramArguments,
 }
 
 /// Runs the sweep. The CI formats are written even if that fails.
@@ -123,5 +125,5 @@ fn load(
     let plan = arguments.behaviour.overrides.apply(&plan)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     crate::arguments::check_runnable(&plan, behaviour)?;
-    Ok((Arc::new(plan), behaviour))
+    Ok((arguments.programs.apply(Arc::new(plan))?, behaviour))
 }

@@ -10,7 +10,7 @@ use rebound_batch::swarm::{
     MinimalFaultSet,
 };
 use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
-use rebound_sim::scenario::{scenario_arguments, shell_path};
+use rebound_sim::scenario::scenario_arguments;
 
 use super::Arguments;
 use super::finished::FinishedSweep;
@@ -44,6 +44,7 @@ pub struct SwarmArguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
     let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
+    let plan = arguments.programs.apply(plan)?;
     let earlier = arguments.baseline.load(&plan.name)?;
     let swarm = &arguments.swarm;
     if let Some(folder) = &swarm.keep {
@@ -98,7 +99,7 @@ fn save_failure(
         Some(path) => match files::write(&path, run.scenario.as_bytes()) {
             Ok(()) => format!(
                 "a run failed; repeat it with: rebound run {} --seed {seed}{}",
-                shell_path(&path.to_string_lossy()),
+                finished.arguments_of_variant(&path),
                 server_options(finished.behaviour)
             ),
             Err(error) => format!("a run with seed {seed} failed and was not saved: {error}"),
@@ -219,7 +220,7 @@ fn render_findings(
                 .filter_map(|find| Some((find, find.ways.first()?)))
             {
                 let path = folder.join(find.path(way));
-                let path = shell_path(&path.to_string_lossy());
+                let path = finished.arguments_of_variant(&path);
                 text.push_str(&format!(
                     "rebound run {path} --seed {}{}\n",
                     way.run_seed,

@@ -19,6 +19,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
     unvalidated_row, verdict, wrapped_row,
 };
+use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 use crate::render::text::summary::{SummaryOpening, outages, paragraph};
@@ -175,6 +176,7 @@ fn render_metrics(out: &Output, finished: &FinishedSweep<'_>) -> String {
         }),
         unvalidated_row(report.not_compared.as_deref()),
         not_judged_row(report.real_servers.as_ref()),
+        programs::rows(&finished.programs()),
     ]
     .concat()
 }

@@ -1,4 +1,6 @@
-//! The wall-clock figures that `sweep --timing` adds to the JSON report.
+//! The fields of a sweep's JSON report that describe one process, such as those of `--timing`.
+
+use std::collections::BTreeSet;
 
 use rebound_batch::SweepProgress;
 use rebound_sim::results::SweepReport;
@@ -24,6 +26,10 @@ pub struct TimedSweepReport<'a> {
     /// Seeds per second of wall time; only with `--timing`.
     #[serde(skip_serializing_if = "Option::is_none")]
     seeds_per_s: Option<f64>,
+    /// The system calls of programs that failed in this process's share of the sweep, because
+    /// Rebound does not simulate them. Missing if there are none.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty", default)]
+    pub(super) unsupported_calls: BTreeSet<String>,
 }
 
 impl<'a> TimedSweepReport<'a> {
@@ -35,6 +41,7 @@ impl<'a> TimedSweepReport<'a> {
         };
         TimedSweepReport {
             report,
+            unsupported_calls: BTreeSet::new(),
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),
             seeds_per_s: timing.map(|timing| rate(timing.seeds, timing)),

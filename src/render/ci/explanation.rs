@@ -75,7 +75,7 @@ impl Reproducer {
     /// # Errors
     /// If the model panics.
     pub fn explain(&self) -> Result<Option<FindingExplanation>, Error> {
-        let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed);
+        let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed).recorded()?;
         let (report, focus) = focus::run(&case)?;
         let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
         let findings = report.worst_first().into_iter();

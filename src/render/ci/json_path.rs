@@ -44,6 +44,7 @@ fn can_cause(action: &TimelineAction, event: &Event) -> bool {
                 ActionTarget::Paths(_) => true,
                 ActionTarget::Sentinel(_)
                 | ActionTarget::Zone(_)
+                | ActionTarget::Program(_)
                 | ActionTarget::Name(_)
                 | ActionTarget::Deployment => false,
             };

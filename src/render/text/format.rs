@@ -439,8 +439,12 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
 }
 
 /// Returns the checks that can have findings on these real servers, or on the model.
-pub fn judged_checks(real: Option<&RealServersReport>) -> impl Iterator<Item = CheckId> {
+pub fn judged_checks(
+    real: Option<&RealServersReport>,
+    has_programs: bool,
+) -> impl Iterator<Item = CheckId> {
     CheckId::ALL.into_iter().filter(move |check| match real {
+        _ if *check == CheckId::ProgramFailed => has_programs,
         Some(real) => !real.not_judged.contains(check),
         None => !check.needs_real_servers(),
     })

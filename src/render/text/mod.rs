@@ -5,6 +5,7 @@ pub mod baseline;
 pub mod comparison;
 pub mod format;
 pub mod latency;
+pub mod programs;
 pub mod summary;
 pub mod table;
 pub mod width;

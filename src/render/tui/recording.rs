@@ -3,8 +3,9 @@
 //! The state at a record is replayed from the nearest earlier checkpoint, so a step back is as fast
 //! as a step forward.
 
+use itertools::Itertools;
 use rebound_engine::{CompactSort, Time};
-use rebound_net::TcpEvent;
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::{Finding, RunReport};
 use rebound_sim::scenario::DisplayNames;
@@ -89,6 +90,7 @@ impl<'a> Recording<'a> {
             checkpoints: Vec::new(),
             records: Vec::new(),
             role_changes: Vec::new(),
+            program_lines: Vec::new(),
             before: 0,
             dropped: 0,
             overview: OverviewBarData::default(),
@@ -277,6 +279,15 @@ impl<'a> Recording<'a> {
         for (position, lines) in batches {
             add(lines, &mut placed, position);
         }
+        let mut output = self.store.program_lines.clone();
+        for line in &mut output {
+            line.position = line.position.min(CursorPosition(self.records().len()));
+        }
+        let order = |it: &PositionedStoryLine| (it.position, it.line.at_ns);
+        placed = output
+            .into_iter()
+            .merge_by(placed, |a, b| order(a) <= order(b))
+            .collect();
         for line in self.marks.iter().cloned() {
             let position = self
                 .at_time(Time(line.at_ns))
@@ -426,6 +437,8 @@ struct TraceRecordStore {
     checkpoints: Vec<RunState>,
     records: Vec<Record>,
     role_changes: Vec<CursorPosition>,
+    /// The output of programs, each line at the position of the record that follows it.
+    program_lines: Vec<PositionedStoryLine>,
     before: u64,
     dropped: u64,
     overview: OverviewBarData,
@@ -435,6 +448,20 @@ struct TraceRecordStore {
 impl Sink for TraceRecordStore {
     fn findings(&self) -> u64 {
         MAX_FINDINGS
+    }
+
+    fn log(&mut self, at: Time, host: HostId, text: &str) {
+        let is_kept = (self.window.from..self.window.until).contains(&at) && self.dropped == 0;
+        if is_kept && self.now.names().program(host).is_some() {
+            let position = CursorPosition(self.records.len() + 1);
+            let lines =
+                Story::default().render_log(&self.now, (at, host), text, &StoryFilter::all());
+            self.program_lines.extend(
+                lines
+                    .into_iter()
+                    .map(|line| PositionedStoryLine { position, line }),
+            );
+        }
     }
 
     fn record(&mut self, record: &Record) {

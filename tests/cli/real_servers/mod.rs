@@ -14,6 +14,7 @@ mod expectations;
 mod explanations;
 mod library;
 mod misbehaving;
+mod programs;
 mod runs;
 mod safety;
 mod serve;

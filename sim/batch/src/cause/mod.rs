@@ -43,6 +43,7 @@ pub fn cause(
     check: Option<CheckId>,
     threads: usize,
 ) -> Result<RootCauseReport, Error> {
+    let case = &case.unrecorded();
     let given = case.given_choices().cloned();
     let (report, decided) = run_recorded(case, given.as_ref())?;
     let finding = select_finding(&report, check)?;

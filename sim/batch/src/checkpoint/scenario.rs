@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use rebound_sim::scenario::programs::split_program_option;
 use rebound_sim::scenario::{self, Plan};
 
 use crate::error::Error;
@@ -16,7 +17,7 @@ pub struct CheckpointScenarioRef<'a> {
     pub name: &'a str,
     /// The path as the command line gave it. It is empty in format version 1.
     pub path: &'a str,
-    /// The overrides of `--set`.
+    /// The overrides of `--set`, and the options that identify programs.
     pub overrides: &'a [String],
     /// The hash of the file and the overrides, 32 hexadecimal digits.
     pub hash: &'a str,
@@ -28,11 +29,35 @@ impl CheckpointScenarioRef<'_> {
         format!("{:032x}", plan.hash) == self.hash
     }
 
-    /// Returns the overrides as text for a message.
+    /// Returns whether programs took part. A stored file never starts one, so its runs cannot be
+    /// repeated from the checkpoint.
+    pub fn has_programs(&self) -> bool {
+        self.overrides
+            .iter()
+            .any(|it| split_program_option(it).is_some())
+    }
+
+    /// Returns the overridden settings as text for a message.
     pub(crate) fn describe_overrides(&self) -> String {
-        match self.overrides {
-            [] => "none".to_owned(),
-            overrides => overrides.join(" "),
+        self.describe(|text| split_program_option(text).is_none())
+    }
+
+    /// Returns the programs as text for a message.
+    pub(crate) fn describe_programs(&self) -> String {
+        self.describe(|text| split_program_option(text).is_some())
+    }
+
+    fn describe(&self, is_selected: fn(&&str) -> bool) -> String {
+        let selected: Vec<&str> = self
+            .overrides
+            .iter()
+            .map(String::as_str)
+            .filter(is_selected)
+            .collect();
+        if selected.is_empty() {
+            "none".to_owned()
+        } else {
+            selected.join(" ")
         }
     }
 

@@ -69,7 +69,8 @@ pub struct ScenarioComparison {
     /// The scenario's path as given on the command line. Empty in reports of earlier releases.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,
-    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
+    /// `--program GROUP=COMMAND`. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     /// Hash of the scenario file, 32 hexadecimal digits.

@@ -37,7 +37,8 @@ pub(crate) struct CompareScenarioCheckpoint {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
-    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
+    /// `--program GROUP=COMMAND`. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,
@@ -96,9 +97,14 @@ impl CheckpointedJobState for CompareCheckpointState {
                 overrides.collect::<Vec<_>>().join(","),
             ]
         });
+        let programs = [self, expected].map(|state| {
+            let first = state.scenarios.first();
+            first.map_or_else(String::new, |it| it.reference().describe_programs())
+        });
         file.agree([
             ("scenarios", &*theirs[0], &*ours[0]),
             ("--set", &theirs[3], &ours[3]),
+            ("program", &programs[0], &programs[1]),
             ("scenario hashes", &theirs[1], &ours[1]),
             ("behaviours", &theirs[2], &ours[2]),
         ])?;

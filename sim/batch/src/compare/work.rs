@@ -77,8 +77,9 @@ pub(super) fn measure_run(
     verifies: bool,
 ) -> Result<(RunReport, RunMetrics), Error> {
     let (report, measures, again) = catch_run_panic(plan, behaviour, seed, || {
-        let mut measures = MetricsSink::new(plan);
-        let report = runner.run(seed, &mut measures);
+        let (plan, complete) = runner.begin_run(seed);
+        let mut measures = MetricsSink::new(&plan);
+        let report = complete(&mut measures);
         let measures = measures.finish(&report, runner);
         let again = verifies.then(|| runner.run(seed, &mut NoTrace).trace_hash);
         (report, measures, again)

@@ -122,6 +122,7 @@ impl Sink for WorstOutages<'_> {
 /// # Errors
 /// If the run fails or is not deterministic.
 pub fn run_with_phases(case: &RunSpec) -> Result<(RunReport, Vec<ExplainedOutage>), Error> {
+    let case = &case.recorded()?;
     let mut worst = WorstOutages::new(&case.plan, None);
     let report = case.run(&mut worst)?;
     let outages = worst.explain(case, &report)?;
@@ -141,6 +142,7 @@ impl RunExplanation {
         Ok(RunExplanation {
             outages: worst.explain(case, report)?,
             required_steps: steps::required_steps(case, report)?,
+            programs: case.plan.program_reports(),
         })
     }
 }

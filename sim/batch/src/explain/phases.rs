@@ -187,7 +187,7 @@ fn obstacle_segments(
         let obstacle = match &servers {
             Err(obstacle) => Some(obstacle.clone()),
             // Rebound does not know the state of a real client.
-            Ok(_) if plan.visit.is_some() => {
+            Ok(_) if plan.is_external(outage.client) => {
                 Some(Obstacle::new(OutagePhaseCause::Unexplained, "unexplained"))
             }
             Ok(nodes) => {

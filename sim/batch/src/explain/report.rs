@@ -1,6 +1,7 @@
 //! The report types of a run's explanation.
 
 use rebound_sim::results::{CheckId, Finding, RunReport};
+use rebound_sim::scenario::programs::ProgramReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +28,7 @@ impl ExplainedRunReport {
     }
 }
 
-/// The facts about a run that take further runs to establish.
+/// The facts about a run beyond its results. Most take further runs to establish.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct RunExplanation {
@@ -38,6 +39,9 @@ pub struct RunExplanation {
     /// would take too long.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub required_steps: Vec<RequiredSteps>,
+    /// The programs that took part. Missing if there were none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramReport>,
 }
 
 impl RunExplanation {

@@ -45,6 +45,8 @@ pub(super) struct ShrinkGoal {
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
+    /// The plan that is being minimised. Its programs take part in every candidate.
+    pub original: Arc<Plan>,
 }
 
 /// The size limit for a candidate.
@@ -109,9 +111,11 @@ impl ShrinkCandidate {
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let mut trial = self.run_once(&wanted.signature, most);
+        let mut trial = self.run_once(&wanted.original, &wanted.signature, most);
         if trial.reproduced.is_some() && wanted.by_steps {
-            let idle = self.without_steps().run_once(&wanted.signature, most);
+            let idle = self
+                .without_steps()
+                .run_once(&wanted.original, &wanted.signature, most);
             trial.cost += idle.cost;
             if idle.reproduced.is_some() {
                 trial.reproduced = None;
@@ -120,9 +124,17 @@ impl ShrinkCandidate {
         trial
     }
 
-    /// Runs the candidate once and looks for the finding.
-    pub fn run_once(&self, wanted: &FindingSignature, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let Some(mut plan) = self.plan() else {
+    /// Runs the candidate once, with the programs of `original`, and looks for the finding.
+    pub fn run_once(
+        &self,
+        original: &Plan,
+        wanted: &FindingSignature,
+        most: ShrinkSizeLimit,
+    ) -> ShrinkTrialResult {
+        let plan = self
+            .plan()
+            .and_then(|it| it.with_programs_of(original).ok());
+        let Some(mut plan) = plan else {
             return ShrinkTrialResult::rejected(WORLD_COST / 10);
         };
         // The simulator then stops a candidate that grows too large, and reports its budget.

@@ -59,6 +59,10 @@ impl<F: FnMut(&Record)> Sink for FnSink<F> {
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
 fn affected_client(search: &Shrinker<'_>) -> Option<(ClientNamedInFinding, Arc<Plan>)> {
+    // Programs change the numbering of clients, and have no workload to reduce.
+    if search.goal.original.programs().is_some() {
+        return None;
+    }
     let finding = search.goal.signature.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
     Some((ClientNamedInFinding::of(finding, &plan)?, plan))

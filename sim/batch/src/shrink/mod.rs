@@ -15,7 +15,6 @@ use std::time::Duration;
 use rebound_sim::results::{CheckId, Finding, FindingSignature, RunReport};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::Behaviour;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,7 +105,7 @@ pub fn shrink(
     options: &ShrinkOptions,
     observer: &mut dyn ProgressListener<ShrinkProgress>,
 ) -> Result<ShrinkReport, Error> {
-    let case = &options.case;
+    let case = &options.case.unrecorded();
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
@@ -130,10 +129,11 @@ pub fn shrink(
     let wanted = ShrinkGoal {
         by_steps: first
             .without_steps()
-            .run_once(&wanted, whole)
+            .run_once(plan, &wanted, whole)
             .reproduced
             .is_none(),
         signature: wanted,
+        original: Arc::clone(&case.plan),
     };
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
@@ -144,7 +144,7 @@ pub fn shrink(
         Err(ShrinkInterruption::Failed(error)) => return Err(error),
     };
     let shrunk = output::minimised_scenario(&search.best, &search.goal.signature, case);
-    let story = story(&shrunk, case.behaviour, &search.goal.signature)?;
+    let story = story(&shrunk, case, &search.goal.signature)?;
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: plan.name.clone(),
@@ -163,11 +163,11 @@ pub fn shrink(
 /// Reruns the minimised scenario from its text, and returns its brief story.
 fn story(
     shrunk: &Value,
-    behaviour: &'static Behaviour,
+    original: &RunSpec,
     same: &FindingSignature,
 ) -> Result<Vec<StoryLine>, Error> {
-    let plan = parse(&shrunk.to_string(), "shrunk.json")?;
-    let case = RunSpec::new(Arc::new(plan), behaviour, 1);
+    let plan = parse(&shrunk.to_string(), "shrunk.json")?.with_programs_of(&original.plan)?;
+    let case = RunSpec::new(Arc::new(plan), original.behaviour, 1).recorded()?;
     let report = case.run(&mut NoTrace)?;
     match same.find(&report) {
         Some(finding) => Ok(summary::summarise(summary::story(&case, finding)?)),

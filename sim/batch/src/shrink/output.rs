@@ -44,8 +44,9 @@ pub(super) fn minimised_scenario(
     ));
     scenario["choices"] = json!(*run.choices);
     scenario["behaviour"] = json!(case.behaviour.name_in_scenarios());
-    // An expectation would also apply to the model, which may not have a real server's defect.
-    if case.behaviour.binaries().is_none() {
+    // An expectation would also apply to the model, which may not have the defect of a real server
+    // or of a program.
+    if case.behaviour.binaries().is_none() && case.plan.programs().is_none() {
         scenario["expect"] = json!([{
             "behaviours": [behaviour],
             "verdict": "flagged",

@@ -83,8 +83,10 @@ impl Fuzzer {
             behaviour,
             strategy,
             generator: match behaviour.binaries() {
-                Some(_) => FaultInjectionGenerator::for_real_servers(plan, budget),
-                None => FaultInjectionGenerator::new(plan, budget),
+                Some(_) => {
+                    FaultInjectionGenerator::for_real_servers(plan.without_programs(), budget)
+                }
+                None => FaultInjectionGenerator::new(plan.without_programs(), budget),
             },
             needs_quiet_period: behaviour.binaries().is_some(),
             seeds,
@@ -152,7 +154,8 @@ impl Fuzzer {
     /// An injection that makes the scenario invalid is a bug in the generator.
     fn plan(&self, trial: &FaultSearchTrial) -> Result<Arc<Plan>, Error> {
         let text = self.trial_scenario(trial).to_string();
-        Ok(Arc::new(parse(&text, &self.plan.path)?))
+        let plan = parse(&text, &self.plan.path)?;
+        Ok(Arc::new(plan.with_programs_of(&self.plan)?))
     }
 
     /// Wraps `sink` to watch the injected steps of `plan`, if the search needs a quiet period.
@@ -188,8 +191,9 @@ impl Fuzzer {
         let plan = self.plan(trial)?;
         let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.behaviour);
-            let mut sink = self.watch_pauses(&plan, CoverageSink::new(&plan));
-            let mut report = runner.run(trial.seed, &mut sink);
+            let (recorded, complete) = runner.begin_run(trial.seed);
+            let mut sink = self.watch_pauses(&plan, CoverageSink::new(&recorded));
+            let mut report = complete(&mut sink);
             // A sweep sums steps by index, and each run has other injected steps at these indices.
             report.steps.truncate(self.plan.timeline.len());
             let mut tally = SweepTally::default();

@@ -21,7 +21,8 @@ pub(crate) struct SweepCheckpointState {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
-    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
+    /// `--program GROUP=COMMAND`. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,
@@ -78,9 +79,11 @@ impl CheckpointedJobState for SweepCheckpointState {
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
         let [theirs, ours] = [self, expected].map(|it| it.scenario().describe_overrides());
+        let programs = [self, expected].map(|it| it.scenario().describe_programs());
         file.agree([
             ("scenario", &*self.scenario, &*expected.scenario),
             ("--set", &theirs, &ours),
+            ("program", &programs[0], &programs[1]),
             (
                 "scenario hash",
                 &self.scenario_hash,

@@ -71,8 +71,9 @@ impl SweepJobs<'_> {
         let (plan, behaviour) = (&self.0.plan, self.0.behaviour);
         let report = if self.0.detail {
             catch_run_panic(plan, behaviour, seed, || {
-                let mut sink = SweepDetailSink::new(plan);
-                let report = runner.run(seed, &mut sink);
+                let (plan, complete) = runner.begin_run(seed);
+                let mut sink = SweepDetailSink::new(&plan);
+                let report = complete(&mut sink);
                 sink.finish(seed, &report, runner, tally.detail_mut());
                 report
             })?

@@ -260,7 +260,7 @@ impl<E: Copy> Scheduler<E> {
         draining: bool,
     ) -> Option<StopReason> {
         if let Some((at, future)) = self.reseed.take_if(|(at, _)| *at < end) {
-            if let Some(stop) = self.run_events(world, at, limits, draining) {
+            if let Some(stop) = self.run_until(world, at, limits, draining) {
                 return Some(stop);
             }
             self.chooser.reseed(future);

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use rebound_net::HostId;
-use rebound_sim::real::{ConnectDestination, simulated_ip};
+use rebound_sim::real::{ConnectDestination, program_ip, simulated_ip};
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::scenario::{Plan, setting_name};
 use rebound_sim::sentinel::InstanceId;
@@ -47,10 +47,13 @@ pub(super) fn process_at(plan: &Plan, host: HostId) -> Option<InstanceId> {
 
 /// Returns the address from which a host opens connections.
 pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
+    if let Some(program) = plan.program_at(host) {
+        return program_ip(program);
+    }
     match process_at(plan, host) {
         Some(process) => *of_process(plan, process).ip(),
         // Real clients share one machine, however a session later tells them apart.
-        None if plan.visit.is_some() => Ipv4Addr::new(198, 19, 0, 1),
+        None if plan.session().is_some() => Ipv4Addr::new(198, 19, 0, 1),
         None => Ipv4Addr::new(198, 19, (host.0 >> 8) as u8, host.0 as u8),
     }
 }

@@ -88,6 +88,10 @@ impl RealServerProcesses for HostedProcesses {
         kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
     }
 
+    fn wall_clock(&self) -> Option<Duration> {
+        Some(self.0.servers().clock().wall_clock_at_start())
+    }
+
     fn kill(&mut self, process: InstanceId) {
         self.0.kill(self.index_of(process));
     }

@@ -485,12 +485,13 @@ macro_rules! checks {
         }
 
         /// Fails to compile if the model should judge a `CheckId` that has no check. The runner and
-        /// undecided checks report the inconclusive ones.
+        /// undecided checks report the inconclusive ones, and the world reports failed programs.
         const _: () = {
             let mut index = 0;
             while index < CheckId::ALL.len() {
                 let check = CheckId::ALL[index];
-                let is_listed = matches!(check, $(CheckId::$Id)|*) || check.is_inconclusive();
+                let is_listed = matches!(check, CheckId::ProgramFailed | $(CheckId::$Id)|*)
+                    || check.is_inconclusive();
                 assert!(is_listed || check.needs_real_servers(), "`checks!` lacks a check");
                 index += 1;
             }

@@ -14,6 +14,7 @@ pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
 use std::fmt;
+use std::net::Ipv4Addr;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
@@ -32,6 +33,11 @@ use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
     Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable, WriteId,
 };
+
+/// Returns the IP address of the program with this index.
+pub fn program_ip(program: usize) -> Ipv4Addr {
+    Ipv4Addr::from_bits(Ipv4Addr::new(198, 19, 255, 254).to_bits() - program as u32)
+}
 
 /// Server binaries that can be started.
 pub trait ServerLauncher: OpaqueServerBinaries {
@@ -123,6 +129,11 @@ pub trait RealServerProcesses: Send {
     /// it or has not read all of its input.
     fn has_unread_input(&self, _socket: SocketId) -> bool {
         false
+    }
+
+    /// Returns the wall clock at time zero of the current run, as the time since 1970.
+    fn wall_clock(&self) -> Option<Duration> {
+        None
     }
 
     /// Kills a process without giving it a chance to react.

@@ -81,7 +81,8 @@ pub trait Sink {
     /// Receives a message as it is sent, at the level [`TraceLevel::Sendings`].
     fn sent(&mut self, _: &OutgoingMessage) {}
 
-    /// Receives a line of a real server's log. The line is raw text from the server.
+    /// Receives a line of a real server's log, as raw text. For the host of a program, the line says
+    /// what the program does, such as `prints: done`.
     fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
 
     /// Receives the index of a timeline step when it is due.

@@ -5,7 +5,7 @@ use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
 use rebound_net::{ConnId, ConnectFailure, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
-use rebound_server::valkey::{Addr, ExternalCommandHandler, Message};
+use rebound_server::valkey::{Addr, ExternalCommandHandler, Message, WriteId};
 
 /// The external clients of a run, with their connections.
 pub(super) struct ExternalClientConnections<'a> {
@@ -22,9 +22,14 @@ impl<'a> ExternalClientConnections<'a> {
         }
     }
 
-    /// Returns the module through which servers execute these clients' commands.
-    #[inline]
-    pub(super) fn command_handler(&mut self) -> &mut dyn ExternalCommandHandler {
+    /// Returns the module through which servers execute these clients' commands. Their writes get
+    /// IDs from `next_write` on.
+    #[cold]
+    pub(super) fn command_handler(
+        &mut self,
+        next_write: WriteId,
+    ) -> &mut dyn ExternalCommandHandler {
+        self.external.skip_write_ids(next_write);
         self.external
     }
 }
@@ -42,9 +47,11 @@ impl ActiveRun<'_> {
             Some(input) => clients.external.handle(now, input, &mut effects),
             None => clients.external.step(now, &mut effects),
         }
+        let first_external = self.state.clients.len() as u32;
         let mut done = 0;
         while let Some(&(client, effect)) = effects.get(done) {
             done += 1;
+            let client = ClientId(first_external + client.0);
             match effect {
                 Effect::Dial(slot, address) => {
                     let conn = self.dial_from_external(client, slot, address, sched);
@@ -71,10 +78,19 @@ impl ActiveRun<'_> {
                 Effect::WakeAt(_) => unreachable!("external clients have a clock of their own"),
             }
         }
+        let event = clients.external.take_program_event();
         self.external = Some(clients);
+        if let Some((program, event)) = event {
+            self.apply_program_event(program, event, sched);
+        }
     }
 
-    /// Opens a connection. All external clients share one machine, and so the first client's paths.
+    /// Returns the connection in a slot, unless its client has closed it.
+    pub(super) fn external_connection(&self, slot: ConnSlot) -> Option<ConnId> {
+        self.external.as_ref()?.slots[slot.0 as usize]
+    }
+
+    /// Opens a connection. The clients of one machine share the paths of the first of them.
     fn dial_from_external(
         &mut self,
         client: ClientId,
@@ -83,8 +99,10 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) -> Option<ConnId> {
         let (now, to) = (sched.now(), self.resolve_host(address)?);
-        let [shared_host, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
+        let from = self.state.plan.client_host(client);
+        let shared_host = self.program_host(self.state.plan.program_at(from).unwrap_or(0));
         let conn = self.state.net.connect(sched, now, shared_host, to, slot.0);
+        self.miss_if_vacated(conn, address, sched);
         self.state.net.attribute(conn, from);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
         Some(conn)

@@ -1,5 +1,6 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
+use super::programs::ProgramFaultUndo;
 use super::slowdown::Slowdown;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
@@ -28,6 +29,7 @@ pub(super) enum FaultUndo {
     RestoreSpeed(NodeId, u32, Slowdown),
     HostUp(NodeId),
     Listen(NodeId),
+    Program(usize, ProgramFaultUndo),
     ContinueSentinel(SentinelId, u16),
     SentinelHostUp(SentinelId),
     RestoreDisk(InstanceId, DiskFault),
@@ -174,6 +176,7 @@ impl ActiveRun<'_> {
     }
 
     /// Carries out a fault or an operator's action.
+    #[expect(clippy::too_many_lines, reason = "one arm for each action")]
     pub(super) fn apply_action(
         &mut self,
         action: &TimelineAction,
@@ -266,6 +269,9 @@ impl ActiveRun<'_> {
                     self.send_input(InstanceId::Node(node), Input::Exercise(index), sched);
                 }
             }
+            TimelineAction::Program(group, done) => {
+                self.apply_program_action(group, done, lasts, sched)
+            }
             TimelineAction::Wait => {}
             TimelineAction::Zone(_, ref parts) => {
                 parts
@@ -352,6 +358,7 @@ impl ActiveRun<'_> {
             | FaultUndo::RestoreSpeed(..)
             | FaultUndo::HostUp(_)
             | FaultUndo::Listen(_)
+            | FaultUndo::Program(..)
             | FaultUndo::ContinueSentinel(..)
             | FaultUndo::RestoreDisk(..)
             | FaultUndo::RestoreDns(_)
@@ -440,6 +447,7 @@ impl ActiveRun<'_> {
                     self.start_later(id, Duration::ZERO, sched);
                 }
             }
+            FaultUndo::Program(program, undo) => self.end_program_fault(program, undo, sched),
             FaultUndo::ContinueSentinel(id, generation) => {
                 self.continue_sentinel(id, generation, sched)
             }

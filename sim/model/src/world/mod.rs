@@ -22,6 +22,7 @@ mod nodes;
 mod outages;
 mod prefetch;
 mod process;
+mod programs;
 mod progress;
 mod real;
 mod recorder;
@@ -92,9 +93,10 @@ pub(crate) struct WorldState {
     /// The targets of the scenario's DNS names.
     dns_targets: Vec<names::DnsTargets>,
     resolver: DnsResolver,
-    /// Empty if the clients are external.
+    /// The modelled clients. External ones are numbered after them.
     clients: Vec<SimulatedClient>,
     client_specs: Vec<ClientSpec>,
+    programs: Vec<programs::ProgramHost>,
     sentinels: Vec<SentinelHost>,
     /// One for each Sentinel, unless the servers are real.
     modelled_sentinels: Vec<ModelledSentinel>,
@@ -253,7 +255,10 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     fn settled(&self) -> bool {
         match &self.external {
             None => self.state.recorder.counters.open_commands() == 0,
-            Some(clients) => clients.external.are_gone(),
+            Some(clients) => {
+                let mut modelled = self.state.clients.iter();
+                clients.external.are_gone() && modelled.all(|it| it.client.open_commands() == 0)
+            }
         }
     }
 

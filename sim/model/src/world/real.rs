@@ -211,6 +211,11 @@ impl ActiveRun<'_> {
         self.state.real.as_mut().expect("the servers are real")
     }
 
+    /// Returns the wall clock of the real servers at time zero, if there are any.
+    pub(super) fn real_wall_clock(&mut self) -> Option<Duration> {
+        self.state.real.as_mut()?.servers()?.wall_clock()
+    }
+
     fn host_of(&self, process: InstanceId) -> HostId {
         self.state.plan.names().party_host(process)
     }

@@ -20,12 +20,15 @@ use rebound_scenario::results::{
     WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::{ExternalClients, RecordedClients};
+use rebound_scenario::scenario::programs::RunChoices;
 use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 /// Runs one scenario under one behaviour, seed after seed.
 pub struct ScenarioRunner {
     plan: Arc<Plan>,
+    /// The given plan, if it has programs to execute. `plan` then has the last run's recording.
+    unrecorded: Option<Arc<Plan>>,
     sched: Scheduler,
     state: WorldState,
     progress: Option<Arc<RunProgress>>,
@@ -53,7 +56,9 @@ impl ScenarioRunner {
         let launcher = real::launcher_for(behaviour)?;
         let mut sched = Scheduler::new(plan.tie_break);
         let state = WorldState::new(plan.clone(), behaviour, launcher, &mut sched.chooser);
+        let runs_programs = plan.programs().is_some() && plan.visit.is_none();
         Ok(ScenarioRunner {
+            unrecorded: runs_programs.then(|| Arc::clone(&plan)),
             plan,
             sched,
             state,
@@ -80,19 +85,57 @@ impl ScenarioRunner {
     /// processes have then been killed, and the runner can run another seed. A run on the model
     /// has no errors.
     pub fn try_run(&mut self, seed: u64, sink: &mut dyn Sink) -> Result<RunReport, ServerError> {
-        match self.plan.choices.clone() {
-            None => {
-                self.sched.reset(seed);
-                self.run_and_report(seed, sink)
-            }
-            Some(choices) => self.try_follow(seed, &choices, self.plan.unnamed, sink),
+        let plan = Arc::clone(&self.plan);
+        self.prepare(RunChoices::of(&plan, seed))?;
+        self.run_and_report(seed, sink)
+    }
+
+    /// Splits [`run`](Self::run) in two, for a sink that depends on the run's clients. Those of
+    /// programs are known only once the programs have been executed, which this does. It returns the
+    /// plan that has them, and a function that completes the run.
+    pub fn begin_run(&mut self, seed: u64) -> (Arc<Plan>, impl FnOnce(&mut dyn Sink) -> RunReport) {
+        let plan = Arc::clone(&self.plan);
+        self.prepare(RunChoices::of(&plan, seed))
+            .unwrap_or_else(ServerError::unwind);
+        (Arc::clone(&self.plan), move |sink: &mut dyn Sink| {
+            self.run_and_report(seed, sink)
+                .unwrap_or_else(ServerError::unwind)
+        })
+    }
+
+    /// Prepares the scheduler for a run. If there are programs, it first executes them, and builds
+    /// the world that replays their traffic.
+    fn prepare(&mut self, choices: RunChoices<'_>) -> Result<(), ServerError> {
+        if let Some(plan) = &self.unrecorded
+            && let Some(programs) = plan.programs()
+        {
+            let recorded = programs
+                .launcher
+                .record(plan, self.state.behaviour, choices);
+            self.plan = Arc::new(recorded.map_err(ServerError::new)?);
+            self.rebuild();
         }
+        self.sched.reset(choices.seed);
+        if let Some((schedule, fallback)) = choices.schedule {
+            self.sched.chooser.follow(schedule, fallback);
+        }
+        if let Some((at, future)) = choices.reseed {
+            self.sched.reseed_at(at, future);
+        }
+        Ok(())
+    }
+
+    fn run_choices(&mut self, choices: RunChoices<'_>, sink: &mut dyn Sink) -> RunReport {
+        self.prepare(choices)
+            .and_then(|()| self.run_and_report(choices.seed, sink))
+            .unwrap_or_else(ServerError::unwind)
     }
 
     /// Runs `seed`, and also returns its non-default random choices in the order in which they were
     /// made.
     pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<RecordedChoice>) {
-        self.sched.reset(seed);
+        self.prepare(RunChoices::seeded(seed))
+            .unwrap_or_else(ServerError::unwind);
         self.sched.chooser.record();
         let report = self
             .run_and_report(seed, sink)
@@ -132,23 +175,9 @@ impl ScenarioRunner {
         fallback: ReplayFallback,
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.try_follow(seed, schedule, fallback, sink)
-            .unwrap_or_else(ServerError::unwind)
-    }
-
-    fn try_follow(
-        &mut self,
-        seed: u64,
-        schedule: &Schedule,
-        fallback: ReplayFallback,
-        sink: &mut dyn Sink,
-    ) -> Result<RunReport, ServerError> {
-        self.sched.reset(seed);
-        self.sched.chooser.follow(schedule, fallback);
-        let mut report = self.run_and_report(seed, sink)?;
-        let unmet = self.sched.chooser.unmet();
-        report.unmet_choices = unmet.iter().map(ToString::to_string).collect();
-        Ok(report)
+        let mut choices = RunChoices::seeded(seed);
+        choices.schedule = Some((schedule, fallback));
+        self.run_choices(choices, sink)
     }
 
     /// Runs `seed` up to `at`, and continues with fresh random choices that `future` selects.
@@ -158,10 +187,9 @@ impl ScenarioRunner {
         (at, future): (Time, u64),
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.sched.reset(seed);
-        self.sched.reseed_at(at, future);
-        self.run_and_report(seed, sink)
-            .unwrap_or_else(ServerError::unwind)
+        let mut choices = RunChoices::seeded(seed);
+        choices.reseed = Some((at, future));
+        self.run_choices(choices, sink)
     }
 
     /// Returns the indices of the timeline steps whose trigger never fired in the last run.
@@ -189,13 +217,26 @@ impl ScenarioRunner {
         external: &mut dyn ExternalClients,
         sink: &mut dyn Sink,
     ) {
-        self.sched.reset(seed);
-        if let Some(choices) = &self.plan.choices {
-            self.sched.chooser.follow(choices, self.plan.unnamed);
-        }
-        self.simulate(seed, Some(ExternalClientConnections::new(external)), sink)
-            .inspect_err(|_| self.rebuild())
+        let plan = Arc::clone(&self.plan);
+        self.try_run_with_external(RunChoices::of(&plan, seed), external, sink)
             .unwrap_or_else(ServerError::unwind);
+    }
+
+    /// Like [`run_with_external`](Self::run_with_external), for any source of choices.
+    ///
+    /// # Errors
+    /// As [`try_run`](Self::try_run).
+    pub fn try_run_with_external(
+        &mut self,
+        choices: RunChoices<'_>,
+        external: &mut dyn ExternalClients,
+        sink: &mut dyn Sink,
+    ) -> Result<(), ServerError> {
+        self.prepare(choices)?;
+        let clients = ExternalClientConnections::new(external);
+        self.simulate(choices.seed, Some(clients), sink)
+            .map(drop)
+            .inspect_err(|_| self.rebuild())
     }
 
     fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> Result<RunReport, ServerError> {
@@ -242,8 +283,8 @@ impl ScenarioRunner {
         Ok(stop)
     }
 
-    /// Replaces the world after a server's error, which may have left the processes in any state.
-    /// Dropping the old world kills them.
+    /// Replaces the world, for a new plan or after a server's error, which may have left the
+    /// processes in any state. Dropping the old world kills them.
     #[cold]
     fn rebuild(&mut self) {
         let fresh = ScenarioRunner::new(Arc::clone(&self.plan), self.state.behaviour);
@@ -257,7 +298,8 @@ impl ScenarioRunner {
         for consumer in visit.stalled_consumers() {
             self.state.recorder.metrics.add_stalled_consumer(consumer);
         }
-        for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
+        let external = (plan.modelled_clients()..).map(ClientId);
+        for (id, left) in external.zip(visit.departures()) {
             let metrics = &mut self.state.recorder.metrics;
             let mut oldest = None;
             for pending in &left.unfinished {
@@ -336,7 +378,7 @@ impl ScenarioRunner {
         };
         let visit = self.plan.visit.clone();
         if let Some(visit) = &visit {
-            unfinished = self.finish_external(visit.as_ref());
+            unfinished.extend(self.finish_external(visit.as_ref()));
         }
         let state = &mut self.state;
         state.inspect_nodes();
@@ -471,7 +513,13 @@ impl ScenarioRunner {
             real_servers: RealServersReport::of(state.behaviour, &self.plan),
             model: MODEL.to_owned(),
             seed: seed.to_string(),
-            unmet_choices: Vec::new(),
+            unmet_choices: self
+                .sched
+                .chooser
+                .unmet()
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
             verdict,
             steps,
             stopped,

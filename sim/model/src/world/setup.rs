@@ -8,6 +8,7 @@ use super::faults::fault_streams;
 use super::names::{DnsTargets, configured_address};
 use super::nodes::NodeHost;
 use super::process::server_host_owners;
+use super::programs::ProgramHost;
 use super::real::RealServerDriver;
 use super::sentinel::ModelledSentinel;
 use super::sentinel_hosts::SentinelHost;
@@ -30,10 +31,11 @@ use rebound_server::valkey::{
 /// In a larger cluster, the bus connections that a node opens share their random streams.
 const MAX_NODES_WITH_OWN_STREAMS: usize = 32;
 
-/// Returns the client specification of each group, in the plan's order.
+/// Returns the client specification of each modelled group, in the plan's order.
 pub fn client_specs(plan: &Plan, guard: RedirectLoopGuard) -> Vec<ClientSpec> {
-    let key_space = plan.groups.iter().map(|group| group.workload.keys).max();
-    let specs = plan.groups.iter().map(|group| {
+    let groups = plan.modelled_groups();
+    let key_space = groups.iter().map(|group| group.workload.keys).max();
+    let specs = groups.iter().map(|group| {
         let mut policy = group.policy.clone();
         match guard {
             RedirectLoopGuard::AsLibrary => {}
@@ -135,9 +137,12 @@ fn modelled_sentinels(
 /// Returns the host names. They name the network's random streams, so they determine the trace.
 fn host_names(plan: &Plan) -> Vec<String> {
     let node_names = plan.nodes.iter().map(|node| node.name.clone());
-    let client_names = (0..plan.clients()).map(|client| match plan.visit {
-        None => plan.client_name(ClientId(client)),
-        // The names of external clients are known only after the run, and must not affect it.
+    // The names of external clients are known only after the run, and must not affect it.
+    let client_names = (0..plan.clients()).map(|client| match plan.session() {
+        None => {
+            let (group, index) = plan.group_of(client);
+            format!("{}/{index}", plan.groups[group].name)
+        }
         Some(_) => format!("guest/{client}"),
     });
     let sentinel_names = plan.sentinels().map(|id| plan.names().sentinel(id));
@@ -202,11 +207,7 @@ impl WorldState {
             ),
             Some(_) => (Vec::new(), Vec::new()),
         };
-        let (specs, simulated) = match plan.visit {
-            None => (client_specs(&plan, behaviour.client_guard), plan.clients()),
-            Some(_) => (Vec::new(), 0),
-        };
-        let clients = (0..simulated)
+        let clients = (0..plan.modelled_clients())
             .map(|client| simulated_client(&plan, ClientId(client), chooser))
             .collect();
         let fault_streams = fault_streams(&plan, chooser);
@@ -230,7 +231,8 @@ impl WorldState {
                 .map(|to| DnsTargets::from_nodes(to))
                 .collect(),
             clients,
-            client_specs: specs,
+            client_specs: client_specs(&plan, behaviour.client_guard),
+            programs: ProgramHost::all(&plan, chooser),
             sentinels: vec![SentinelHost::default(); plan.sentinels().count()],
             modelled_sentinels,
             hellos: SentinelHelloInterner::default(),
@@ -274,6 +276,7 @@ impl WorldState {
             resolver,
             clients,
             client_specs: _,
+            programs,
             sentinels,
             modelled_sentinels,
             hellos,
@@ -309,6 +312,7 @@ impl WorldState {
         dns_targets.clear();
         dns_targets.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);
+        programs.iter_mut().for_each(ProgramHost::reset);
         sentinels.fill(SentinelHost::default());
         modelled_sentinels
             .iter_mut()
@@ -349,6 +353,7 @@ impl ActiveRun<'_> {
         for sentinel in self.state.plan.sentinels() {
             self.start_sentinel(sentinel, false, sched);
         }
+        self.plan_programs(sched);
         self.plan_timeline(sched);
         self.plan_faults(sched);
     }
@@ -356,9 +361,12 @@ impl ActiveRun<'_> {
     /// Starts a client, unless it has to wait for the replicas to connect.
     #[inline(never)]
     pub(super) fn start_client(&mut self, client: ClientId, sched: &mut Scheduler) {
-        match self.state.recorder.warm_up.retry_time(sched.now()) {
-            Some(later) => sched.schedule(later, ScheduledEvent::ClientStart(client).into()),
-            None => self.deliver_client_input(client, Input::Start, sched),
+        let plan = &self.state.plan;
+        let program = plan.program_at(plan.client_host(client));
+        match (self.state.recorder.warm_up.retry_time(sched.now()), program) {
+            (Some(later), _) => sched.schedule(later, ScheduledEvent::ClientStart(client).into()),
+            (None, Some(program)) => self.start_program(program, sched),
+            (None, None) => self.deliver_client_input(client, Input::Start, sched),
         }
     }
 }

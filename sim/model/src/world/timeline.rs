@@ -141,6 +141,7 @@ impl ActiveRun<'_> {
                 None => return Some(TimelineStepProblem::NoLeader),
             },
             ActionTarget::Zone(_)
+            | ActionTarget::Program(_)
             | ActionTarget::Paths(_)
             | ActionTarget::Name(_)
             | ActionTarget::Deployment => None,
@@ -148,6 +149,9 @@ impl ActiveRun<'_> {
         let description = action.description();
         if description.is_fault() && self.state.healed {
             return Some(TimelineStepProblem::AfterHealing);
+        }
+        if let ActionTarget::Program(group) = action.target() {
+            return self.program_obstacle(group, description.requires);
         }
         self.unmet_requirement(process?, description.requires?, now)
     }

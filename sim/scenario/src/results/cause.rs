@@ -293,6 +293,10 @@ pub enum Cause {
 
     /// A real client did not wait for its key or channel again after a failure.
     NeverResumed,
+    /// A program exited with a code other than zero.
+    ExitCode,
+    /// A program died of a signal that the scenario did not send.
+    FatalSignal,
 }
 
 impl Cause {
@@ -405,6 +409,7 @@ impl Cause {
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
             Cause::UnsimulatedSetting | Cause::UnsimulatedCommand => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
+            Cause::ExitCode | Cause::FatalSignal => CheckId::ProgramFailed,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,
             Cause::ReplicaLacksWrite => CheckId::OverstatedWait,

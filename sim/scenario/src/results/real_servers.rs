@@ -33,7 +33,7 @@ impl RealServersReport {
 pub fn can_judge(plan: &Plan, check: CheckId) -> bool {
     match check.description().evidence {
         CheckEvidence::Trace | CheckEvidence::RealServerInternals => true,
-        CheckEvidence::MarkedValues => plan.visit.is_none(),
+        CheckEvidence::MarkedValues => !plan.has_external_clients(),
         CheckEvidence::ModelInternals => false,
     }
 }

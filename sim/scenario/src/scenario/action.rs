@@ -63,6 +63,8 @@ pub enum TimelineAction {
     Disk(InstanceId, DiskFault, Duration),
     /// Name resolution has a fault for a while.
     Dns(DnsFault, Duration),
+    /// An action on the program that replaces the client group at this index.
+    Program(usize, ProgramAction),
 }
 
 /// The Sentinel that an action applies to.
@@ -86,6 +88,22 @@ pub enum SentinelAction {
     /// Its machine goes silent, and comes back after a while with the process restarted.
     HostDown(Duration),
     /// The dead process is started.
+    Restart,
+}
+
+/// An action on a program.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ProgramAction {
+    /// Its processes are stopped for a while. Its kernel keeps running.
+    Pause(Duration),
+    /// It is killed, and is started again after a while if a time is given.
+    Crash(Option<Duration>),
+    /// Its machine goes silent, and comes back after a while with the program restarted.
+    HostDown(Duration),
+    /// It receives `SIGTERM`, and `SIGKILL` after this grace period.
+    Terminate(Duration),
+    /// It is started again after it has ended.
     Restart,
 }
 
@@ -193,6 +211,8 @@ pub enum ActionTarget<'a> {
     Paths(&'a Paths),
     /// The name at this index of [`Plan::names`](super::Plan::names).
     Name(usize),
+    /// The program of the client group at this index.
+    Program(usize),
     /// No particular part.
     Deployment,
 }
@@ -389,6 +409,9 @@ impl TimelineAction {
             description = parts[0].description();
             description.real_time = Err("a zone's nodes fail only in virtual time");
             description.untimed = UntimedForm::Unsupported;
+        } else if let TimelineAction::Program(..) = self {
+            description.real_time = Err("programs run only in virtual time");
+            description.untimed = UntimedForm::Unsupported;
         } else if let TimelineAction::RestartWith(..) = self {
             description.real_time = Err("a version or an address changes only in virtual time");
             description.untimed = UntimedForm::Unsupported;
@@ -435,6 +458,16 @@ impl TimelineAction {
                     SentinelAction::Restart => (Kind::Restart, None),
                 };
                 (kind, Target::Sentinel(sentinel), duration)
+            }
+            Self::Program(group, action) => {
+                let (kind, duration) = match action {
+                    ProgramAction::Pause(lasts) => (Kind::Pause, Some(lasts)),
+                    ProgramAction::Crash(restart_after) => (Kind::Crash, restart_after),
+                    ProgramAction::HostDown(lasts) => (Kind::HostDown, Some(lasts)),
+                    ProgramAction::Terminate(_) => (Kind::Terminate, None),
+                    ProgramAction::Restart => (Kind::Restart, None),
+                };
+                (kind, Target::Program(group), duration)
             }
             Self::Paths(ref paths, fault, lasts) => {
                 let kind = match fault {
@@ -484,6 +517,7 @@ impl TimelineAction {
             Self::Paths(paths, _, lasts) => (Some(paths), Some(lasts)),
             Self::Reset(paths) => (Some(paths), None),
             Self::Pause(_, lasts)
+            | Self::Program(_, ProgramAction::Pause(lasts) | ProgramAction::HostDown(lasts))
             | Self::Refuse(_, lasts)
             | Self::Slow(_, _, lasts)
             | Self::HostDown(_, lasts)
@@ -493,12 +527,14 @@ impl TimelineAction {
                 (None, Some(lasts))
             }
             Self::Crash(_, restart_after)
+            | Self::Program(_, ProgramAction::Crash(restart_after))
             | Self::Sentinel(_, SentinelAction::Crash(restart_after)) => {
                 (None, restart_after.as_mut())
             }
             Self::Operator(..)
             | Self::Point(..)
             | Self::Sentinel(_, SentinelAction::Commands(_) | SentinelAction::Restart)
+            | Self::Program(_, ProgramAction::Terminate(_) | ProgramAction::Restart)
             | Self::Restart(_)
             | Self::JumpClock(..)
             | Self::Send(..)

@@ -39,6 +39,7 @@ impl ActionTarget<'_> {
             ActionTarget::Node(node) => plan.node_name(node).to_owned(),
             ActionTarget::Sentinel(SentinelTarget::This(id)) => plan.names().sentinel(id),
             ActionTarget::Sentinel(SentinelTarget::Leader) => format!("{SENTINEL}/leader"),
+            ActionTarget::Program(group) => plan.groups[group].name.clone(),
             ActionTarget::Zone(zone) => plan.zones.target(zone),
             ActionTarget::Paths(paths) => paths_name(plan, paths),
             ActionTarget::Name(index) => {

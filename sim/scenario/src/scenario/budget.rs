@@ -75,11 +75,10 @@ impl Plan {
             per_command: 0,
         };
         if self.visit.is_some() {
-            // The groups are placeholders, and differ between a session and its replay.
+            // External groups are placeholders, and differ between a session and its replay.
             allowance.reserve += EXTERNAL_CLIENT_EVENTS;
-            return Some(allowance);
         }
-        for group in &self.groups {
+        for group in self.modelled_groups() {
             let per_command = MARGIN * self.events_per_command(group);
             let per_second = self.commands_per_second(group).saturating_mul(per_command);
             allowance.per_command = allowance.per_command.max(per_command);

@@ -86,6 +86,8 @@ pub enum CheckId {
     BrokenDurability,
     /// The run depends on something that the model lacks, and is therefore inconclusive.
     NotSimulated,
+    /// A program exited with a code other than zero, or died of a signal.
+    ProgramFailed,
 }
 
 /// The properties of a check that reports, audits and drivers depend on.
@@ -437,6 +439,14 @@ impl CheckId {
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
                 real_time: Err("the model has no system calls to compare with"),
+            },
+            CheckId::ProgramFailed => CheckDescription {
+                summary: "A program exited with an error.",
+                class: CheckClass::Clients,
+                harm: Harm::WrongData,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("programs run only in virtual time"),
             },
         }
     }

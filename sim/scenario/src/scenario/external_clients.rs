@@ -1,16 +1,17 @@
 //! External clients: real client programs, live or recorded, that replace a scenario's clients.
 //!
 //! They exchange the same inputs and effects with the simulated network as the model's clients, so
-//! the same checks apply. They all share one machine: assigning a connection to another client
-//! changes only the names in the trace.
+//! the same checks apply. The clients of `serve` share one machine, and so do those of each
+//! program: assigning a connection to another of them changes only the names in the trace.
 
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
+use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{PossibleWrite, StalledConsumer};
-use crate::scenario::{ClientGroup, HostSelector, Plan};
-use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Policy, Workload};
+use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
+use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
 use rebound_server::valkey::{
@@ -18,7 +19,8 @@ use rebound_server::valkey::{
 };
 
 /// The effects of external clients, each with the client that caused it. Connection slots are
-/// numbered across all clients in dial order and are never reused.
+/// numbered across all clients in dial order and are never reused. The first external client has
+/// the ID zero here, even if modelled clients precede it in the plan.
 pub type Effects = Vec<(ClientId, client::Effect)>;
 
 /// The external clients of one run.
@@ -38,6 +40,23 @@ pub trait ExternalClients: ExternalCommandHandler {
 
     /// Returns `true` once every client has left and none will connect again.
     fn are_gone(&self) -> bool;
+
+    /// Hands an input to the program with this index.
+    #[doc(hidden)]
+    fn control_program(&mut self, _now: Time, _program: usize, _input: ProgramInput) {}
+
+    /// Takes the event of the last [`step`](Self::step), with its program's index, if it had one.
+    #[doc(hidden)]
+    fn take_program_event(&mut self) -> Option<(usize, ProgramEvent)> {
+        None
+    }
+
+    /// Leaves the write IDs below `next` to modelled clients. Returns the first ID that neither
+    /// they nor the external clients have used.
+    #[doc(hidden)]
+    fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
+        next
+    }
 
     /// Returns the bytes of a request that has reached a real server.
     fn request_bytes(&mut self, _request: Request) -> Vec<u8> {
@@ -96,6 +115,12 @@ pub trait RecordedClients: Debug + Send + Sync {
 
     /// Returns the path of the recording.
     fn file(&self) -> &str;
+
+    /// Returns a hash of everything that programs sent, received and printed, or `None` for the
+    /// clients of `serve`.
+    fn program_digest(&self) -> Option<&str> {
+        None
+    }
 
     /// Returns the text of a request, shortened for a story.
     fn request(&self, call: ExternalRequestId) -> Option<&str>;
@@ -160,7 +185,48 @@ pub struct ClientExitState {
     pub unfinished: Vec<PendingCommandInfo>,
 }
 
+/// Returns a group of one external client. Its policy and its workload are placeholders.
+pub(super) fn external_group(name: &str, start: Addr) -> ClientGroup {
+    ClientGroup {
+        name: name.to_owned(),
+        count: 1,
+        start: vec![start],
+        arrive: (Time::ZERO, Time::ZERO),
+        policy: client::PRESETS[0].policy(),
+        workload: Workload::default(),
+    }
+}
+
 impl Plan {
+    /// Returns the groups whose clients Rebound models. They precede those of external clients.
+    pub fn modelled_groups(&self) -> &[ClientGroup] {
+        match (self.programs(), &self.visit) {
+            (Some(programs), _) => &self.groups[..programs.first_group],
+            (None, Some(_)) => &[],
+            (None, None) => &self.groups,
+        }
+    }
+
+    /// Returns the number of modelled clients, which is the ID of the first external one.
+    pub fn modelled_clients(&self) -> u32 {
+        self.modelled_groups().iter().map(|group| group.count).sum()
+    }
+
+    /// Returns `true` if a client belongs to a program or to a session of `serve`.
+    pub fn is_external(&self, client: ClientId) -> bool {
+        client.0 >= self.modelled_clients()
+    }
+
+    /// Returns `true` if any client is [external](Self::is_external).
+    pub fn has_external_clients(&self) -> bool {
+        self.visit.is_some() || self.programs().is_some()
+    }
+
+    /// Returns the recording, if the plan replays a session of `serve`.
+    pub fn session(&self) -> Option<&dyn RecordedClients> {
+        self.visit.as_deref().filter(|_| self.programs().is_none())
+    }
+
     /// Returns this plan with external clients in place of its own. They inherit the paths and
     /// faults of the client group at index `group`, and connect to `start` first.
     pub fn with_external_clients(
@@ -169,42 +235,50 @@ impl Plan {
         clients: &[ExternalClientIdentity],
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
-        let own_group = |external: &ExternalClientIdentity| ClientGroup {
-            name: external.name.clone(),
-            count: 1,
-            start: vec![start],
-            arrive: (Time::ZERO, Time::ZERO),
-            // Placeholders: external clients follow no policy and no workload.
-            policy: Policy {
-                readonly: external.readonly,
-                ..client::PRESETS[0].policy()
-            },
-            workload: Workload::default(),
+        let own_group = |external: &ExternalClientIdentity| {
+            let mut group = external_group(&external.name, start);
+            group.policy.readonly = external.readonly;
+            group
         };
         let mut plan = Plan {
             groups: clients.iter().map(own_group).collect(),
-            visit: Some(recording),
             ..self.clone()
         };
         plan.zones.groups = vec![self.zones.of_group(group); clients.len()];
+        plan.redirect_group_paths(|other| (other == group).then_some(HostSelector::Clients));
+        plan.attach_recording(recording);
+        plan
+    }
+
+    /// Replaces each group in the network's paths and in faults. A path is removed if `replacement`
+    /// has none for its group.
+    pub(super) fn redirect_group_paths(
+        &mut self,
+        replacement: impl Fn(usize) -> Option<HostSelector>,
+    ) {
         let stays = |end: &mut HostSelector| {
-            if *end == HostSelector::Group(group) {
-                *end = HostSelector::Clients;
-            }
-            !matches!(end, HostSelector::Group(_))
+            let HostSelector::Group(group) = *end else {
+                return true;
+            };
+            replacement(group).inspect(|new| *end = *new).is_some()
         };
-        plan.network.paths.retain_mut(|path| stays(&mut path.from));
-        let timeline = plan.timeline.iter_mut().map(|item| &mut item.action);
-        for action in timeline.chain(plan.faults.specs.iter_mut().map(|spec| &mut spec.action)) {
-            if let Some(paths) = action.paths_mut() {
-                paths.ends.retain_mut(|(from, to)| stays(from) && stays(to));
-            }
+        self.network.paths.retain_mut(|path| stays(&mut path.from));
+        for paths in self.actions_mut().filter_map(TimelineAction::paths_mut) {
+            paths.ends.retain_mut(|(from, to)| stays(from) && stays(to));
         }
-        if plan.limits.max_events != Plan::DEFAULT_MAX_EVENTS {
-            plan.limits.max_events += EXTERNAL_CLIENT_EVENTS;
+    }
+
+    pub(super) fn actions_mut(&mut self) -> impl Iterator<Item = &mut TimelineAction> {
+        let timeline = self.timeline.iter_mut().map(|item| &mut item.action);
+        timeline.chain(self.faults.specs.iter_mut().map(|spec| &mut spec.action))
+    }
+
+    pub(super) fn attach_recording(&mut self, recording: Arc<dyn RecordedClients>) {
+        self.visit = Some(recording);
+        if self.limits.max_events != Plan::DEFAULT_MAX_EVENTS {
+            self.limits.max_events += EXTERNAL_CLIENT_EVENTS;
         }
         // The end of a run must not depend on how connections are assigned to clients.
-        plan.limits.max_memory = u64::MAX;
-        plan
+        self.limits.max_memory = u64::MAX;
     }
 }

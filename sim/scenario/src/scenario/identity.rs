@@ -80,6 +80,7 @@ impl Plan {
                 .find(loses_volume),
             ActionTarget::Zone(_)
             | ActionTarget::Paths(_)
+            | ActionTarget::Program(_)
             | ActionTarget::Name(_)
             | ActionTarget::Deployment => None,
         }?;

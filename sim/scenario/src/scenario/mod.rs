@@ -29,6 +29,7 @@ mod normalize;
 mod overrides;
 mod passwords;
 mod plan;
+pub mod programs;
 mod real;
 mod recovery;
 mod replay_command;
@@ -47,8 +48,8 @@ mod zones;
 pub use crate::compat::scenario::*;
 pub use access::{AccessSettings, RESERVED_NAME_PREFIX};
 pub use action::{
-    ActionClass, ActionDescription, ActionKind, ActionTarget, RequiredProcessState, SentinelAction,
-    SentinelTarget, TimelineAction, UntimedForm,
+    ActionClass, ActionDescription, ActionKind, ActionTarget, ProgramAction, RequiredProcessState,
+    SentinelAction, SentinelTarget, TimelineAction, UntimedForm,
 };
 pub use budget::EventBudgetRates;
 pub use config_line::{quote_config_word, split_config_line};

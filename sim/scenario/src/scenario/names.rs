@@ -89,6 +89,11 @@ impl<'a> DisplayNames<'a> {
         }
     }
 
+    /// Returns the name of the program on a host, if there is one.
+    pub fn program(&self, host: HostId) -> Option<&'a str> {
+        Some(self.plan.program_name(self.plan.program_at(host)?))
+    }
+
     /// Like [`host`](Self::host), but distinguishes a node's end of the cluster bus from the node.
     pub fn end(&self, host: HostId) -> String {
         let own = self
@@ -197,9 +202,14 @@ impl<'a> DisplayNames<'a> {
     /// Returns the length of the longest host name in characters, for aligning columns.
     pub fn width(&self) -> usize {
         let nodes = self.plan.nodes.iter().map(|node| node.name.chars().count());
-        let groups = self.plan.groups.iter().map(|group| {
+        let groups = self.plan.groups.iter().enumerate().map(|(index, group)| {
             let digits = group.count.saturating_sub(1).to_string().len();
-            group.name.chars().count() + 1 + digits
+            let named = self
+                .plan
+                .named_clients(index)
+                .iter()
+                .map(|it| it.name.len());
+            group.name.chars().count() + 1 + named.max().unwrap_or(digits)
         });
         let sentinels = self.plan.sentinels();
         let sentinels = sentinels.map(|sentinel| self.sentinel(sentinel).len());
@@ -248,6 +258,10 @@ impl<'a> DisplayNames<'a> {
                 total.saturating_sub(1)
             )
         };
+        let mut external = (self.plan.modelled_clients()..total).map(ClientId);
+        if let Some(client) = external.find(|client| self.client(*client) == text) {
+            return Ok(client);
+        }
         if let Some((group, number)) = text.rsplit_once('/') {
             let number: u32 = number.parse().map_err(|_| none())?;
             let mut first = 0;

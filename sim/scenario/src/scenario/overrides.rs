@@ -403,11 +403,13 @@ impl Plan {
         let mut plan = validate(&document, &self.path, hash)
             .map_err(|error| fail(overrides, error.into_inner()))?;
         plan.overrides = [&self.overrides, overrides].concat();
-        Ok(plan)
+        plan.with_programs_of(self)
     }
 
-    /// Returns the overrides as text, as reports and checkpoints store them.
+    /// Returns the overrides as text, as reports and checkpoints store them: `KEY=VALUE` for each
+    /// setting, then the [options of programs](Self::program_options).
     pub fn override_texts(&self) -> Vec<String> {
-        self.overrides.iter().map(ToString::to_string).collect()
+        let settings = self.overrides.iter().map(ToString::to_string);
+        settings.chain(self.program_options()).collect()
     }
 }

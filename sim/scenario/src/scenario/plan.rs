@@ -6,6 +6,7 @@ use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
 use super::lifecycle::StepWait;
 use super::overrides::ScenarioOverride;
+use super::programs::OPERATOR;
 use super::real::RealServerPlan;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
@@ -365,6 +366,15 @@ impl Plan {
         fields
     }
 
+    /// Returns the `policy` field of the group at this index, or null. Programs reorder the groups, so
+    /// the index may not be the file's.
+    #[doc(hidden)]
+    pub fn written_policy(&self, group: usize) -> &Value {
+        let mut written = self.written["clients"].as_array().into_iter().flatten();
+        let own = written.find(|it| it["name"] == self.groups[group].name);
+        own.map_or(&Value::Null, |own| &own["policy"])
+    }
+
     /// Returns the number of clients.
     pub fn clients(&self) -> u32 {
         self.groups.iter().map(|group| group.count).sum()
@@ -375,7 +385,7 @@ impl Plan {
         self.actions().flat_map(TimelineAction::commands)
     }
 
-    /// Returns `true` if the operator moves slots to another shard.
+    /// Returns `true` if the operator moves slots to another shard, or is a program, which may.
     pub fn moves_slots(&self) -> bool {
         let moves = [
             CommandKind::ClusterSetSlot,
@@ -383,6 +393,9 @@ impl Plan {
         ];
         self.operators_commands()
             .any(|command| moves.contains(&command.kind()))
+            || self.groups[self.modelled_groups().len()..]
+                .iter()
+                .any(|it| it.name == OPERATOR)
     }
 
     /// Returns a node's name. Sentinel's messages identify a node that has moved by the index of
@@ -394,10 +407,15 @@ impl Plan {
         }
     }
 
-    /// Returns a client's name: its group and its index there, such as `app/17`.
+    /// Returns a client's name: its group and its index there, such as `app/17`. The clients of a
+    /// program that has several have their own names, such as `app/worker`.
     pub fn client_name(&self, client: ClientId) -> String {
         let (group, index) = self.group_of(client.0);
-        format!("{}/{index}", self.groups[group].name)
+        let name = &self.groups[group].name;
+        match self.named_clients(group).get(index as usize) {
+            Some(own) => format!("{name}/{}", own.name),
+            None => format!("{name}/{index}"),
+        }
     }
 
     /// Returns the primary at the top of a node's initial replication chain, which may be the node

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::identity::SentinelInstancePlan;
+use super::programs::ProgramPlan;
 use super::{
     DnsPlan, ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep,
     Trigger,
@@ -28,6 +29,8 @@ pub struct RealServerPlan {
     pub commands: Vec<RawCommand>,
     /// The expectations that name real servers, in the order of the file.
     pub expectations: Vec<ServerExpectation>,
+    /// The programs that the command line has added.
+    pub(super) programs: Option<ProgramPlan>,
     /// The workloads that [`TimelineAction::Exercise`] refers to.
     pub exercises: Vec<ExercisePlan>,
     /// The names that resolve.

@@ -9,17 +9,18 @@ mod relay;
 mod replay;
 mod replies;
 
-pub(crate) use replay::{ClientRecordingReplayer, ReplayClientIo};
+pub(crate) use replay::{ClientRecordingReplayer, RecordedSteps, ReplayClientIo};
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::CloseReason;
-use rebound_sim::client::{ConnSlot, Effect, Input};
+use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::client::{ClientId, ConnSlot, Effect, Input};
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
+use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
 use rebound_sim::scenario::wire_evidence::PossibleWrite;
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
@@ -37,7 +38,7 @@ use crate::reconstruct::ReconstructedCommands;
 use crate::resp::{Arg, RespFrame};
 
 use crate::config::SessionConfig;
-use crate::step::ClientAction;
+use crate::step::{BridgeStep, ClientAction, ProgramConnection};
 use crate::transcript::{
     ClientTrafficTranscript, ConnectionCloseCause, DeclaredIdentity, RequestReplyExchange,
     SubscriptionEvent, TranscriptConnection, TranscriptPosition,
@@ -50,19 +51,30 @@ fn is_http(args: &[Arg]) -> bool {
         .is_some_and(|name| name.is_keyword("post") || name.is_keyword("host:"))
 }
 
-/// The source of steps and the destination of bytes: live sockets or a recording.
+/// The source of steps and the destination of bytes: live sockets, programs or a recording.
 pub(crate) trait RealClientIo {
     /// Returns the time of the next step, if it is before `until`.
     fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time>;
 
     /// Takes the step that `next_step` announced.
-    fn take_step(&mut self, now: Time) -> ClientAction;
+    fn take_step(&mut self, now: Time) -> BridgeStep;
 
     /// Sends bytes to a client.
     fn send(&mut self, connection: u32, bytes: &[u8]);
 
     /// Reports that the server has closed a connection.
     fn hang_up(&mut self, _connection: u32, _how: CloseReason) {}
+
+    /// Reports the outcome of a connection attempt. A live socket was accepted long before, and can
+    /// only be reset.
+    fn on_connect(&mut self, connection: u32, outcome: Result<(), ConnectFailure>) {
+        if outcome.is_err() {
+            self.hang_up(connection, CloseReason::Reset);
+        }
+    }
+
+    /// Hands an input to the program with this index.
+    fn control_program(&mut self, _now: Time, _program: usize, _input: ProgramInput) {}
 
     /// Reports that a request has received its reply.
     fn on_reply(&mut self, _: &TranscriptConnection, _: &RequestReplyExchange) {}
@@ -95,6 +107,8 @@ pub(crate) struct RealClientBridge<'a, O> {
     /// The number of requests that make the session [busy](SimStateForClientIo::is_busy).
     awaited_requests: usize,
     digest: Xxh3,
+    /// The event of the last step, until the world takes it.
+    program_event: Option<(usize, ProgramEvent)>,
 }
 
 impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
@@ -114,6 +128,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             size: 0,
             awaited_requests: 0,
             digest: Xxh3::new(),
+            program_event: None,
         }
     }
 
@@ -140,7 +155,12 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
 
     /// Adds an effect on behalf of the client that owns `conn`.
     fn emit(&self, conn: u32, effect: Effect, effects: &mut Effects) {
-        effects.push((self.reconstruction.owner(conn), effect));
+        let owner = match self.transcript.connection(conn).program {
+            // In the first pass, each program is one client.
+            Some(program) if self.reconstruction.digest.is_none() => ClientId(program.index as u32),
+            Some(_) | None => self.reconstruction.owner(conn),
+        };
+        effects.push((owner, effect));
     }
 
     /// Starts a new moment, and emits the client events reconstructed for it.
@@ -151,7 +171,13 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         effects.extend(events.map(|(client, event)| (client, Effect::Note(event))));
     }
 
-    fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {
+    fn open(
+        &mut self,
+        address: Addr,
+        port: u16,
+        program: Option<ProgramConnection>,
+        effects: &mut Effects,
+    ) {
         let conn = self.transcript.connections.len() as u32;
         let sentinel = self.config.plan.sentinel_listening(address);
         self.transcript.connections.push(TranscriptConnection {
@@ -159,7 +185,10 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             mode: ProtocolAndSubscriptions::default(),
             server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
             identity: DeclaredIdentity::default(),
-            process: self.config.processes.get(conn as usize).copied().flatten(),
+            process: program
+                .map(|it| it.process)
+                .or_else(|| *self.config.processes.get(conn as usize)?),
+            program,
             node: None,
             is_connected: false,
             is_quitting: false,
@@ -303,9 +332,26 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn step(&mut self, now: Time, effects: &mut Effects) {
-        self.advance(now, effects);
-        match self.frontend.take_step(now) {
-            ClientAction::Open { to, port } => self.open(Addr(to), port, effects),
+        let step = self.frontend.take_step(now);
+        if !matches!(step, BridgeStep::Idle) {
+            self.advance(now, effects);
+        }
+        let action = match step {
+            BridgeStep::Client(action) => action,
+            BridgeStep::Open(to, origin) => {
+                return self.open(to, origin.port, Some(origin), effects);
+            }
+            BridgeStep::Abandon(conn) => {
+                return self.close(conn, ConnectionCloseCause::End, effects);
+            }
+            BridgeStep::Event(program, event) => {
+                self.program_event = Some((program, event));
+                return;
+            }
+            BridgeStep::Idle => return,
+        };
+        match action {
+            ClientAction::Open { to, port } => self.open(Addr(to), port, None, effects),
             ClientAction::Send {
                 on: conn,
                 words: args,
@@ -336,12 +382,14 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         match input {
             Input::Connected(ConnSlot(conn)) => {
                 self.transcript.connections[conn as usize].is_connected = true;
+                self.frontend.on_connect(conn, Ok(()));
                 for call in &self.transcript.connection(conn).unanswered {
                     self.forward(*call, effects);
                 }
             }
-            Input::ConnectFailed(ConnSlot(conn), _) => {
-                self.hang_up(conn, CloseReason::Reset, effects)
+            Input::ConnectFailed(ConnSlot(conn), why) => {
+                self.frontend.on_connect(conn, Err(why));
+                self.close(conn, ConnectionCloseCause::Server, effects);
             }
             Input::Closed(ConnSlot(conn), how) => self.hang_up(conn, how, effects),
             Input::Reply(ConnSlot(conn), RequestTag::PUSHED, reply) => {
@@ -360,6 +408,18 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
 
     fn are_gone(&self) -> bool {
         self.transcript.end.is_some()
+    }
+
+    fn control_program(&mut self, now: Time, program: usize, input: ProgramInput) {
+        self.frontend.control_program(now, program, input);
+    }
+
+    fn take_program_event(&mut self) -> Option<(usize, ProgramEvent)> {
+        self.program_event.take()
+    }
+
+    fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
+        self.transcript.store.skip_write_ids(next)
     }
 
     fn request_bytes(&mut self, request: Request) -> Vec<u8> {

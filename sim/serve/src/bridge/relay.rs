@@ -15,7 +15,7 @@ use super::evidence::{is_wait_satisfied, write_evidence};
 use super::{RealClientBridge, RealClientIo};
 use crate::classify::first_key;
 use crate::commands::ServerKind;
-use crate::config::HOST;
+use crate::config::{HOST, SessionConfig};
 use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
 use crate::resp::{Arg, RespFrame, RespVersion};
 
@@ -62,8 +62,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return b"*not-resp\r\n".to_vec();
         }
         let mut bytes = Vec::new();
-        RespFrame::array(exchange.args.iter().cloned().map(RespFrame::Bulk))
-            .encode(RespVersion::Resp2, &mut bytes);
+        RespFrame::array(
+            with_simulated_addresses(self.config, &exchange.args)
+                .into_iter()
+                .map(RespFrame::Bulk),
+        )
+        .encode(RespVersion::Resp2, &mut bytes);
         bytes
     }
 
@@ -77,6 +81,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let mut relay = self.relays.remove(&conn).unwrap_or_default();
         let connection = &mut self.transcript.connections[conn as usize];
         connection.node = server.node;
+        let is_direct = connection.program.is_some_and(|it| it.is_direct);
         let at_sentinel = connection.server_kind == ServerKind::Sentinel;
         relay.partial.extend(bytes);
         let (mut replies, mut used) = (Vec::new(), 0);
@@ -100,7 +105,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             let error = (tokens[0].kind == b'-')
                 .then(|| (server.read_error)(&String::from_utf8_lossy(&tokens[0].text)));
             // Values that merely look like an address belong to the application.
-            if names_servers || error.is_some() {
+            if !is_direct && (names_servers || error.is_some()) {
                 self.rewrite_addresses(&mut tokens);
             }
             self.size += length;
@@ -157,6 +162,31 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         self.send_bytes(conn, &bytes);
         Some(summary)
     }
+}
+
+/// Returns a request in which each loopback address that it tells a server to connect to is replaced
+/// by the one that servers know.
+fn with_simulated_addresses(config: &SessionConfig, args: &[Arg]) -> Vec<Arg> {
+    const NAME_A_SERVER: [&str; 6] = [
+        "cluster",
+        "failover",
+        "migrate",
+        "replicaof",
+        "sentinel",
+        "slaveof",
+    ];
+    let mut args = args.to_vec();
+    if NAME_A_SERVER.iter().any(|name| args[0].is_keyword(name)) {
+        for port in 2..args.len() {
+            let to = format!("{}:{}", args[port - 1], args[port]).parse().ok();
+            if let Some(address) = to.and_then(|to| config.address_at(to)) {
+                let simulated = config.simulated_socket(address);
+                args[port - 1] = Arg::new(simulated.ip().to_string());
+                args[port] = Arg::new(simulated.port().to_string());
+            }
+        }
+    }
+    args
 }
 
 /// Returns true if a reply is a message for a subscriber, not the answer to the command `asked`.

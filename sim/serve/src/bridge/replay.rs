@@ -15,7 +15,7 @@ use rebound_sim::valkey::{ExternalRequestId, WriteId};
 use super::{RealClientBridge, RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
-use crate::step::{ClientAction, TimedClientSocketAction};
+use crate::step::{BridgeStep, TimedClientSocketAction};
 
 /// The frontend that replays recorded steps.
 pub(crate) struct ReplayClientIo<'a> {
@@ -38,9 +38,9 @@ impl RealClientIo for ReplayClientIo<'_> {
         Some(Time(self.steps.first()?.at_ns)).filter(|at| *at < until)
     }
 
-    fn take_step(&mut self, _: Time) -> ClientAction {
+    fn take_step(&mut self, _: Time) -> BridgeStep {
         let step = self.steps.split_off_first().expect("it was announced");
-        step.action.clone()
+        BridgeStep::Client(step.action.clone())
     }
 
     fn send(&mut self, connection: u32, bytes: &[u8]) {
@@ -50,12 +50,39 @@ impl RealClientIo for ReplayClientIo<'_> {
     }
 }
 
+/// The frontend that replays the recorded steps of programs.
+struct ProgramReplayIo<'a>(&'a [(Time, BridgeStep)]);
+
+impl RealClientIo for ProgramReplayIo<'_> {
+    fn next_step(&mut self, _: Time, until: Time, _: &SimStateForClientIo) -> Option<Time> {
+        Some(self.0.first()?.0).filter(|at| *at < until)
+    }
+
+    fn take_step(&mut self, _: Time) -> BridgeStep {
+        let (_, step) = self.0.split_off_first().expect("it was announced");
+        step.clone()
+    }
+
+    fn send(&mut self, _: u32, _: &[u8]) {}
+}
+
+/// The steps of a first pass.
+#[derive(Debug)]
+pub(crate) enum RecordedSteps {
+    Session(Vec<TimedClientSocketAction>),
+    Programs {
+        steps: Vec<(Time, BridgeStep)>,
+        /// See [`RecordedClients::program_digest`].
+        digest: String,
+    },
+}
+
 /// A session in the form that a plan holds.
 #[derive(Debug)]
 pub(crate) struct ClientRecordingReplayer {
     pub file: String,
     pub config: SessionConfig,
-    pub steps: Vec<TimedClientSocketAction>,
+    pub steps: RecordedSteps,
     pub reconstruction: ReconstructedCommands,
     /// A summary of each request and of its reply.
     pub summaries: Vec<(String, String)>,
@@ -69,7 +96,7 @@ impl ClientRecordingReplayer {
         let empty = ClientRecordingReplayer {
             file: String::new(),
             config: config.clone(),
-            steps: Vec::new(),
+            steps: RecordedSteps::Session(Vec::new()),
             reconstruction: ReconstructedCommands::default(),
             summaries: Vec::new(),
             channels: BTreeMap::new(),
@@ -79,17 +106,37 @@ impl ClientRecordingReplayer {
             name: "clients".to_owned(),
             readonly: false,
         };
-        config.plan_with(&[all], empty)
+        match config.program_count() {
+            0 => config.plan_with(&[all], empty),
+            count => Arc::new(
+                config
+                    .plan
+                    .with_program_recording(vec![vec![all]; count], Arc::new(empty)),
+            ),
+        }
     }
 }
 
 impl RecordedClients for ClientRecordingReplayer {
     fn guests(&self) -> Box<dyn ExternalClients + '_> {
-        Box::new(RealClientBridge::new(
-            &self.config,
-            &self.reconstruction,
-            ReplayClientIo::of(&self.steps),
-        ))
+        let (config, known) = (&self.config, &self.reconstruction);
+        match &self.steps {
+            RecordedSteps::Session(steps) => Box::new(RealClientBridge::new(
+                config,
+                known,
+                ReplayClientIo::of(steps),
+            )),
+            RecordedSteps::Programs { steps, .. } => {
+                Box::new(RealClientBridge::new(config, known, ProgramReplayIo(steps)))
+            }
+        }
+    }
+
+    fn program_digest(&self) -> Option<&str> {
+        match &self.steps {
+            RecordedSteps::Session(_) => None,
+            RecordedSteps::Programs { digest, .. } => Some(digest),
+        }
     }
 
     fn file(&self) -> &str {

@@ -41,7 +41,9 @@ pub(crate) struct KeyspaceForRealClients {
     names: BTreeMap<u32, DbKey>,
     keys_in_slot: BTreeMap<HashSlot, u32>,
     /// For each write, its key and the resulting entry.
-    writes: Vec<(u32, Option<KeyEntry>)>,
+    writes: BTreeMap<u32, (u32, Option<KeyEntry>)>,
+    /// The next write's ID. Modelled clients take theirs from the same sequence.
+    next_write: u32,
     /// An estimate of the tree nodes that list versions do not share: one path from the root for
     /// each.
     copied_nodes: usize,
@@ -85,19 +87,25 @@ impl KeyspaceForRealClients {
     }
 
     pub(crate) fn next_write(&self) -> WriteId {
-        WriteId(self.writes.len() as u32)
+        WriteId(self.next_write)
+    }
+
+    /// Leaves the IDs below `next` to others, and returns the next free one.
+    pub(crate) fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
+        self.next_write = self.next_write.max(next.0);
+        self.next_write()
     }
 
     /// Returns each write with its key.
     pub(crate) fn writes(&self) -> impl Iterator<Item = (WriteId, u32)> {
-        (0..)
-            .map(WriteId)
-            .zip(self.writes.iter().map(|(key, _)| *key))
+        self.writes
+            .iter()
+            .map(|(id, (key, _))| (WriteId(*id), *key))
     }
 
     /// Returns the value of a write, if it is a number.
     pub(crate) fn counter_value(&self, write: WriteId) -> Option<u32> {
-        match &self.writes[write.0 as usize].1.as_ref()?.object {
+        match &self.writes[&write.0].1.as_ref()?.object {
             ValueObject::String(value) => value.to_integer()?.try_into().ok(),
             ValueObject::List(_) => None,
         }
@@ -105,7 +113,8 @@ impl KeyspaceForRealClients {
 
     fn add_write(&mut self, key: u32, entry: Option<KeyEntry>) -> WriteId {
         let write = self.next_write();
-        self.writes.push((key, entry));
+        self.writes.insert(write.0, (key, entry));
+        self.next_write += 1;
         write
     }
 
@@ -141,7 +150,7 @@ impl CommandCall<'_> {
     /// `lookupKey`
     pub(super) fn get(&self, node: &mut Node, key: &Arg) -> Option<KeyEntry> {
         let number = self.store.keys.get(&(self.client.database, key.clone()))?;
-        self.store.writes[node.read(*number)?.0 as usize].1.clone()
+        self.store.writes[&node.read(*number)?.0].1.clone()
     }
 
     pub(super) fn string(&self, node: &mut Node, key: &Arg) -> Result<Option<Arg>, CommandError> {

@@ -13,17 +13,15 @@ mod peers;
 mod sockets;
 
 use std::io;
-use std::net::SocketAddr;
 use std::time::{Instant, SystemTime};
 
 use rebound_engine::Duration;
 use rebound_view::StoryLine;
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use self::commentary::{LineSink, ServerEventPrinter};
 use self::pacing::{MAX_SLEEP, RealTimePacingState, SocketClientIo};
 use self::sockets::SocketTable;
+use crate::addresses::ServerAddresses;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::session::RealClientRecording;
@@ -41,34 +39,6 @@ pub struct ServeOptions {
     /// If true, serving continues after the load ends, until it is stopped or the scenario's
     /// deadline.
     pub stays: bool,
-}
-
-/// The addresses at which clients reach the servers.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "Addresses")]
-pub struct ServerAddresses {
-    /// `standalone`, `cluster` or `sentinel`.
-    pub mode: &'static str,
-    /// The address of the node or host name at which clients start.
-    pub start: SocketAddr,
-    /// The nodes.
-    pub nodes: Vec<NamedListenAddress>,
-    /// The scenario's host names, which resolve to nodes.
-    pub names: Vec<NamedListenAddress>,
-    /// The Sentinels.
-    pub sentinels: Vec<NamedListenAddress>,
-    /// The duration of the scenario's load in real seconds, from the first connection.
-    pub seconds: f64,
-}
-
-/// A node, host name or Sentinel with its address.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "Listener")]
-pub struct NamedListenAddress {
-    /// The name in the scenario.
-    pub name: String,
-    /// The loopback address and port.
-    pub address: SocketAddr,
 }
 
 /// The result of a live session.
@@ -121,26 +91,7 @@ impl SimServersOnLoopback {
 
     /// Returns the addresses that it listens on.
     pub fn addresses(&self) -> ServerAddresses {
-        let (config, plan) = (&self.config, &self.config.plan);
-        let mut all = config
-            .listeners()
-            .map(|(address, name)| NamedListenAddress {
-                name: name.to_owned(),
-                address: config.socket(address),
-            });
-        let load = plan.limits.load_until.since(config.start_time());
-        ServerAddresses {
-            mode: match (&plan.cluster, &plan.sentinel) {
-                (Some(_), _) => "cluster",
-                (None, Some(_)) => "sentinel",
-                (None, None) => "standalone",
-            },
-            start: config.socket(config.start()),
-            nodes: all.by_ref().take(plan.nodes.len()).collect(),
-            names: all.by_ref().take(plan.names.len()).collect(),
-            sentinels: all.collect(),
-            seconds: load.as_nanos() as f64 / 1e9 / self.options.pace,
-        }
+        ServerAddresses::of(&self.config, self.config.start_time(), self.options.pace)
     }
 
     /// Serves until the scenario is over or `ends` returns a reason to stop, then closes all ports

@@ -13,7 +13,7 @@ use super::commentary::{LineSink, RateLimitedReplyPrinter};
 use super::sockets::SocketTable;
 use crate::bridge::{RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
-use crate::step::{ClientAction, ServeEndReason, TimedClientSocketAction};
+use crate::step::{BridgeStep, ClientAction, ServeEndReason, TimedClientSocketAction};
 use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
 /// The longest interval between checks for a request to stop.
@@ -150,7 +150,7 @@ impl RealClientIo for SocketClientIo<'_> {
         }
     }
 
-    fn take_step(&mut self, now: Time) -> ClientAction {
+    fn take_step(&mut self, now: Time) -> BridgeStep {
         let action = self.sockets.actions.pop_front().expect("it was announced");
         match action {
             ClientAction::Send { on: conn, .. } => {
@@ -166,7 +166,7 @@ impl RealClientIo for SocketClientIo<'_> {
             at_ns: now.nanos(),
             action: action.clone(),
         });
-        action
+        BridgeStep::Client(action)
     }
 
     fn send(&mut self, connection: u32, bytes: &[u8]) {

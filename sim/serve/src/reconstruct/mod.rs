@@ -5,6 +5,7 @@ mod attempts;
 mod clients;
 mod consumers;
 mod history;
+mod programs;
 mod resends;
 mod senders;
 mod waits;
@@ -25,6 +26,7 @@ use self::attempts::{RequestAttempt, RequestAttemptOutcome};
 use self::consumers::NumberedAttempt;
 use self::history::SessionOperationHistory;
 use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows_redirect};
+use crate::config::SessionConfig;
 use crate::step::ServeEndReason;
 use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPosition};
 
@@ -34,6 +36,8 @@ use crate::transcript::{ClientTrafficTranscript, SubscriptionEvent, TranscriptPo
 #[derive(Debug, Default)]
 pub(crate) struct ReconstructedCommands {
     pub identities: Vec<ExternalClientIdentity>,
+    /// The number of consecutive clients that each program has.
+    pub clients_per_program: Vec<usize>,
     pub history: SessionOperationHistory,
     /// The client of each connection.
     owners: Vec<ClientId>,
@@ -64,13 +68,16 @@ pub(crate) struct RepeatedWrite {
 
 impl ReconstructedCommands {
     pub(crate) fn of(
+        config: &SessionConfig,
         transcript: &ClientTrafficTranscript,
         digest: String,
     ) -> ReconstructedCommands {
         let attempts = attempts::collect_attempts(transcript);
         let senders = senders::identify_senders(transcript);
         let commands = resends::group_into_commands(transcript, &senders, &attempts);
-        let (names, owners) = clients::assign_clients(transcript, &senders, &commands);
+        let (mut names, mut owners) = clients::assign_clients(transcript, &senders, &commands);
+        let clients_per_program =
+            programs::split_by_program(config, transcript, &mut names, &mut owners);
         let mut departures = vec![ClientExitState::default(); names.len()];
         for (connection, owner) in transcript.connections.iter().zip(&owners) {
             let closed = transcript.end_of(connection);
@@ -86,7 +93,13 @@ impl ReconstructedCommands {
         });
         let mut known = ReconstructedCommands {
             identities: identities.collect(),
-            history: SessionOperationHistory::of(transcript, &commands),
+            clients_per_program,
+            // A history renumbers keys and writes, which would collide with those of modelled clients.
+            history: if config.program_count() > 0 && config.plan.modelled_clients() > 0 {
+                SessionOperationHistory::default()
+            } else {
+                SessionOperationHistory::of(transcript, &commands)
+            },
             owners,
             departures,
             unmodelled_commands: list_unmodelled(transcript),

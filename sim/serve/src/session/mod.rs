@@ -13,11 +13,12 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, NoTrace, Record, Sink};
 use rebound_sim::valkey::{NodeId, Role, ServerEvent};
 
-use crate::bridge::{ClientRecordingReplayer, RealClientBridge, ReplayClientIo};
+use crate::bridge::{ClientRecordingReplayer, RealClientBridge, RecordedSteps, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::reconstruct::ReconstructedCommands;
 use crate::report::WireTrafficReport;
 use crate::step::{self, ClientAction, ServeEndReason, TimedClientSocketAction};
+use crate::transcript::ClientTrafficTranscript;
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]
@@ -67,35 +68,13 @@ impl RealClientRecording {
         let bridge =
             RealClientBridge::run(&config, ReplayClientIo::of(&steps), &mut last_promotion);
         let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
-        let reconstruction = ReconstructedCommands::of(&transcript, self.digest);
+        let reconstruction = ReconstructedCommands::of(&config, &transcript, self.digest);
         let wire = WireTrafficReport::of(&config, &transcript, &reconstruction);
-        let left = reconstruction.departures.iter().map(|left| left.at).max();
-        let cut_short = match transcript.end {
-            Some(ServeEndReason::Full) => Some(format!(
-                "requests and values took more than {} bytes, a third of budget.max_memory",
-                config.memory_limit()
-            )),
-            Some(ServeEndReason::Over | ServeEndReason::Left | ServeEndReason::Stopped) | None => {
-                last_promotion.describe_missed(&config.plan, left.unwrap_or_default())
-            }
-        };
         let identities = reconstruction.identities.clone();
-        let channels = transcript.store.channels();
-        let recorded = ClientRecordingReplayer {
-            file: file.to_owned(),
-            channels: channels
-                .map(|(number, name)| (number, name.to_string()))
-                .collect(),
-            summaries: transcript
-                .exchanges
-                .into_iter()
-                .map(|it| (it.request_summary(), it.reply_summary))
-                .collect(),
-            config: config.clone(),
-            steps,
-            reconstruction,
-            cut_short,
-        };
+        let steps = RecordedSteps::Session(steps);
+        let mut recorded =
+            build_replayer(&config, steps, transcript, reconstruction, &last_promotion);
+        file.clone_into(&mut recorded.file);
         Some((config.plan_with(&identities, recorded), wire))
     }
 
@@ -112,10 +91,47 @@ impl RealClientRecording {
     }
 }
 
+/// Builds the second pass from the results of the first.
+pub(crate) fn build_replayer(
+    config: &SessionConfig,
+    steps: RecordedSteps,
+    transcript: ClientTrafficTranscript,
+    reconstruction: ReconstructedCommands,
+    last_promotion: &LastPromotionFinder,
+) -> ClientRecordingReplayer {
+    let left = reconstruction.departures.iter().map(|left| left.at).max();
+    let cut_short = match transcript.end {
+        Some(ServeEndReason::Full) => Some(format!(
+            "requests and values took more than {} bytes, a third of budget.max_memory",
+            config.memory_limit()
+        )),
+        Some(ServeEndReason::Over | ServeEndReason::Left | ServeEndReason::Stopped) | None => {
+            last_promotion.describe_missed(&config.plan, left.unwrap_or_default())
+        }
+    };
+
+    let channels = transcript.store.channels();
+    ClientRecordingReplayer {
+        file: String::new(),
+        channels: channels
+            .map(|(number, name)| (number, name.to_string()))
+            .collect(),
+        summaries: transcript
+            .exchanges
+            .into_iter()
+            .map(|it| (it.request_summary(), it.reply_summary))
+            .collect(),
+        config: config.clone(),
+        steps,
+        reconstruction,
+        cut_short,
+    }
+}
+
 /// A sink that finds the event that clients must stay for: the last promotion, or else the first
 /// fault or operator command.
 #[derive(Default)]
-struct LastPromotionFinder {
+pub(crate) struct LastPromotionFinder {
     replicas: BTreeSet<NodeId>,
     last_promotion: Option<(Time, NodeId)>,
     disturbed_at: Option<Time>,
@@ -140,6 +156,10 @@ impl Sink for LastPromotionFinder {
 impl LastPromotionFinder {
     /// Describes the event, if clients that left at `left` missed it.
     fn describe_missed(&self, plan: &Plan, left: Time) -> Option<String> {
+        // Modelled clients beside the programs stay until the end.
+        if plan.programs().is_some() && plan.modelled_clients() > 0 {
+            return None;
+        }
         let (at, what) = match self.last_promotion {
             Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
             None => (

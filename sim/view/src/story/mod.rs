@@ -277,28 +277,29 @@ impl Story {
         }
     }
 
-    /// Returns the deferred lines and a line for `text` from a real server's log.
-    fn render_log(
+    /// Returns the deferred lines and a line for `text` from a real server's log or a program.
+    pub fn render_log(
         &mut self,
         run: &RunState,
         (at, host): (Time, HostId),
         text: &str,
         filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let scope = EventFilterKey {
-            kind: StoryKind::Log,
-            subject: host,
-            other_host: None,
-        };
-        if !filter.accepts(at, &scope, run.names()) {
+        let program = run.names().program(host);
+        // A program's output belongs to none of its clients, so it appears whichever are followed.
+        let hosts = program.is_none().then_some(host).into_iter();
+        if !(filter.from..filter.until).contains(&at)
+            || !filter.matches_kind_and_hosts(StoryKind::Log, hosts, run.names())
+        {
             return Vec::new();
         }
+        let (who, verb) = program.map_or((run.host_name(host), "logs: "), |name| (name, ""));
         let mut lines = self.finish(run);
         lines.push(StoryLine {
             at_ns: at.nanos(),
-            kind: scope.kind,
-            who: run.host_name(host).to_owned(),
-            words: format!("logs: {}", escape(text)),
+            kind: StoryKind::Log,
+            who: who.to_owned(),
+            words: format!("{verb}{}", escape(text)),
             ..StoryLineBuffer::default().line
         });
         lines

@@ -12,6 +12,7 @@ use rebound_batch::compare::{CompareReport, ScenarioComparison};
 use super::assets;
 use crate::render::html::{self, Markup, markup};
 use crate::render::text::format::{grouped, unvalidated};
+use crate::render::text::programs;
 
 /// Renders the page.
 pub fn page(report: &CompareReport) -> String {
@@ -54,13 +55,15 @@ fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
 fn render_section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
     markup!(
         "<section>\n<h2>{}</h2>\n{}{}{}{}{}\
-         <p class=\"faint\">Scenario <code>{}</code></p>\n</section>\n",
+         <p class=\"faint\">Scenario <code>{}</code>{}</p>\n</section>\n",
         scenario.scenario,
         summary::section(number, scenario),
         metrics::table(scenario),
         unvalidated_notes(scenario),
         differences::panels(&report.intervals, scenario),
         over_time::panels(scenario),
-        scenario.scenario_hash
+        scenario.scenario_hash,
+        programs::options(&scenario.overrides)
+            .map_or_else(Markup::default, |it| markup!(", with <code>{}</code>", it))
     )
 }

@@ -13,7 +13,7 @@ use rebound_sim::trace::{
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
 use super::activity::CommandRateCollector;
-use super::logs::ServerLogs;
+use super::logs::RunLogs;
 use crate::exit::Failure;
 use crate::render::diagram::{self, DiagramClientPicker};
 use crate::render::focus;
@@ -55,7 +55,7 @@ pub struct RunPageDetails {
     /// The nodes that the diagrams show individually, or `None` if they show all.
     pub focus: Option<ClusterFocus>,
     /// The logs of real servers.
-    pub logs: ServerLogs,
+    pub logs: RunLogs,
     /// The commands and steps over time.
     pub activity: CommandRateCollector,
     pub names: Abbreviations,
@@ -92,7 +92,7 @@ pub fn capture_with_focus(
         names: case.names(),
         builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
         affected: DiagramClientPicker::default(),
-        logs: ServerLogs::default(),
+        logs: RunLogs::default(),
         activity: CommandRateCollector::default(),
         outages: WorstOutages::new(&case.plan, None),
     };
@@ -128,8 +128,9 @@ pub fn capture_verified(case: &RunSpec, window: TimeWindow) -> Result<RunPageDat
 
 /// Returns `data`, or fails if its run is flagged and does not reproduce.
 pub(super) fn verify_reproduces(case: &RunSpec, data: RunPageData) -> Result<RunPageData, Failure> {
-    // The explanation of an outage has repeated the run already.
-    if data.report.verdict == Verdict::Flagged && data.explanation.outages.is_empty() {
+    // The explanation of an outage has repeated the run already, but not its programs.
+    let is_repeated = !data.explanation.outages.is_empty() && case.plan.programs().is_none();
+    if data.report.verdict == Verdict::Flagged && !is_repeated {
         case.reproduce(&data.report)?;
     }
     Ok(data)
@@ -197,7 +198,7 @@ struct RunPageCollector<'a> {
     names: DisplayNames<'a>,
     builder: TimelineBuilder,
     affected: DiagramClientPicker,
-    logs: ServerLogs,
+    logs: RunLogs,
     activity: CommandRateCollector,
     outages: WorstOutages<'a>,
 }

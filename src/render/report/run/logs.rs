@@ -1,4 +1,4 @@
-//! The section of a run's page with the logs of real servers.
+//! The sections of a run's page with the output of programs and the logs of real servers.
 
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -7,39 +7,63 @@ use rebound_sim::scenario::{DisplayNames, escape};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::{count, instant};
 
-/// A page shows this many lines. `rebound replay --kind log` prints all of them.
+/// A section shows this many lines. `rebound replay --kind log` prints all of them.
 const MAX_LINES: usize = 5_000;
 
-/// The log lines of a run, in order.
+/// The log lines of a run.
 #[derive(Default)]
-pub struct ServerLogs {
+pub struct RunLogs {
+    programs: LogTable,
+    servers: LogTable,
+}
+
+impl RunLogs {
+    /// Adds a line from a host.
+    pub fn push(&mut self, names: DisplayNames<'_>, at: Time, host: HostId, text: &str) {
+        match names.program(host) {
+            Some(program) => self.programs.push(at, program.to_owned(), text),
+            None => self.servers.push(at, names.host(host), text),
+        }
+    }
+
+    /// Returns the sections that have any lines.
+    pub fn section(&self) -> Markup {
+        markup!(
+            "{}{}",
+            self.programs.section("output", "Program output", "program"),
+            self.servers.section("logs", "Server logs", "server")
+        )
+    }
+}
+
+/// The lines of one section, in order.
+#[derive(Default)]
+struct LogTable {
     lines: Vec<(Time, String, String)>,
     omitted: u64,
 }
 
-impl ServerLogs {
+impl LogTable {
     /// Adds a line, or counts it if the limit is reached.
-    pub fn push(&mut self, names: DisplayNames<'_>, at: Time, host: HostId, text: &str) {
+    fn push(&mut self, at: Time, source: String, text: &str) {
         if self.lines.len() < MAX_LINES {
-            self.lines
-                .push((at, names.host(host), escape(text).to_string()));
+            self.lines.push((at, source, escape(text).to_string()));
         } else {
             self.omitted += 1;
         }
     }
 
-    /// Returns the section, which is empty for a run on the model.
-    pub fn section(&self) -> Markup {
+    fn section(&self, id: &str, heading: &str, source_column: &str) -> Markup {
         if self.lines.is_empty() {
             return Markup::default();
         }
         let mut table = Table::new("Log lines, in order of virtual time")
             .number("time")
-            .text("server")
+            .text(source_column)
             .text("line");
-        for (at, server, text) in &self.lines {
+        for (at, source, text) in &self.lines {
             let time = Cell::number(&instant(at.nanos()), at.nanos() as f64);
-            table.row(vec![time, Cell::text(server), Cell::text(text)]);
+            table.row(vec![time, Cell::text(source), Cell::text(text)]);
         }
         let omitted = match self.omitted {
             0 => Markup::default(),
@@ -49,7 +73,9 @@ impl ServerLogs {
             ),
         };
         markup!(
-            "<section id=\"logs\">\n<h2>Server logs</h2>\n{}{}</section>\n",
+            "<section id=\"{}\">\n<h2>{}</h2>\n{}{}</section>\n",
+            id,
+            heading,
             table.render(),
             omitted
         )

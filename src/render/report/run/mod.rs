@@ -15,12 +15,14 @@ pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
+use rebound_sim::scenario::programs::ProgramReport;
 
 use super::baseline;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
+use crate::render::text::programs;
 use crate::render::text::summary::outages;
 
 /// Renders the page.
@@ -54,6 +56,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
         render_findings(report, details.is_ok()),
+        render_programs(&run.explanation.programs),
         with_details(&|it| it.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
@@ -89,6 +92,16 @@ fn scenario_section(details: &RunPageDetails) -> Markup {
         )
     });
     description.into_iter().chain(source).collect()
+}
+
+fn render_programs(all: &[ProgramReport]) -> Markup {
+    let paragraph = |it| {
+        markup!(
+            "<p class=\"about\">Program for {}</p>\n",
+            programs::describe(it)
+        )
+    };
+    all.iter().map(paragraph).collect()
 }
 
 /// Returns the labelled metrics of a run. Runs of one scenario have the same labels.

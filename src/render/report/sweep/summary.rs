@@ -9,6 +9,7 @@ use crate::render::report::command_line;
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, grouped, not_judged, share, unvalidated,
 };
+use crate::render::text::programs;
 use crate::render::text::summary::{SummaryOpening, step_count};
 
 /// Returns the page title.
@@ -73,6 +74,7 @@ pub fn facts(report: &SweepReport) -> Markup {
         ("model", text(report.model.clone())),
         ("digest", code(&report.digest)),
     ]);
+    facts.extend(programs::options(&report.overrides).map(|it| ("programs", code(&it))));
     facts.extend(
         report
             .steps

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::output::{Output, Style};
 use crate::render::text::format::count;
+use crate::render::text::programs;
 use crate::render::text::summary::{model_limits, paragraph};
 
 /// The versions that a command simulates.
@@ -32,10 +33,11 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
     all
 }
 
-/// Returns the warnings that follow from the scenario alone.
+/// Returns the warnings that follow from the scenario and its programs.
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     let mut warnings = Vec::from_iter(model_limits::warning(plan, versions.simulated));
     warnings.extend(ignored_sentinels(plan));
+    warnings.extend(plan.program_reports().iter().flat_map(programs::warnings));
     // Real servers have their own versions, whatever the scenario names.
     if versions.simulated.iter().all(|it| it.binaries().is_some()) {
         return warnings;
@@ -53,7 +55,7 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
         let Some(preset) = preset_of(plan, index) else {
             continue;
         };
-        let written = &plan.written["clients"][index]["policy"];
+        let written = plan.written_policy(index);
         let is_overridden = |name: &str| {
             written
                 .pointer(&format!("/{}", name.replace('.', "/")))
@@ -84,10 +86,8 @@ pub fn text(out: &Output, warning: &str) -> String {
 
 /// Returns the preset of a simulated group of clients.
 fn preset_of(plan: &Plan, group: usize) -> Option<&'static ClientLibraryPreset> {
-    if plan.visit.is_some() {
-        return None;
-    }
-    let written = &plan.written["clients"][group]["policy"];
+    plan.modelled_groups().get(group)?;
+    let written = plan.written_policy(group);
     let default = if plan.cluster.is_some() {
         "valkey-go-cluster"
     } else {

@@ -78,7 +78,7 @@ impl CandidateChange {
             }
             let edited = parse(&Value::Object(fields).to_string(), &plan.path).ok()?;
             let overrides = plan.overrides;
-            plan = edited;
+            plan = edited.with_programs_of(&baseline.plan).ok()?;
             plan.overrides = overrides;
         }
         let overrides = self.change.overrides.iter().map(|text| text.parse().ok());

@@ -220,7 +220,10 @@ fn client_setting(
     needs: impl Fn(&Policy) -> bool,
     (description, cost): (&str, &str),
 ) -> Option<CandidateChange> {
-    let groups = plan.groups.iter().filter(|group| needs(&group.policy));
+    let groups = plan
+        .modelled_groups()
+        .iter()
+        .filter(|group| needs(&group.policy));
     let overrides: Vec<String> = groups.map(|it| format!("{}:{text}", it.name)).collect();
     (!overrides.is_empty())
         .then(|| CandidateChange::of_settings(text, overrides, description, cost))
@@ -301,10 +304,10 @@ fn client_discovery(plan: &Plan) -> Vec<CandidateChange> {
             "Every client sends ROLE at that interval, also while nothing changes.",
         ),
     ));
-    let groups = plan.groups.iter().enumerate();
+    let groups = plan.modelled_groups().iter().enumerate();
     let unaware = groups.filter(|(_, it)| plan.sentinel.is_some() && it.policy.sentinel.is_none());
     let presets = unaware.filter_map(|(index, group)| {
-        let policy = &plan.written["clients"][index]["policy"];
+        let policy = plan.written_policy(index);
         let name = format!(
             "{}-sentinel",
             policy.as_str().or(policy["preset"].as_str())?

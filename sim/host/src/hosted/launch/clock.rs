@@ -33,6 +33,11 @@ impl RunClock {
         self.epoch
     }
 
+    /// Returns the wall clock at the scenario's time zero, as the time since 1970.
+    pub(crate) fn wall_clock_at_start(self) -> Duration {
+        self.epoch + self.warm_up.unwrap_or_default()
+    }
+
     /// Converts the world's time to that of the kernels. The two are equal during the warm-up.
     pub(crate) fn kernel_time(self, now: Time) -> Time {
         now + self.warm_up.unwrap_or_default()

@@ -176,7 +176,7 @@ impl ServerSideClientConnection {
         replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<usize, String> {
-        if context.external.is_some() {
+        if self.is_external(plan) {
             return Ok(self.send_to_real_client(plan, bytes, replies, context));
         }
         self.decoder.push(bytes);
@@ -201,6 +201,14 @@ impl ServerSideClientConnection {
             context.effects.push(self.reply_effect(tag, reply));
         }
         Ok(answered_writes)
+    }
+
+    /// Returns whether the client is real, and not one of the model's.
+    pub(super) fn is_external(&self, plan: &Plan) -> bool {
+        plan.visit.is_some()
+            && plan
+                .client_at(self.client)
+                .is_some_and(|it| plan.is_external(it))
     }
 
     fn reply_effect(&self, tag: RequestTag, reply: Reply) -> Effect {

@@ -73,7 +73,7 @@ impl ClientConnections {
         let mut connection = ServerSideClientConnection::new(socket, server.node(), client, slot);
         // Real clients authenticate themselves.
         if let Some(login) = server.access().client_login()
-            && self.plan.visit.is_none()
+            && !connection.is_external(&self.plan)
         {
             let bytes = encode(login);
             connection.add_auth(bytes.len());

@@ -167,7 +167,8 @@ impl Relay {
         let (bytes, write) = if let Message::Request(request) = message
             && self.clients.contains(socket)
         {
-            match &mut context.external {
+            let external = context.external.as_mut();
+            match external.filter(|_| request.command.call().is_some()) {
                 Some(external) => {
                     let bytes = external.request_bytes(request);
                     self.clients.add_request(socket, request, bytes.len());

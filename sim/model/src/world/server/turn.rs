@@ -13,7 +13,7 @@
 use super::ModelledServer;
 use crate::trace::Event as TraceEvent;
 use crate::world::bus::NodeRandomSource;
-use crate::world::external_clients::ExternalClientConnections;
+
 use crate::world::memory::LARGE_TURN;
 use crate::world::prefetch::EFFECTS_AHEAD;
 use crate::world::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
@@ -123,8 +123,12 @@ impl ActiveRun<'_> {
         turn.module = self
             .external
             .as_mut()
-            .map(ExternalClientConnections::command_handler);
-        act(&mut model.server, &mut turn)
+            .map(|clients| clients.command_handler(state.next_write));
+        let result = act(&mut model.server, &mut turn);
+        if let Some(clients) = &mut self.external {
+            state.next_write = clients.external.skip_write_ids(state.next_write);
+        }
+        result
     }
 
     /// Runs one iteration of a server's event loop. Its output leaves at the end, as in

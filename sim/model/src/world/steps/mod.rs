@@ -27,6 +27,8 @@ pub(super) enum TimelineStepProblem {
     NotRunning(InstanceId),
     AlreadyRunning(InstanceId),
     StillBooting(NodeId),
+    /// The program of the group at this index was in the wrong state, which the text gives.
+    ProgramState(usize, &'static str),
     HostIsDown(NodeId),
     NoLeader,
     /// `REPLICAOF` names an address at which nothing listens.

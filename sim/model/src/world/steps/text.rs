@@ -76,6 +76,9 @@ pub(super) fn describe_problem(
         TimelineStepProblem::AlreadyRunning(alive) => {
             format!("{} was still running.", process(alive))
         }
+        TimelineStepProblem::ProgramState(group, state) => {
+            format!("{} {state}", plan.groups[group].name)
+        }
         TimelineStepProblem::StillBooting(node) => {
             format!("{} was still booting.", names.node(node))
         }

@@ -4,7 +4,7 @@ use super::names::{self, ScenarioNameTable};
 use super::process::FaultTargetProcess;
 use super::timeline::ActionResolveContext;
 use super::{FieldError, Result, check, nodes};
-use crate::scenario::action::{SentinelTarget, TimelineAction};
+use crate::scenario::action::{ProgramAction, SentinelTarget, TimelineAction};
 use crate::scenario::format::{ActionSpec, RunPhasesSection, ScenarioFile, WaitSpec};
 use crate::scenario::lifecycle::{
     AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode,
@@ -36,6 +36,7 @@ pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
 /// Resolves the name of a node or of one particular Sentinel.
 fn resolve_instance(path: String, name: &str, names: &ScenarioNameTable<'_>) -> Result<InstanceId> {
     match FaultTargetProcess::from_name(path.clone(), name, names)? {
+        FaultTargetProcess::Program(_) => names.node(path, name).map(InstanceId::Node),
         FaultTargetProcess::Node(node) => Ok(InstanceId::Node(node)),
         FaultTargetProcess::Sentinel(SentinelTarget::This(sentinel)) => {
             Ok(InstanceId::Sentinel(sentinel))
@@ -164,9 +165,15 @@ pub(super) fn terminate(
     grace: Option<Duration>,
     names: &ScenarioNameTable<'_>,
 ) -> Result<TimelineAction> {
-    let process = resolve_instance(format!("{path}.node"), name, names)?;
     let grace = grace.unwrap_or(DEFAULT_GRACE);
     check::not_longer_than_a_run(format!("{path}.grace"), grace)?;
+    if let Some(group) = names.group(name) {
+        return Ok(TimelineAction::Program(
+            group,
+            ProgramAction::Terminate(grace),
+        ));
+    }
+    let process = resolve_instance(format!("{path}.node"), name, names)?;
     Ok(TimelineAction::Terminate(process, grace))
 }
 

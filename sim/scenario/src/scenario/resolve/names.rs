@@ -126,6 +126,11 @@ impl<'s> ScenarioNameTable<'s> {
         resolve_each(path, written, |path, name| self.node(path, name))
     }
 
+    /// Returns the index of the client group with this name.
+    pub fn group(&self, name: &str) -> Option<usize> {
+        self.groups.iter().position(|group| *group == name)
+    }
+
     pub(super) fn has_sentinels(&self) -> bool {
         !self.sentinels.is_empty()
     }
@@ -219,7 +224,7 @@ impl<'s> ScenarioNameTable<'s> {
         if let Some(node) = self.find_node(name) {
             return Ok(HostSelector::Node(node));
         }
-        if let Some(group) = self.groups.iter().position(|group| *group == name) {
+        if let Some(group) = self.group(name) {
             return Ok(HostSelector::Group(group));
         }
         if let Some(sentinel) = self.sentinel(name) {

@@ -1,8 +1,8 @@
-//! Resolves the target of a process or machine fault to a node or a Sentinel.
+//! Resolves the target of a process or machine fault to a node, a Sentinel or a program.
 
 use super::Result;
 use super::names::ScenarioNameTable;
-use crate::scenario::action::{SentinelAction, SentinelTarget, TimelineAction};
+use crate::scenario::action::{ProgramAction, SentinelAction, SentinelTarget, TimelineAction};
 
 use rebound_server::valkey::NodeId;
 
@@ -13,6 +13,8 @@ const LEADER: &str = "sentinel/leader";
 pub(super) enum FaultTargetProcess {
     Node(NodeId),
     Sentinel(SentinelTarget),
+    /// The program of the client group at this index.
+    Program(usize),
 }
 
 impl FaultTargetProcess {
@@ -21,6 +23,9 @@ impl FaultTargetProcess {
         name: &str,
         names: &ScenarioNameTable<'_>,
     ) -> Result<FaultTargetProcess> {
+        if let Some(group) = names.group(name) {
+            return Ok(FaultTargetProcess::Program(group));
+        }
         let which = if names.has_sentinels() && name == LEADER {
             Some(SentinelTarget::Leader)
         } else {
@@ -37,9 +42,11 @@ impl FaultTargetProcess {
         self,
         on_node: impl Fn(NodeId) -> TimelineAction,
         on_sentinel: SentinelAction,
+        on_program: ProgramAction,
     ) -> TimelineAction {
         match self {
             FaultTargetProcess::Node(node) => on_node(node),
+            FaultTargetProcess::Program(group) => TimelineAction::Program(group, on_program),
             FaultTargetProcess::Sentinel(sentinel) => {
                 TimelineAction::Sentinel(sentinel, on_sentinel)
             }

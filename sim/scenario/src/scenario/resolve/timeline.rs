@@ -4,7 +4,7 @@ use super::commands::{check_mode, open_transaction};
 use super::names::ScenarioNameTable;
 use super::process::FaultTargetProcess;
 use super::{FieldError, Result, check, dns, lifecycle, raw_commands, real, sentinel, zones};
-use crate::scenario::action::{SentinelAction, SentinelTarget, TimelineAction};
+use crate::scenario::action::{ProgramAction, SentinelAction, SentinelTarget, TimelineAction};
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaultsSection, RoleName,
     StepSpec, TriggerSpec,
@@ -329,8 +329,8 @@ fn single_action(
                     }
                     TimelineAction::Sentinel(sentinel, SentinelAction::Commands(commands))
                 }
-                (FaultTargetProcess::Node(node), _) => {
-                    TimelineAction::Operator(node, parse_commands(&path, run, context)?)
+                (FaultTargetProcess::Node(_) | FaultTargetProcess::Program(_), _) => {
+                    TimelineAction::Operator(node(name)?, parse_commands(&path, run, context)?)
                 }
                 (FaultTargetProcess::Sentinel(_), None) => return Err(no_sentinel_error(path)),
             }
@@ -395,6 +395,7 @@ fn single_action(
             process.select_action(
                 |id| TimelineAction::Pause(id, lasts),
                 SentinelAction::Pause(lasts),
+                ProgramAction::Pause(lasts),
             )
         }
         ActionSpec::Refuse { node: name, lasts } => {
@@ -418,6 +419,7 @@ fn single_action(
             process.select_action(
                 |id| TimelineAction::Crash(id, down),
                 SentinelAction::Crash(down),
+                ProgramAction::Crash(down),
             )
         }
         ActionSpec::HostDown { node: name, lasts } => {
@@ -426,14 +428,22 @@ fn single_action(
                 .optional_duration(path, "lasts", *lasts)?
                 .unwrap_or(TimelineAction::FOR_GOOD);
             let on_node = |id| TimelineAction::HostDown(id, lasts);
-            process.select_action(on_node, SentinelAction::HostDown(lasts))
+            process.select_action(
+                on_node,
+                SentinelAction::HostDown(lasts),
+                ProgramAction::HostDown(lasts),
+            )
         }
         ActionSpec::Restart {
             node: name,
             behaviour: None,
             address: None,
             old_address: None,
-        } => process(name)?.select_action(TimelineAction::Restart, SentinelAction::Restart),
+        } => process(name)?.select_action(
+            TimelineAction::Restart,
+            SentinelAction::Restart,
+            ProgramAction::Restart,
+        ),
         ActionSpec::Restart {
             node,
             behaviour,

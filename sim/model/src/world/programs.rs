@@ -1,0 +1,279 @@
+//! The hosts of the user's programs: their start, their faults, and their events other than traffic.
+
+use rebound_engine::{Duration, RandomChooser, RandomStreamName, StopReason, StreamId};
+use rebound_net::{ConnectionSide, HostId};
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::programs::{ProgramEvent, ProgramInput};
+use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
+
+use super::faults::FaultUndo;
+use super::steps::TimelineStepProblem;
+use super::{ActiveRun, ScheduledEvent, Scheduler};
+use crate::check::RawFinding;
+
+/// The number of seeds that a program's machine can have.
+const MACHINE_SEEDS: u64 = 1 << 32;
+
+/// The machine of a program.
+pub(super) struct ProgramHost {
+    stream: StreamId,
+    is_running: bool,
+    /// The number of starts so far.
+    generation: u32,
+    /// The number of active pauses of the running program.
+    stop_faults: u32,
+    /// The number of active faults that keep the machine down.
+    down_faults: u32,
+}
+
+/// The end of a program's fault.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum ProgramFaultUndo {
+    /// The number is the generation that was paused.
+    Continue(u32),
+    Restart,
+    HostUp,
+}
+
+impl ProgramHost {
+    /// Creates the hosts of a plan's programs, and registers their random streams.
+    pub(super) fn all(plan: &Plan, chooser: &mut RandomChooser) -> Vec<ProgramHost> {
+        let groups = plan.programs().map(|it| &plan.groups[it.first_group..]);
+        let names = groups.into_iter().flatten().map(|group| &group.name);
+        let streams = names.map(|name| RandomStreamName::new("program", name, "start"));
+        streams
+            .map(|name| ProgramHost::new(chooser.stream(name)))
+            .collect()
+    }
+
+    fn new(stream: StreamId) -> ProgramHost {
+        ProgramHost {
+            stream,
+            is_running: false,
+            generation: 0,
+            stop_faults: 0,
+            down_faults: 0,
+        }
+    }
+
+    /// Prepares for a new run.
+    pub(super) fn reset(&mut self) {
+        *self = ProgramHost::new(self.stream);
+    }
+}
+
+impl ActiveRun<'_> {
+    /// Schedules the start of each program, as that of its first client.
+    pub(super) fn plan_programs(&mut self, sched: &mut Scheduler) {
+        let plan = &self.state.plan;
+        for (program, host) in self.state.programs.iter().enumerate() {
+            let client = plan.first_client_of_program(program);
+            let (from, to) = plan.groups[plan.group_of(client.0).0].arrive;
+            let at = sched.chooser.time(host.stream, "arrival", from, to);
+            sched.schedule(at, ScheduledEvent::ClientStart(client).into());
+        }
+        // The trace has no keys or values, so its hash would miss a program that varies them.
+        if let Some(digest) = plan.visit.as_ref().and_then(|it| it.program_digest()) {
+            let host = self.program_host(0);
+            self.state
+                .recorder
+                .hash
+                .absorb_log(sched.now(), host, digest);
+        }
+    }
+
+    /// Starts a program, unless it is running or its machine is down.
+    #[cold]
+    pub(super) fn start_program(&mut self, program: usize, sched: &mut Scheduler) {
+        let host = &mut self.state.programs[program];
+        if host.is_running || host.down_faults > 0 {
+            return;
+        }
+        (host.is_running, host.stop_faults) = (true, 0);
+        host.generation += 1;
+        let seed = sched
+            .chooser
+            .below(host.stream, "machine-seed", MACHINE_SEEDS);
+        let wall_clock = self.real_wall_clock();
+        self.control_program(program, ProgramInput::Start { seed, wall_clock }, sched);
+    }
+
+    pub(super) fn program_host(&self, program: usize) -> HostId {
+        let plan = &self.state.plan;
+        plan.client_host(plan.first_client_of_program(program))
+    }
+
+    fn program_of_group(&self, group: usize) -> Option<usize> {
+        group.checked_sub(self.state.plan.programs()?.first_group)
+    }
+
+    fn control_program(&mut self, program: usize, input: ProgramInput, sched: &Scheduler) {
+        if let Some(clients) = &mut self.external {
+            clients
+                .external
+                .control_program(sched.now(), program, input);
+        }
+    }
+
+    fn log_program(&mut self, program: usize, text: &str, sched: &Scheduler) {
+        let host = self.program_host(program);
+        self.state.recorder.hash.absorb_log(sched.now(), host, text);
+        self.sink.log(sched.now(), host, text);
+    }
+
+    pub(super) fn apply_program_event(
+        &mut self,
+        program: usize,
+        event: ProgramEvent,
+        sched: &mut Scheduler,
+    ) {
+        let (now, side) = (sched.now(), ConnectionSide::Initiator);
+        match event {
+            ProgramEvent::Log(text) => self.log_program(program, &text, sched),
+            ProgramEvent::Keepalive(slot, options) => {
+                if let Some(conn) = self.external_connection(slot) {
+                    self.state.net.set_keepalive(sched, conn, side, options);
+                }
+            }
+            ProgramEvent::Abort(slot) => {
+                if let Some(conn) = self.external_connection(slot) {
+                    self.state.net.abort(sched, now, conn, side);
+                }
+            }
+            ProgramEvent::DnsQuery { socket, bytes } => {
+                let host = self.program_host(program);
+                if let Some((delay, bytes)) = self.state.resolver.answer_datagram(now, host, &bytes)
+                {
+                    let at = now + delay;
+                    self.control_program(
+                        program,
+                        ProgramInput::DnsAnswer { at, socket, bytes },
+                        sched,
+                    );
+                }
+                self.log_dns_notes(now);
+            }
+            ProgramEvent::Exited => self.state.programs[program].is_running = false,
+            ProgramEvent::Failed { by_signal, why } => {
+                let cause = if by_signal {
+                    Cause::FatalSignal
+                } else {
+                    Cause::ExitCode
+                };
+                let found = || RawFinding::of_nodes(cause, now, why);
+                self.state.recorder.checks.findings.add(cause, found);
+            }
+            // The launcher returns the error, so this reason is never reported.
+            ProgramEvent::Broken => sched.stop(StopReason::Deadline),
+        }
+    }
+
+    /// Returns the reason why an action on a group's program would change nothing, if there is one.
+    pub(super) fn program_obstacle(
+        &self,
+        group: usize,
+        required: Option<RequiredProcessState>,
+    ) -> Option<TimelineStepProblem> {
+        let host = self
+            .program_of_group(group)
+            .map(|it| &self.state.programs[it]);
+        let state = match host {
+            None => "is not a program",
+            Some(host) => match (required? == RequiredProcessState::Dead, host.is_running) {
+                (true, true) => "was still running",
+                (true, false) if host.down_faults > 0 => "was on a host that was down",
+                (false, false) => "was not running",
+                (true, false) | (false, true) => return None,
+            },
+        };
+        Some(TimelineStepProblem::ProgramState(group, state))
+    }
+
+    /// Carries out an action on a group's program. `lasts` overrides the action's own duration.
+    #[cold]
+    pub(super) fn apply_program_action(
+        &mut self,
+        group: usize,
+        action: ProgramAction,
+        lasts: Option<Duration>,
+        sched: &mut Scheduler,
+    ) {
+        let Some(program) = self.program_of_group(group) else {
+            return;
+        };
+        let host = &mut self.state.programs[program];
+        let (text, input, undo) = match action {
+            ProgramAction::Restart => return self.start_program(program, sched),
+            ProgramAction::Pause(_) | ProgramAction::Crash(_) | ProgramAction::Terminate(_)
+                if !host.is_running =>
+            {
+                return;
+            }
+            ProgramAction::Pause(own) => {
+                host.stop_faults += 1;
+                let undo = ProgramFaultUndo::Continue(host.generation);
+                ("is paused", ProgramInput::Pause, Some((undo, own)))
+            }
+            ProgramAction::Terminate(grace) => {
+                ("receives SIGTERM", ProgramInput::Terminate(grace), None)
+            }
+            ProgramAction::Crash(restart_after) => {
+                host.is_running = false;
+                let undo = restart_after.map(|own| (ProgramFaultUndo::Restart, own));
+                ("is killed", ProgramInput::Kill, undo)
+            }
+            ProgramAction::HostDown(own) => {
+                host.is_running = false;
+                host.down_faults += 1;
+                let machine = self.program_host(program);
+                self.state.net.set_host_up(sched, machine, false);
+                self.state.net.abort_all(sched, machine, |_, _| {});
+                (
+                    "goes down with its host",
+                    ProgramInput::Kill,
+                    Some((ProgramFaultUndo::HostUp, own)),
+                )
+            }
+        };
+        self.log_program(program, text, sched);
+        self.control_program(program, input, sched);
+        if let Some((undo, own)) = undo {
+            self.schedule_undo(
+                FaultUndo::Program(program, undo),
+                lasts.unwrap_or(own),
+                sched,
+            );
+        }
+    }
+
+    #[cold]
+    pub(super) fn end_program_fault(
+        &mut self,
+        program: usize,
+        undo: ProgramFaultUndo,
+        sched: &mut Scheduler,
+    ) {
+        let host = &mut self.state.programs[program];
+        match undo {
+            ProgramFaultUndo::Continue(generation)
+                if host.is_running && host.generation == generation =>
+            {
+                host.stop_faults -= 1;
+                if host.stop_faults == 0 {
+                    self.log_program(program, "continues", sched);
+                    self.control_program(program, ProgramInput::Continue, sched);
+                }
+            }
+            ProgramFaultUndo::Continue(_) => {}
+            ProgramFaultUndo::Restart => self.start_program(program, sched),
+            ProgramFaultUndo::HostUp => {
+                host.down_faults -= 1;
+                if host.down_faults == 0 {
+                    let machine = self.program_host(program);
+                    self.state.net.set_host_up(sched, machine, true);
+                    self.start_program(program, sched);
+                }
+            }
+        }
+    }
+}

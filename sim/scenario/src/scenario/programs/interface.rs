@@ -1,0 +1,107 @@
+//! The interface between the simulation, which does no I/O, and the code that executes programs.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use rebound_client::ConnSlot;
+use rebound_engine::{Duration, ReplayFallback, Schedule, Time};
+use rebound_net::TcpKeepalive;
+use rebound_server::valkey::Behaviour;
+
+use super::ProgramReport;
+use crate::scenario::Plan;
+
+/// A list of programs that can be run.
+pub trait ProgramLauncher: Debug + Send + Sync {
+    /// Describes each program, as of the runs so far.
+    fn reports(&self) -> Vec<ProgramReport>;
+
+    /// Executes the first pass of a run of `plan`, and returns the plan of the second.
+    ///
+    /// # Errors
+    /// A message for the user, if a program or a real server cannot continue.
+    fn record(
+        &self,
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        choices: RunChoices<'_>,
+    ) -> Result<Plan, String>;
+}
+
+/// The source of a run's random choices. Both passes use the same.
+#[derive(Copy, Clone, Debug)]
+#[non_exhaustive]
+pub struct RunChoices<'a> {
+    /// The seed.
+    pub seed: u64,
+    /// The choices that take precedence over the seed, with the fallback for all others.
+    pub schedule: Option<(&'a Schedule, ReplayFallback)>,
+    /// The time from which choices are fresh, and the number that selects them.
+    pub reseed: Option<(Time, u64)>,
+}
+
+impl<'a> RunChoices<'a> {
+    /// Lets the seed make every choice.
+    pub fn seeded(seed: u64) -> RunChoices<'a> {
+        RunChoices {
+            seed,
+            schedule: None,
+            reseed: None,
+        }
+    }
+
+    /// Follows the plan's own choices if it has any, and otherwise the seed.
+    pub fn of(plan: &'a Plan, seed: u64) -> RunChoices<'a> {
+        RunChoices {
+            schedule: plan.choices.as_deref().map(|own| (own, plan.unnamed)),
+            ..RunChoices::seeded(seed)
+        }
+    }
+}
+
+/// Something that the simulation does to a program, apart from TCP.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProgramInput {
+    /// The program starts on a fresh machine.
+    Start {
+        /// The seed of the machine's entropy and of its thread schedule.
+        seed: u64,
+        /// The real servers' wall clock at time zero, as the time since 1970.
+        wall_clock: Option<Duration>,
+    },
+    /// All its processes stop.
+    Pause,
+    /// They continue.
+    Continue,
+    /// It receives `SIGTERM`, and is killed after this grace period.
+    Terminate(Duration),
+    /// It is killed.
+    Kill,
+    /// The answer to a [`ProgramEvent::DnsQuery`] arrives at this time.
+    DnsAnswer {
+        at: Time,
+        socket: u32,
+        bytes: Vec<u8>,
+    },
+}
+
+/// Something that a program does, apart from connecting, sending and closing.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProgramEvent {
+    /// A line for the story, as a predicate such as `prints: done`.
+    Log(String),
+    /// It turns TCP keepalive on or off.
+    Keepalive(ConnSlot, Option<TcpKeepalive>),
+    /// It resets a connection.
+    Abort(ConnSlot),
+    /// It sends a datagram to the resolver.
+    DnsQuery { socket: u32, bytes: Vec<u8> },
+    /// It has ended, other than by [`ProgramInput::Kill`].
+    Exited,
+    /// Its exit is a finding, with this explanation.
+    Failed { by_signal: bool, why: String },
+    /// It cannot be simulated any further, so the run has no result.
+    Broken,
+}

@@ -1,0 +1,208 @@
+//! The user's programs, which run in virtual time in place of a scenario's client groups.
+//!
+//! Only the command line names programs. [`Plan::with_programs`] puts their groups after the
+//! modelled ones. A run then has two passes. The first executes the programs and records their
+//! traffic, which shows how many clients each contains. The second replays that recording under the
+//! checks, with the plan from [`Plan::with_program_recording`].
+
+mod interface;
+mod report;
+
+pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
+pub use report::{ProgramReport, split_program_option};
+
+use std::sync::Arc;
+
+use rebound_client::ClientId;
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
+use rebound_server::text::no_such;
+use rebound_server::valkey::{AddressBook, NodeId};
+
+use super::external_clients::{ExternalClientIdentity, RecordedClients, external_group};
+use super::{HostSelector, Plan, ScenarioError, TimelineAction};
+
+/// The target of a program that replaces all client groups.
+pub const ALL_CLIENTS: &str = "clients";
+
+/// The target of a program that administers the servers. The scenario need not have such a group.
+pub const OPERATOR: &str = "operator";
+
+/// The time between `SIGTERM` and `SIGKILL` for a program that outlives the scenario.
+pub const EXIT_GRACE: Duration = Duration::secs(5);
+
+/// The programs of a plan.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ProgramPlan {
+    /// The means to run them.
+    pub launcher: Arc<dyn ProgramLauncher>,
+    /// The plan without programs.
+    pub scenario: Arc<Plan>,
+    /// The index of the first program's group. Each later group is the next program's.
+    pub first_group: usize,
+    /// The plan before the first pass, if this is the plan of the second.
+    pub unrecorded: Option<Arc<Plan>>,
+    /// The recorded clients of each program.
+    clients: Vec<Vec<ExternalClientIdentity>>,
+}
+
+impl Plan {
+    /// Returns the programs, if any take part.
+    pub fn programs(&self) -> Option<&ProgramPlan> {
+        self.real.programs.as_ref()
+    }
+
+    /// Returns this plan with a program in place of each group that `launcher` targets.
+    ///
+    /// # Errors
+    /// If a target is not one of the groups.
+    pub fn with_programs(&self, launcher: Arc<dyn ProgramLauncher>) -> Result<Plan, ScenarioError> {
+        let programs = launcher.reports();
+        let targets: Vec<&str> = programs.iter().map(|it| &*it.group).collect();
+        let replaced = self.replaced_groups(&targets)?;
+        let is_modelled =
+            |group: &Option<usize>| !targets.contains(&ALL_CLIENTS) && !replaced.contains(group);
+        // For each new group, its index in the scenario.
+        let mut origins: Vec<_> = (0..self.groups.len())
+            .map(Some)
+            .filter(is_modelled)
+            .collect();
+        let first_group = origins.len();
+        let mut plan = self.clone();
+        plan.groups = origins
+            .iter()
+            .flatten()
+            .map(|it| self.groups[*it].clone())
+            .collect();
+        for (target, origin) in targets.iter().zip(&replaced) {
+            let mut group = external_group(target, AddressBook::of(self.root_of(NodeId(0))));
+            if let Some(own) = origin.map(|it| self.groups[it].clone()) {
+                (group.name, group.start, group.arrive) = (own.name, own.start, own.arrive);
+            }
+            plan.groups.push(group);
+        }
+        origins.extend(replaced);
+        plan.zones.groups = origins
+            .iter()
+            .map(|it| self.zones.of_group((*it)?))
+            .collect();
+        let new_index = |group| origins.iter().position(|it| *it == Some(group));
+        plan.redirect_group_paths(|group| new_index(group).map(HostSelector::Group));
+        let for_all = targets.iter().position(|it| *it == ALL_CLIENTS);
+        for action in plan.actions_mut() {
+            if let TimelineAction::Program(group, _) = action {
+                *group = new_index(*group)
+                    .or(for_all)
+                    .expect("a group is kept or replaced");
+            }
+        }
+        // The last millisecond lets the run see a program being killed.
+        plan.limits.deadline = self.limits.deadline + EXIT_GRACE + Duration::millis(1);
+        plan.real.programs = Some(ProgramPlan {
+            launcher,
+            scenario: Arc::new(self.clone()),
+            first_group,
+            unrecorded: None,
+            clients: Vec::new(),
+        });
+        Ok(plan)
+    }
+
+    /// Returns the group whose place each target takes, or `None` if it is a new group.
+    fn replaced_groups(&self, targets: &[&str]) -> Result<Vec<Option<usize>>, ScenarioError> {
+        let names: Vec<&str> = self.groups.iter().map(|group| &*group.name).collect();
+        let find = |target: &&str| match names.iter().position(|name| name == target) {
+            None if *target == ALL_CLIENTS => Ok(names.iter().position(|it| !targets.contains(it))),
+            None if *target != OPERATOR => {
+                let known = [&names[..], &[ALL_CLIENTS, OPERATOR]].concat();
+                Err(ScenarioError {
+                    file: format!("{} with --program", self.path),
+                    position: None,
+                    path: String::new(),
+                    message: no_such("group", "groups", target, &known),
+                })
+            }
+            found => Ok(found),
+        };
+        targets.iter().map(find).collect()
+    }
+
+    /// Returns this plan with the programs of `original`, of whose scenario it is a variant.
+    ///
+    /// # Errors
+    /// If the variant lacks a program's group.
+    pub fn with_programs_of(self, original: &Plan) -> Result<Plan, ScenarioError> {
+        match original.programs() {
+            Some(programs) => self.with_programs(Arc::clone(&programs.launcher)),
+            None => Ok(self),
+        }
+    }
+
+    /// Returns the plan whose groups are those of the scenario file.
+    pub fn without_programs(self: &Arc<Plan>) -> &Arc<Plan> {
+        self.programs().map_or(self, |programs| &programs.scenario)
+    }
+
+    /// Returns the plan that replays `recording`. `clients` has at least one for each program.
+    pub fn with_program_recording(
+        self: &Arc<Plan>,
+        clients: Vec<Vec<ExternalClientIdentity>>,
+        recording: Arc<dyn RecordedClients>,
+    ) -> Plan {
+        let mut plan = Plan::clone(self);
+        if let Some(programs) = &mut plan.real.programs {
+            for (group, own) in plan.groups[programs.first_group..].iter_mut().zip(&clients) {
+                group.count = own.len() as u32;
+                group.policy.readonly = own.iter().any(|client| client.readonly);
+            }
+            (programs.clients, programs.unrecorded) = (clients, Some(Arc::clone(self)));
+        }
+        plan.attach_recording(recording);
+        plan
+    }
+
+    /// Returns the time at which a program that is still running receives `SIGTERM`.
+    pub fn program_deadline(&self) -> Time {
+        self.programs()
+            .map_or(self, |it| &it.scenario)
+            .limits
+            .deadline
+    }
+
+    /// Returns the program on a host, by its index among the programs.
+    pub fn program_at(&self, host: HostId) -> Option<usize> {
+        let first_group = self.programs()?.first_group;
+        self.group_of(self.client_at(host)?.0)
+            .0
+            .checked_sub(first_group)
+    }
+
+    /// Returns the first client of a program. Its host is the program's machine.
+    pub fn first_client_of_program(&self, program: usize) -> ClientId {
+        let before = &self.groups[..self.modelled_groups().len() + program];
+        ClientId(before.iter().map(|group| group.count).sum())
+    }
+
+    /// Returns a program's name, which is that of its group.
+    pub fn program_name(&self, program: usize) -> &str {
+        &self.groups[self.modelled_groups().len() + program].name
+    }
+
+    /// Returns the clients of a group if they are known by name: those of a program with several.
+    pub(super) fn named_clients(&self, group: usize) -> &[ExternalClientIdentity] {
+        let own =
+            (self.programs()).and_then(|it| it.clients.get(group.checked_sub(it.first_group)?));
+        own.filter(|own| own.len() > 1).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the name of a group that a step or fault treats as a program, although it is none.
+    pub fn group_without_program(&self) -> Option<&str> {
+        self.actions().find_map(|action| {
+            let TimelineAction::Program(group, _) = action else {
+                return None;
+            };
+            Some(&*self.modelled_groups().get(*group)?.name)
+        })
+    }
+}

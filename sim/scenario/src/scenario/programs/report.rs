@@ -1,0 +1,64 @@
+//! The identification of programs in reports, checkpoints and printed commands.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::scenario::Plan;
+
+/// A program that ran in the simulation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ProgramReport {
+    /// The client group that it replaced, `clients` for all of them, or `operator`.
+    pub group: String,
+    /// Its command, in the shell's syntax.
+    pub command: String,
+    /// The hash of its executable and of the files that its arguments name.
+    pub hash: String,
+    /// The names of the variables from `--env`. Their values are never recorded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub variables: Vec<String>,
+    /// The system calls that failed because Rebound does not simulate them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unsupported_calls: BTreeSet<String>,
+    /// Other limits of its simulation.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub warnings: BTreeSet<String>,
+}
+
+impl ProgramReport {
+    /// Returns the first eight digits of the hash.
+    pub fn short_hash(&self) -> &str {
+        self.hash.get(..8).unwrap_or(&self.hash)
+    }
+}
+
+/// Splits one of [`Plan::override_texts`] into an option and its value, if it concerns programs.
+pub fn split_program_option(text: &str) -> Option<(&str, &str)> {
+    let parts = text.split_once(' ');
+    parts.filter(|(option, _)| matches!(*option, "--program" | "--program-hash" | "--env"))
+}
+
+impl Plan {
+    /// Describes each program, as of the runs so far.
+    pub fn program_reports(&self) -> Vec<ProgramReport> {
+        self.programs()
+            .map_or_else(Vec::new, |it| it.launcher.reports())
+    }
+
+    /// Returns the options that select the programs, each followed by its unquoted value.
+    pub fn program_options(&self) -> Vec<String> {
+        let programs = self.program_reports();
+        let option = |it: &ProgramReport| format!("--program {}={}", it.group, it.command);
+        let mut options: Vec<String> = programs.iter().map(option).collect();
+        if let Some(first) = programs.first() {
+            options.extend(first.variables.iter().map(|name| format!("--env {name}")));
+            let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
+            options.push(format!("--program-hash {}", hashes.join(",")));
+        }
+        options
+    }
+}

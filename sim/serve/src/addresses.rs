@@ -1,0 +1,85 @@
+//! The servers' addresses as real clients see them, and the environment variables that hold them.
+
+use std::net::SocketAddr;
+
+use rebound_engine::Time;
+use rebound_sim::scenario::Plan;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::config::SessionConfig;
+
+/// The addresses at which clients reach the servers.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename = "Addresses")]
+pub struct ServerAddresses {
+    /// `standalone`, `cluster` or `sentinel`.
+    pub mode: &'static str,
+    /// The address of the node or host name at which clients start.
+    pub start: SocketAddr,
+    /// The nodes.
+    pub nodes: Vec<NamedListenAddress>,
+    /// The scenario's host names, which resolve to nodes.
+    pub names: Vec<NamedListenAddress>,
+    /// The Sentinels.
+    pub sentinels: Vec<NamedListenAddress>,
+    /// The duration of the scenario's load in real seconds, from the first connection.
+    pub seconds: f64,
+}
+
+/// A node, host name or Sentinel with its address.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename = "Listener")]
+pub struct NamedListenAddress {
+    /// The name in the scenario.
+    pub name: String,
+    /// The loopback address and port.
+    pub address: SocketAddr,
+}
+
+impl ServerAddresses {
+    /// Returns the addresses for clients that start at `now`, with `pace` virtual seconds in each of
+    /// their own.
+    pub(crate) fn of(config: &SessionConfig, now: Time, pace: f64) -> ServerAddresses {
+        let plan = &config.plan;
+        let mut all = config
+            .listeners()
+            .map(|(address, name)| NamedListenAddress {
+                name: name.to_owned(),
+                address: config.socket(address),
+            });
+        let load = plan.limits.load_until.since(now);
+        ServerAddresses {
+            mode: match (&plan.cluster, &plan.sentinel) {
+                (Some(_), _) => "cluster",
+                (None, Some(_)) => "sentinel",
+                (None, None) => "standalone",
+            },
+            start: config.socket(config.start()),
+            nodes: all.by_ref().take(plan.nodes.len()).collect(),
+            names: all.by_ref().take(plan.names.len()).collect(),
+            sentinels: all.take(plan.sentinels().count()).collect(),
+            seconds: load.as_nanos() as f64 / 1e9 / pace,
+        }
+    }
+
+    /// Returns the `REBOUND_*` environment variables of a client program.
+    pub fn variables(&self, plan: &Plan) -> Vec<(String, String)> {
+        let join = |all: &[NamedListenAddress]| {
+            let addresses: Vec<String> = all.iter().map(|it| it.address.to_string()).collect();
+            addresses.join(",")
+        };
+        let always = [
+            ("REBOUND_MODE", self.mode.to_owned()),
+            ("REBOUND_HOST", self.start.ip().to_string()),
+            ("REBOUND_PORT", self.start.port().to_string()),
+            ("REBOUND_NODES", join(&self.nodes)),
+            ("REBOUND_SENTINELS", join(&self.sentinels)),
+            ("REBOUND_SERVICE", plan.sentinel_service().to_owned()),
+            ("REBOUND_SECONDS", format!("{:.3}", self.seconds)),
+        ];
+        let password = plan.password.clone().map(|it| ("REBOUND_PASSWORD", it));
+        let all = always.into_iter().chain(password);
+        all.map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+}

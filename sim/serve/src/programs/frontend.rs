@@ -1,0 +1,215 @@
+//! The bridge's frontend for programs: gives them their turns and inputs, and records their steps.
+
+use rebound_engine::Time;
+use rebound_host::programs::{ProgramError, ProgramMachine, ProgramSocket};
+use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::scenario::TimelineAction;
+use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
+use xxhash_rust::xxh3::Xxh3;
+
+use super::ListedProgram;
+use super::connections::{ProgramConnectionTable, SocketOfProgram};
+use super::instance::{ProgramInstance, ProgramStatus};
+use crate::bridge::{RealClientIo, RecordedSteps, SimStateForClientIo};
+use crate::config::SessionConfig;
+use crate::step::{BridgeStep, ClientAction, ServeEndReason};
+use crate::transcript::{RequestReplyExchange, TranscriptConnection};
+
+/// The programs of one first pass.
+pub(super) struct ProgramClientIo<'a> {
+    config: &'a SessionConfig,
+    programs: &'a [ListedProgram],
+    /// The execution of each program, while it is running.
+    instances: Vec<Option<ProgramInstance<'a>>>,
+    /// For each program, the latest time at which the scenario may still start it.
+    may_start_until: Vec<Time>,
+    table: ProgramConnectionTable,
+    recorded: Vec<(Time, BridgeStep)>,
+    /// The first program that outlived the scenario.
+    overdue: Option<usize>,
+    is_full: bool,
+    error: Option<String>,
+}
+
+impl<'a> ProgramClientIo<'a> {
+    pub(super) fn new(config: &'a SessionConfig, programs: &'a [ListedProgram]) -> Self {
+        ProgramClientIo {
+            config,
+            programs,
+            instances: programs.iter().map(|_| None).collect(),
+            may_start_until: vec![config.plan.limits.load_until; programs.len()],
+            table: ProgramConnectionTable::default(),
+            recorded: Vec::new(),
+            overdue: None,
+            is_full: false,
+            error: None,
+        }
+    }
+
+    /// Explains why the run is inconclusive, if a program had to be stopped.
+    pub(super) fn describe_overdue(&self) -> Option<String> {
+        let plan = &self.config.plan;
+        Some(format!(
+            "the program {} was still running at {}, the end of phases.settle_within; make it exit \
+             after REBOUND_SECONDS, or with code 0 on SIGTERM",
+            plan.program_name(self.overdue?),
+            plan.program_deadline()
+        ))
+    }
+
+    /// Kills the programs and returns their steps. `replies` is the digest of what they received.
+    ///
+    /// # Errors
+    /// If a program could not be simulated.
+    pub(super) fn finish(self, replies: &str) -> Result<RecordedSteps, String> {
+        self.error.map_or(Ok(()), Err)?;
+        let mut digest = Xxh3::new();
+        digest.update(replies.as_bytes());
+        for (at, step) in &self.recorded {
+            digest.update(&at.nanos().to_le_bytes());
+            if let BridgeStep::Client(ClientAction::Send { words, .. }) = step {
+                words.iter().for_each(|word| digest.update(word));
+            } else if let BridgeStep::Event(_, ProgramEvent::Log(text)) = step {
+                digest.update(text.as_bytes());
+            }
+        }
+        Ok(RecordedSteps::Programs {
+            steps: self.recorded,
+            digest: format!("{:032x}", digest.digest128()),
+        })
+    }
+
+    /// Returns the earliest turn, with its program's index.
+    fn next_turn(&self) -> Option<(Time, usize)> {
+        let instances = self.instances.iter().enumerate();
+        instances
+            .filter_map(|(index, it)| Some((it.as_ref()?.next_turn(), index)))
+            .min()
+    }
+
+    fn run_turn(&mut self, now: Time, program: usize) {
+        let instance = self.instances[program].as_mut().expect("it has a turn");
+        match instance.run_turn(now, &mut self.table) {
+            Ok(ProgramStatus::Running) => return,
+            Ok(ProgramStatus::Ended) => {}
+            Ok(ProgramStatus::Overdue) => self.overdue = self.overdue.or(Some(program)),
+            Err(error) => return self.fail(now, program, &error),
+        }
+        self.kill(program);
+        self.table.push_event(program, ProgramEvent::Exited);
+    }
+
+    fn kill(&mut self, program: usize) {
+        self.instances[program] = None;
+        self.table.abandon(program);
+    }
+
+    fn fail(&mut self, now: Time, program: usize, error: &ProgramError) {
+        let name = self.config.plan.program_name(program);
+        self.error
+            .get_or_insert(format!("at {now}, the program {name} {error}"));
+        (0..self.instances.len()).for_each(|each| self.kill(each));
+        self.table.push_event(program, ProgramEvent::Broken);
+    }
+
+    /// Returns whether a step or a fault of the scenario acts on a program, and so may restart it.
+    fn is_targeted(&self, program: usize) -> bool {
+        let own = self.config.group + program;
+        let mut actions = self.config.plan.actions();
+        actions.any(|action| matches!(action, TimelineAction::Program(group, _) if *group == own))
+    }
+
+    fn machine_of(&mut self, (program, _): SocketOfProgram) -> &mut ProgramMachine {
+        let instance = self.instances[program].as_mut();
+        &mut instance.expect("its connections end with it").machine
+    }
+}
+
+impl RealClientIo for ProgramClientIo<'_> {
+    fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time> {
+        self.is_full = status.is_full;
+        let at = if self.is_full || !self.table.steps.is_empty() {
+            now
+        } else if let Some((at, _)) = self.next_turn() {
+            at
+        } else {
+            self.may_start_until.iter().copied().fold(now, Time::max)
+        };
+        Some(at.max(now)).filter(|at| *at < until)
+    }
+
+    fn take_step(&mut self, now: Time) -> BridgeStep {
+        let step = if self.is_full {
+            BridgeStep::Client(ClientAction::End(ServeEndReason::Full))
+        } else if let Some(step) = self.table.steps.pop_front() {
+            step
+        } else if let Some((_, program)) = self.next_turn() {
+            self.run_turn(now, program);
+            return BridgeStep::Idle;
+        } else {
+            let end = self
+                .overdue
+                .map_or(ServeEndReason::Left, |_| ServeEndReason::Over);
+            BridgeStep::Client(ClientAction::End(end))
+        };
+        self.recorded.push((now, step.clone()));
+        step
+    }
+
+    fn send(&mut self, connection: u32, bytes: &[u8]) {
+        if let Some(socket) = self.table.socket(connection) {
+            self.machine_of(socket).receive(socket.1, bytes);
+        }
+    }
+
+    fn hang_up(&mut self, connection: u32, how: CloseReason) {
+        if let Some(socket) = self.table.socket(connection) {
+            self.table.forget(socket);
+            self.machine_of(socket).close(socket.1, how);
+        }
+    }
+
+    fn on_connect(&mut self, connection: u32, outcome: Result<(), ConnectFailure>) {
+        let Some(socket) = self.table.socket(connection) else {
+            return;
+        };
+        match outcome {
+            Ok(()) => self.machine_of(socket).complete_connect(socket.1),
+            Err(why) => {
+                self.table.forget(socket);
+                self.machine_of(socket).fail_connect(socket.1, why);
+            }
+        }
+    }
+
+    fn on_reply(&mut self, _: &TranscriptConnection, exchange: &RequestReplyExchange) {
+        if let Some(socket) = self.table.socket(exchange.connection)
+            && self.table.count_reply(socket)
+        {
+            self.machine_of(socket).close(socket.1, CloseReason::Fin);
+        }
+    }
+
+    fn control_program(&mut self, now: Time, program: usize, input: ProgramInput) {
+        match (input, &mut self.instances[program]) {
+            (ProgramInput::Start { seed, wall_clock }, _) => {
+                if !self.is_targeted(program) {
+                    self.may_start_until[program] = now;
+                }
+                let listed = (program, &self.programs[program]);
+                match ProgramInstance::start(self.config, listed, now, seed, wall_clock) {
+                    Ok(instance) => self.instances[program] = Some(instance),
+                    Err(error) => self.fail(now, program, &error),
+                }
+            }
+            (ProgramInput::Kill, _) => self.kill(program),
+            (_, None) => {}
+            (ProgramInput::Pause, Some(instance)) => instance.is_paused = true,
+            (ProgramInput::Continue, Some(instance)) => instance.is_paused = false,
+            (ProgramInput::Terminate(grace), Some(instance)) => instance.terminate(now, grace),
+            (ProgramInput::DnsAnswer { at, socket, bytes }, Some(instance)) => {
+                instance.queue_dns_answer(at, ProgramSocket(socket), bytes)
+            }
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! One execution of a program, from its start to its exit.
+
+use std::net::SocketAddrV4;
+
+use rebound_engine::{Duration, Time};
+use rebound_host::programs::{
+    ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions, ProgramOutput, ProgramSocket,
+};
+use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::real::program_ip;
+use rebound_sim::scenario::programs::{EXIT_GRACE, ProgramEvent};
+use rebound_sim::scenario::{escape, truncate};
+
+use super::ListedProgram;
+use super::connections::ProgramConnectionTable;
+use crate::addresses::ServerAddresses;
+use crate::config::SessionConfig;
+
+const SIGTERM: i32 = 15;
+
+/// A shell or a JVM that a signal ends exits with this code plus the signal's number.
+const SIGNAL_EXIT_BASE: i32 = 128;
+
+/// The number of characters that a finding quotes from the last line of output.
+const QUOTED_CHARS: usize = 300;
+
+/// A report keeps this many warnings about a program.
+const MAX_WARNINGS: usize = 10;
+
+/// The state of a program after a turn.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum ProgramStatus {
+    Running,
+    Ended,
+    /// It outlived the scenario, and ended without an exit code of its own.
+    Overdue,
+}
+
+/// A running program. Dropping it kills its processes.
+pub(super) struct ProgramInstance<'a> {
+    pub machine: ProgramMachine,
+    pub is_paused: bool,
+    config: &'a SessionConfig,
+    program: &'a ListedProgram,
+    index: usize,
+    /// The time of its first turn, until it has had it.
+    starts_at: Option<Time>,
+    /// The end of its grace period, once it has received `SIGTERM`.
+    kill_at: Option<Time>,
+    /// The resolver's answers that are on their way, each with its arrival time.
+    dns_answers: Vec<(Time, ProgramSocket, Vec<u8>)>,
+    last_line: Option<String>,
+}
+
+impl<'a> ProgramInstance<'a> {
+    /// Starts the program with this index, once the deployment is ready for clients.
+    pub(super) fn start(
+        config: &'a SessionConfig,
+        (index, program): (usize, &'a ListedProgram),
+        now: Time,
+        seed: u64,
+        wall_clock: Option<Duration>,
+    ) -> Result<ProgramInstance<'a>, ProgramError> {
+        let starts_at = now.max(config.start_time());
+        let own = SessionConfig {
+            group: config.group + index,
+            ..config.clone()
+        };
+        let mut options = ProgramMachineOptions::new(seed, program_ip(index));
+        options.host_name = config.plan.program_name(index).to_owned();
+        options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
+        options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));
+        Ok(ProgramInstance {
+            machine: ProgramMachine::start(&program.command, options)?,
+            is_paused: false,
+            config,
+            program,
+            index,
+            starts_at: Some(starts_at),
+            kill_at: None,
+            dns_answers: Vec::new(),
+            last_line: None,
+        })
+    }
+
+    /// Returns when it needs its next turn. The time may be in the past.
+    pub(super) fn next_turn(&self) -> Time {
+        let signal_at = self.kill_at.unwrap_or(self.config.plan.program_deadline());
+        if self.is_paused {
+            return signal_at;
+        }
+        let own = self.starts_at.unwrap_or_else(|| self.machine.next_turn());
+        let answers = self.dns_answers.iter().map(|(at, ..)| *at);
+        answers.fold(own.min(signal_at), Time::min)
+    }
+
+    /// Sends `SIGTERM`, and schedules `SIGKILL`.
+    pub(super) fn terminate(&mut self, now: Time, grace: Duration) {
+        let latest = self
+            .kill_at
+            .unwrap_or(self.config.plan.program_deadline() + EXIT_GRACE);
+        self.kill_at = Some(latest.min(now + grace));
+        self.machine.terminate();
+    }
+
+    pub(super) fn queue_dns_answer(&mut self, at: Time, socket: ProgramSocket, bytes: Vec<u8>) {
+        self.dns_answers.push((at, socket, bytes));
+    }
+
+    /// Runs the program until it blocks, and queues its steps in `table`.
+    pub(super) fn run_turn(
+        &mut self,
+        now: Time,
+        table: &mut ProgramConnectionTable,
+    ) -> Result<ProgramStatus, ProgramError> {
+        if self.starts_at.take().is_some() {
+            self.log("starts", table);
+        }
+        if self.kill_at.is_some_and(|at| at <= now) {
+            self.log("is killed at the end of its grace period", table);
+            return Ok(self.status_when_stopped(now));
+        }
+        if self.kill_at.is_none() && now >= self.config.plan.program_deadline() {
+            self.log("receives SIGTERM, because the scenario is over", table);
+            self.terminate(now, EXIT_GRACE);
+        }
+        for (_, socket, bytes) in self.dns_answers.extract_if(.., |(at, ..)| *at <= now) {
+            self.machine.answer_dns(socket, &bytes);
+        }
+        let index = self.index;
+        for output in self.machine.run(now)? {
+            match output {
+                ProgramOutput::Connect {
+                    socket,
+                    to,
+                    process,
+                } => {
+                    if !table.connect(self.config, (index, socket), to, process) {
+                        self.refuse(socket, to);
+                    }
+                }
+                ProgramOutput::Wrote { socket, bytes } => table.write((index, socket), &bytes),
+                ProgramOutput::Keepalive(socket, options) => {
+                    table.set_keepalive((index, socket), options)
+                }
+                ProgramOutput::HalfClosed(socket) => {
+                    if table.half_close((index, socket)) {
+                        self.machine.close(socket, CloseReason::Fin);
+                    }
+                }
+                // After `SIGTERM`, a request without a reply has not timed out.
+                ProgramOutput::Closed { socket, .. } if self.kill_at.is_some() => {
+                    table.abandon_socket((index, socket))
+                }
+                ProgramOutput::Closed { socket, reset } => table.close((index, socket), reset),
+                ProgramOutput::DnsQuery {
+                    socket: ProgramSocket(socket),
+                    bytes,
+                } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
+                ProgramOutput::Line(line) => {
+                    self.log(format!("prints: {line}"), table);
+                    if !line.trim().is_empty() {
+                        self.last_line = Some(line);
+                    }
+                }
+                ProgramOutput::Exited(exit) => return Ok(self.judge_exit(now, exit, table)),
+                ProgramOutput::Read { .. } | ProgramOutput::ServerExec { .. } => {}
+            }
+        }
+        Ok(ProgramStatus::Running)
+    }
+
+    fn log(&self, text: impl Into<String>, table: &mut ProgramConnectionTable) {
+        table.push_event(self.index, ProgramEvent::Log(text.into()));
+    }
+
+    fn refuse(&mut self, socket: ProgramSocket, to: SocketAddrV4) {
+        self.machine.fail_connect(socket, ConnectFailure::Refused);
+        self.warn(format!(
+            "connections to {to} were refused, because the scenario has no server there"
+        ));
+    }
+
+    fn warn(&self, warning: String) {
+        let warnings = &mut self.program.report().warnings;
+        warnings.insert(warning);
+        // Dropping the last in sort order keeps the set independent of the order of runs.
+        if warnings.len() > MAX_WARNINGS {
+            warnings.pop_last();
+        }
+    }
+
+    fn status_when_stopped(&self, now: Time) -> ProgramStatus {
+        if now >= self.config.plan.program_deadline() {
+            ProgramStatus::Overdue
+        } else {
+            ProgramStatus::Ended
+        }
+    }
+
+    /// Logs an exit, and reports it as a finding unless it is a success or the simulation caused it.
+    fn judge_exit(
+        &self,
+        now: Time,
+        exit: ProgramExit,
+        table: &mut ProgramConnectionTable,
+    ) -> ProgramStatus {
+        let (how, is_sigterm) = match exit {
+            ProgramExit::Code(code) => (
+                format!("with code {code}"),
+                code == SIGNAL_EXIT_BASE + SIGTERM,
+            ),
+            ProgramExit::Signal(signal) => (format!("on signal {signal}"), signal == SIGTERM),
+        };
+        self.log(format!("exits {how}"), table);
+        if is_sigterm && self.kill_at.is_some() {
+            return self.status_when_stopped(now);
+        }
+        if exit != ProgramExit::Code(0) {
+            let name = self.config.plan.program_name(self.index);
+            let output = self
+                .last_line
+                .as_ref()
+                .map_or("It printed nothing.".to_owned(), |line| {
+                    format!(
+                        "Its last line was: {}",
+                        escape(&truncate(line, QUOTED_CHARS))
+                    )
+                });
+            let failed = ProgramEvent::Failed {
+                by_signal: matches!(exit, ProgramExit::Signal(_)),
+                why: format!("The program {name} exited {how}. {output}"),
+            };
+            table.push_event(self.index, failed);
+        }
+        ProgramStatus::Ended
+    }
+}
+
+impl Drop for ProgramInstance<'_> {
+    fn drop(&mut self) {
+        let calls = self.machine.unsupported_calls();
+        self.program.report().unsupported_calls.extend(calls);
+        for warning in self.machine.warnings() {
+            self.warn(warning);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Runs the user's programs as clients of the simulated servers, in virtual time.
+//!
+//! `frontend` schedules the programs and feeds their steps to the bridge, `instance` follows one
+//! program from its start to its exit, and `connections` turns socket output into steps.
+//!
+//! A program reaches each server in two ways: on a loopback port, as under `serve`, and at the
+//! simulated address that DNS returns. Both lead through the simulated network.
+
+mod connections;
+mod frontend;
+mod instance;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use rebound_host::programs::ProgramCommand;
+use rebound_sim::ScenarioRunner;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::{ProgramLauncher, ProgramReport, RunChoices};
+use rebound_sim::valkey::Behaviour;
+
+use self::frontend::ProgramClientIo;
+use crate::bridge::{ClientRecordingReplayer, RealClientBridge};
+use crate::config::SessionConfig;
+use crate::reconstruct::ReconstructedCommands;
+use crate::session::{LastPromotionFinder, build_replayer};
+
+/// The programs of a command line, for [`Plan::with_programs`].
+#[derive(Debug, Default)]
+pub struct ProgramSet(Vec<ListedProgram>);
+
+/// A program, with the limits that its runs have met so far.
+#[derive(Debug)]
+struct ListedProgram {
+    command: ProgramCommand,
+    report: Mutex<ProgramReport>,
+}
+
+impl ListedProgram {
+    fn report(&self) -> MutexGuard<'_, ProgramReport> {
+        // Its sets only grow, so a panic cannot have left it inconsistent.
+        self.report.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl ProgramSet {
+    /// Adds a program in place of `group`. `text` is its command as reports show it.
+    pub fn push(&mut self, group: &str, text: &str, command: ProgramCommand) {
+        let mut report = ProgramReport::default();
+        (report.group, report.command) = (group.to_owned(), text.to_owned());
+        (report.hash, report.variables) = (command.hash(), command.variable_names());
+        let report = Mutex::new(report);
+        self.0.push(ListedProgram { command, report });
+    }
+}
+
+impl ProgramLauncher for ProgramSet {
+    fn reports(&self) -> Vec<ProgramReport> {
+        self.0.iter().map(|it| it.report().clone()).collect()
+    }
+
+    fn record(
+        &self,
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        choices: RunChoices<'_>,
+    ) -> Result<Plan, String> {
+        let config = SessionConfig::for_programs(plan, behaviour, choices.seed)?;
+        let nothing_known = ReconstructedCommands::default();
+        let frontend = ProgramClientIo::new(&config, &self.0);
+        let mut bridge = RealClientBridge::new(&config, &nothing_known, frontend);
+        let mut last_promotion = LastPromotionFinder::default();
+        ScenarioRunner::try_new(ClientRecordingReplayer::empty_plan(&config), behaviour)
+            .and_then(|mut it| it.try_run_with_external(choices, &mut bridge, &mut last_promotion))
+            .map_err(|error| error.to_string())?;
+
+        let (replies, transcript) = (bridge.digest(), bridge.transcript);
+        let overdue = bridge.frontend.describe_overdue();
+        let steps = bridge.frontend.finish(&replies)?;
+        let known = ReconstructedCommands::of(&config, &transcript, replies);
+        let mut identities = known.identities.iter().cloned();
+        let take = |count: &usize| identities.by_ref().take(*count).collect();
+        let clients = known.clients_per_program.iter().map(take).collect();
+        let mut replayer = build_replayer(&config, steps, transcript, known, &last_promotion);
+        replayer.cut_short = overdue.or(replayer.cut_short);
+        Ok(plan.with_program_recording(clients, Arc::new(replayer)))
+    }
+}

@@ -1,0 +1,174 @@
+//! The options that run the user's programs in the simulation.
+
+use std::ffi::{OsStr, OsString};
+use std::path::Path;
+use std::sync::Arc;
+
+use clap::Args;
+use itertools::Itertools;
+use rebound_host::programs::ProgramCommand;
+use rebound_serve::ProgramSet;
+use rebound_sim::scenario::programs::ALL_CLIENTS;
+use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
+
+use super::ScenarioSource;
+use crate::exit::Failure;
+use crate::interrupts;
+use crate::output::print_message;
+
+const HEADING: &str = "Your programs";
+
+/// Programs that take the place of modelled clients.
+#[derive(Args, Clone, Default)]
+pub struct ProgramArguments {
+    /// Run this command in place of one client group. The group "clients" stands for all others,
+    /// and "operator" adds a program beside them
+    #[arg(long = "program", value_name = "GROUP=COMMAND", help_heading = HEADING)]
+    programs: Vec<String>,
+    /// Pass a variable to the programs, which inherit only search paths such as PATH
+    #[arg(long = "env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
+    variables: Vec<OsString>,
+    /// Warn unless the programs have these hashes; printed replay commands include this
+    #[arg(long, value_name = "HASH,…", value_delimiter = ',', help_heading = HEADING)]
+    program_hash: Vec<String>,
+    /// Run this program in virtual time, in place of the scenario's clients
+    #[arg(id = ProgramArguments::TRAILING, last = true, value_name = "PROGRAM", help_heading = HEADING)]
+    trailing: Vec<String>,
+}
+
+impl ProgramArguments {
+    /// The ID of the argument that follows `--`.
+    pub const TRAILING: &str = "trailing_program";
+
+    /// Returns whether a program was given.
+    pub fn is_given(&self) -> bool {
+        !self.programs.is_empty() || !self.trailing.is_empty()
+    }
+
+    /// Returns `plan` with the programs, if there are any.
+    ///
+    /// # Errors
+    /// If a program or its group does not exist, or a step needs a program that was not given.
+    pub fn apply(&self, mut plan: Arc<Plan>) -> Result<Arc<Plan>, Failure> {
+        if self.is_given() {
+            interrupts::install_handler()?;
+            let with_programs = plan.with_programs(Arc::new(self.resolve()?));
+            plan = Arc::new(with_programs.map_err(Failure::usage)?);
+            self.warn_of_other_hashes(&plan);
+        } else if !self.variables.is_empty() {
+            return Err(Failure::usage(
+                "--env is for programs: add -- PROGRAM or --program GROUP=COMMAND",
+            ));
+        }
+        match plan.group_without_program() {
+            Some(group) => Err(Failure::usage(format!(
+                "{} stops or starts the clients {group}, which works only for a program: add \
+                 --program {group}=COMMAND",
+                plan.path
+            ))),
+            None => Ok(plan),
+        }
+    }
+
+    fn resolve(&self) -> Result<ProgramSet, Failure> {
+        let variables: Vec<_> = self
+            .variables
+            .iter()
+            .map(|it| parse_variable(it))
+            .try_collect()?;
+        let trailing = shell_words::join(&self.trailing);
+        let mut all: Vec<_> = self
+            .programs
+            .iter()
+            .map(|it| split_target(it))
+            .try_collect()?;
+        all.extend((!trailing.is_empty()).then_some((ALL_CLIENTS, &*trailing)));
+        if let Some(group) = all.iter().map(|(group, _)| group).duplicates().next() {
+            return Err(Failure::usage(format!(
+                "the group {} has two programs: expected one for each group",
+                quoted(group)
+            )));
+        }
+        let mut set = ProgramSet::default();
+        for (group, text) in all {
+            set.push(group, text, resolve_command(text, variables.clone())?);
+        }
+        Ok(set)
+    }
+
+    fn warn_of_other_hashes(&self, plan: &Plan) {
+        for (program, expected) in plan.program_reports().iter().zip(&self.program_hash) {
+            if !program.hash.starts_with(&expected.to_ascii_lowercase()) {
+                print_message(&format!(
+                    "warning: {} has the hash {}, but this run was recorded with {expected}; a seed \
+                     gives the same run only with the same program",
+                    quoted(&program.command),
+                    program.short_hash()
+                ));
+            }
+        }
+    }
+}
+
+/// Returns whether a word after `--` names a scenario or a result, and not a program.
+pub fn is_input_file(word: &str) -> bool {
+    let extension = Path::new(word).extension().and_then(OsStr::to_str);
+    extension.is_some_and(|it| SCENARIO_EXTENSIONS.contains(&it))
+        || (ScenarioSource::resolve(Path::new(word)).is_ok()
+            && ProgramCommand::resolve(vec![word.into()], Vec::new()).is_err())
+}
+
+fn split_target(argument: &str) -> Result<(&str, &str), Failure> {
+    let parts = argument
+        .split_once('=')
+        .filter(|(_, command)| !command.trim().is_empty());
+    parts.ok_or_else(|| {
+        Failure::usage(format!(
+            "--program {}: expected GROUP=COMMAND, such as 'workers=python3 worker.py'",
+            quoted(argument)
+        ))
+    })
+}
+
+/// Parses `NAME=VALUE`, or looks up `NAME`. No error quotes a value, which may be a secret.
+fn parse_variable(argument: &OsStr) -> Result<(OsString, OsString), Failure> {
+    let Some(text) = argument.to_str() else {
+        return Err(Failure::usage(
+            "--env: expected UTF-8; export the variable, and give only its name",
+        ));
+    };
+    let (name, value) = match text.split_once('=') {
+        Some((name, value)) => (name, Some(value.into())),
+        None => (text, std::env::var_os(text)),
+    };
+    match value {
+        _ if name.is_empty() => Err(Failure::usage(
+            "--env has no name: expected NAME or NAME=VALUE",
+        )),
+        Some(value) => Ok((name.into(), value)),
+        None => Err(Failure::usage(format!(
+            "--env {name}: the variable is not set; export it, or write --env {name}=VALUE"
+        ))),
+    }
+}
+
+/// Finds the program of a command in the shell's syntax. As in `make`, a shell runs the command only
+/// if it is more than a list of words.
+fn resolve_command(
+    text: &str,
+    variables: Vec<(OsString, OsString)>,
+) -> Result<ProgramCommand, Failure> {
+    let mut words = shell_words::split(text).map_err(|why| {
+        Failure::usage(format!("the command {} is malformed: {why}", quoted(text)))
+    })?;
+    let is_literal =
+        |text: &str| !text.contains(['$', '`', '|', '&', ';', '<', '>', '(', '*', '?', '~', '\n']);
+    let starts_with_name = words.first().is_some_and(|first| !first.contains('='));
+    if shell_words::join(&words) != text && !(is_literal(text) && starts_with_name) {
+        // The shell ignores the words after its own name, but the hash covers the files among them.
+        words.splice(..0, ["sh", "-c", text, "sh"].map(str::to_owned));
+    }
+    let name = quoted(&words[0]);
+    ProgramCommand::resolve(words.into_iter().map(OsString::from).collect(), variables)
+        .map_err(|error| Failure::usage(format!("the program {name} {error}")))
+}

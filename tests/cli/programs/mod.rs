@@ -1,0 +1,302 @@
+//! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
+
+use serde_json::{Value, json};
+
+use crate::program::{Ended, Lab};
+
+const COUNTER: &str = "python3 -S counter.py";
+
+/// Returns a folder with the Python program and a scenario, `s.json`, that has these steps.
+fn lab_with(timeline: Value) -> Lab {
+    let lab = Lab::empty();
+    let scenario = json!({
+        "name": "s",
+        "behaviour": "9.1",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "clients": [{"name": "app", "count": 5}, {"name": "web", "count": 2}],
+        "timeline": timeline,
+        "phases": {"faults_until": "1800ms", "load_until": "2s", "settle_within": "2s"},
+    });
+    lab.write("s.json", &scenario.to_string());
+    lab.write("counter.py", include_str!("counter.py"));
+    lab
+}
+
+/// Returns a folder whose scenario promotes a replica that lacks the last writes.
+fn lossy_failover() -> Lab {
+    lab_with(json!([
+        {"at": "500ms", "do": {"cut": {"from": "b", "to": "a", "lasts": "1s"}}},
+        {"at": "1s", "do": {"crash": {"node": "a"}}},
+        {"at": "1300ms", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}},
+    ]))
+}
+
+/// Runs `rebound` with a shell's arguments, and returns all its output with single spaces.
+#[track_caller]
+fn output(lab: &Lab, arguments: &str, expected_code: i32) -> String {
+    let Ended {
+        code,
+        stdout,
+        stderr,
+    } = lab.shell(&format!("rebound {arguments}"));
+    let text = stdout + &stderr;
+    assert_eq!(code, expected_code, "{arguments}: {text}");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[track_caller]
+fn report(lab: &Lab, arguments: &str) -> Value {
+    let ended = lab.shell(&format!("rebound --format json {arguments}"));
+    serde_json::from_str(&ended.stdout).expect(&ended.stderr)
+}
+
+#[track_caller]
+fn assert_in_order(text: &str, parts: &[&str]) {
+    let mut rest = text;
+    for part in parts {
+        let Some((_, after)) = rest.split_once(part) else {
+            panic!("{part:?} is missing or out of order: {text}");
+        };
+        rest = after;
+    }
+}
+
+#[test]
+fn a_failed_assertion_is_a_finding_that_its_printed_command_replays() {
+    let lab = lossy_failover();
+    let run = report(
+        &lab,
+        &format!("run s.json --env TOKEN=hunter2 -- {COUNTER} '$one'"),
+    );
+    assert!(run["writes"]["lost"].as_u64() > Some(5), "{run}");
+    assert_eq!(run["programs"][0]["variables"], json!(["TOKEN"]));
+    assert!(!run.to_string().contains("hunter2"));
+    let mut findings = run["findings"].as_array().unwrap().iter();
+    let failed = findings.find(|it| it["check"] == "program-failed").unwrap();
+    assert_in_order(failed["why"].as_str().unwrap(), &["code 1", "went back"]);
+
+    let replay = lab.shell(&format!(
+        "TOKEN=hunter2 {}",
+        failed["replay"].as_str().unwrap()
+    ));
+    assert_eq!(replay.stderr, "");
+    assert_in_order(
+        &replay.stdout,
+        &[
+            "has 7 letters",
+            "prints: ConnectionRefusedError",
+            "REPLICAOF",
+            "prints: the counter went back",
+            "exits with code 1",
+        ],
+    );
+}
+
+#[test]
+fn a_sweep_does_not_depend_on_threads_or_on_the_folder() {
+    let sweep = |jobs| {
+        report(
+            &lab_with(json!([])),
+            &format!("sweep s.json --seeds 0..2 --detail --jobs {jobs} -- {COUNTER} one two"),
+        )
+    };
+    let first = sweep(1);
+    assert_eq!(first["verdicts"]["clean"], 2, "{first}");
+    assert_eq!(first["groups"][0]["clients"], 4);
+    assert_eq!(first, sweep(2));
+}
+
+#[test]
+fn programs_and_modelled_clients_lose_their_own_writes() {
+    let lab = lossy_failover();
+    let run = report(
+        &lab,
+        &format!("run s.json --program 'app={COUNTER} one two' --program operator=true"),
+    );
+    let groups = run["groups"].as_array().unwrap().iter();
+    let sizes: Value = groups
+        .map(|it| json!([it["group"], it["clients"]]))
+        .collect();
+    assert_eq!(sizes, json!([["web", 2], ["app", 2], ["operator", 1]]));
+    assert_eq!(run["findings_clients"]["lost-write"], 4, "{run}");
+    output(
+        &lab_with(json!([])),
+        &format!("run s.json --program 'app={COUNTER}'"),
+        0,
+    );
+}
+
+#[test]
+fn faults_cut_pause_kill_and_restart_a_program() {
+    let lab = lab_with(json!([
+        {"at": "10ms", "do": {"cut": {"from": "app", "to": "a", "lasts": "600ms"}}},
+        {"at": "700ms", "do": {"pause": {"node": "app", "lasts": "200ms"}}},
+        {"at": "1s", "do": {"crash": {"node": "app", "restart_after": "100ms"}}},
+        {"at": "1300ms", "do": {"host_down": {"node": "app", "lasts": "100ms"}}},
+        {"at": "1600ms", "do": {"terminate": {"node": "app"}}},
+        {"at": "1700ms", "do": {"restart": {"node": "app"}}},
+    ]));
+    let story = lab.shell(&format!(
+        "rebound replay s.json --kind log --program 'app={COUNTER}'"
+    ));
+    assert_in_order(
+        &(story.stdout + &story.stderr),
+        &[
+            "TimeoutError",
+            "is paused",
+            "continues",
+            "is killed",
+            "letters",
+            "goes down",
+            "letters",
+            "exits on signal 15",
+            "letters",
+            "exits with code 0",
+        ],
+    );
+    assert_in_order(&output(&lab, "run s.json", 2), &["--program app=COMMAND"]);
+}
+
+#[test]
+fn a_paused_program_does_not_run() {
+    let lab = lab_with(json!([{"at": "200ms", "do": {"pause": {"node": "app", "lasts": "1s"}}}]));
+    let run = report(&lab, "run s.json --program 'app=sleep 0.5; kill -USR1 $$'");
+    let finding = &run["findings"][0];
+    assert_eq!(finding["cause"], "fatal-signal");
+    assert_eq!(finding["at_ns"].as_u64().unwrap() / 100_000_000, 12);
+}
+
+#[test]
+fn a_program_that_never_exits_is_inconclusive_unless_it_handles_sigterm() {
+    let lab = lab_with(json!([]));
+    let run = |handler, code| {
+        output(
+            &lab,
+            &format!("run s.json -- sh -c 'trap {handler} TERM; while sleep 1; do :; done'"),
+            code,
+        )
+    };
+    for handler in ["-", ":"] {
+        assert_in_order(&run(handler, 3), &["app was still running at 4"]);
+    }
+    run("\"exit 0\"", 0);
+}
+
+#[test]
+fn pages_show_output_as_text_and_stored_results_start_no_program() {
+    let lab = lossy_failover();
+    output(
+        &lab,
+        &format!("report s.json --out run.html -- {COUNTER} one two"),
+        0,
+    );
+    let page = lab.read("run.html");
+    assert_in_order(&page, &["app/one", "Program output", "&lt;b&gt;token"]);
+    assert!(!page.contains("<b>token"));
+    output(&lab, "run s.json --format json -- false > run.json", 1);
+    assert_in_order(
+        &output(&lab, "report run.json --out run.html", 0),
+        &["never starts"],
+    );
+}
+
+#[test]
+fn checkpoints_belong_to_one_program() {
+    let lab = lab_with(json!([]));
+    let shard = |command: &str, number: u8, file: &str, code| {
+        output(
+            &lab,
+            &format!(
+                "{command} s.json --seeds 0..2 --shard {number}/2 --resume {file} -- sh job.sh"
+            ),
+            code,
+        )
+    };
+    let compare = "compare --behaviours 8.1,9.1";
+    lab.write("job.sh", "exit 3");
+    shard("sweep", 1, "1.json", 1);
+    shard("sweep", 2, "2.json", 1);
+    shard(compare, 1, "compare.json", 0);
+    assert_in_order(
+        &output(&lab, "merge 1.json 2.json", 1),
+        &["rebound replay s.json --program 'clients=sh job.sh'"],
+    );
+    lab.write("job.sh", "exit 0");
+    shard("sweep", 2, "other.json", 0);
+    for refusal in [
+        shard("sweep", 1, "1.json", 2),
+        shard(compare, 1, "compare.json", 2),
+        output(&lab, "merge 1.json other.json", 2),
+    ] {
+        assert_in_order(&refusal, &["--program-hash", "--program-hash"]);
+    }
+}
+
+#[test]
+fn searches_run_the_program_in_every_variant() {
+    let lab = lab_with(json!([
+        {"at": "300ms", "do": {"pause": {"node": "b", "lasts": "10ms"}}},
+        {"at": "500ms", "do": {"refuse": {"node": "a", "lasts": "1s"}}},
+    ]));
+    lab.write(
+        "dial.sh",
+        "sleep 1; exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT",
+    );
+    let run = |command: &str, code| output(&lab, &format!("{command} -- bash dial.sh"), code);
+    assert_in_order(
+        &run("shrink s.json --out small.json", 0),
+        &["replay small.json --program"],
+    );
+    let small = lab.read("small.json");
+    assert!(
+        small.contains("refuse") && !small.contains("pause") && !small.contains("dial.sh"),
+        "{small}"
+    );
+    assert_in_order(
+        &run("cause s.json", 0),
+        &["from the start", "pause", "not needed", "refuse", "NEEDED"],
+    );
+    assert_in_order(
+        &run("sweep s.json --swarm --seeds 0..3 --keep finds", 1),
+        &["program-failed", "rebound run finds/", "--program"],
+    );
+    let varied = report(
+        &lab,
+        "compare s.json --vary hz=10,20 --seeds 0..2 -- bash dial.sh",
+    );
+    assert_eq!(
+        varied["scenarios"][1]["behaviours"][0]["verdicts"]["flagged"],
+        2
+    );
+}
+
+#[test]
+fn mistakes_name_their_fix() {
+    let lab = lab_with(json!([]));
+    for (arguments, message) in [
+        ("-- no-such-program", "no-such-program"),
+        ("--program ap=true", "\"app\""),
+        ("--program true", "expected GROUP=COMMAND"),
+        ("--program app=true --program app=false", "two programs"),
+        ("--program 'app=echo \"'", "closing quote"),
+        ("--env A=1", "add -- PROGRAM"),
+        ("--env NOT_SET_ANYWHERE -- true", "export it"),
+    ] {
+        assert_in_order(
+            &output(&lab, &format!("run s.json {arguments}"), 2),
+            &[message],
+        );
+    }
+}
+
+#[test]
+fn two_dashes_before_a_scenario_only_end_the_options() {
+    let lab = lab_with(json!([]));
+    lab.write("-t.json", &lab.read("s.json").replace("\"s\"", "\"t\""));
+    assert_eq!(report(&lab, "run -- -t.json")["scenario"], "t");
+    let both = report(
+        &lab,
+        "compare --seeds 0..1 --behaviours 8.1,9.1 s.json -- -t.json",
+    );
+    assert_eq!(both["scenarios"][1]["scenario"], "t");
+}

@@ -1,0 +1,61 @@
+//! `--program` with `--server`: programs and real servers in one simulation.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use super::{Workspace, server};
+
+/// Runs a command with a program, and with the server's own `valkey-cli` in `PATH`. The run must be
+/// clean.
+fn run_clean(workspace: &Workspace, arguments: &str, program: &str) -> String {
+    let server = server("9.1.0");
+    let tools = server.parent().unwrap().display();
+    let mut command = workspace.command(arguments, &server);
+    command.env("PATH", format!("{tools}:/usr/bin:/bin"));
+    let output = command.args(["--program", program]).output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_operator_program_moves_slots_under_modelled_clients() {
+    let workspace = Workspace::new();
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/operator");
+    for name in ["reshard.json", "reshard.sh"] {
+        std::fs::copy(example.join(name), workspace.path().join(name)).unwrap();
+    }
+    let story = run_clean(
+        &workspace,
+        "replay reshard.json --kind message,log --all",
+        "operator=./reshard.sh",
+    );
+    for part in ["MIGRATE", "MOVED", "exits with code 0"] {
+        assert!(story.contains(part), "{part}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_program_shares_the_servers_clock_and_follows_a_name_to_a_new_address() {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "db"}],
+        "dns": {"ttl": "1s"},
+        "timeline": [
+            {"at": "1s", "do": {"crash": {"node": "db"}}},
+            {"at": "2s", "do": {"restart": {"node": "db", "address": "10.0.0.9", "old_address": "refuses"}}},
+        ],
+        "phases": {"load_until": "6s"},
+        "checks": {"no-primary": {"enabled": false}},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    let script = r#"clients=set -ex
+        [ "$(valkey-cli time | head -1)" = "$(date +%s)" ]
+        sleep 5
+        valkey-cli ping && exit 1
+        valkey-cli -h db ping"#;
+    run_clean(&workspace, "run s.json --verify", script);
+}
