@@ -415,3 +415,13 @@ fn it_ends_when_its_terminal_goes_away() {
     let _ = child.kill();
     assert!(ended.is_some(), "it goes on without a terminal");
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_story_shows_the_output_of_a_program() {
+    let lab = Lab::new();
+    let arguments = ["tui", CLEAN, "--", "sh", "-c", "sleep 2; echo hello"];
+    let mut session = Session::start(&lab.path(""), &arguments, (140, 50));
+    session.shows("Records");
+    session.press("sG", "prints: hello");
+}

@@ -95,11 +95,11 @@ impl Reproducer {
         };
         let picker = ExplanationStepPicker {
             finding,
-            plan: &self.plan,
+            plan: &case.plan,
             steps: Vec::new(),
         };
         let mut sink =
-            NarratingSink::with_focus(&self.plan, self.behaviour, filter, focus.as_ref(), picker);
+            NarratingSink::with_focus(&case.plan, self.behaviour, filter, focus.as_ref(), picker);
         case.run(&mut sink)?;
         Ok(Some(sink.finish().into_explanation()))
     }

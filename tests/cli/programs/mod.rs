@@ -118,6 +118,7 @@ fn programs_and_modelled_clients_lose_their_own_writes() {
         .map(|it| json!([it["group"], it["clients"]]))
         .collect();
     assert_eq!(sizes, json!([["web", 2], ["app", 2], ["operator", 1]]));
+    assert_eq!(run["virtual_ns"], 4_000_000_000_u64);
     assert_eq!(run["findings_clients"]["lost-write"], 4, "{run}");
     output(
         &lab_with(json!([])),
@@ -197,6 +198,20 @@ fn pages_show_output_as_text_and_stored_results_start_no_program() {
     assert_in_order(
         &output(&lab, "report run.json --out run.html", 0),
         &["never starts"],
+    );
+}
+
+#[test]
+fn ci_formats_explain_the_findings_of_a_programs_clients() {
+    let lab = lossy_failover();
+    output(
+        &lab,
+        &format!("sweep s.json --seeds 1..2 --junit out.xml -- {COUNTER} one two"),
+        1,
+    );
+    assert_in_order(
+        &lab.read("out.xml"),
+        &["lost-write", "app/", "program-failed", "went back"],
     );
 }
 

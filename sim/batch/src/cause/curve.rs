@@ -11,6 +11,8 @@ use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
 const EVENT_BUDGET: u64 = 15_000_000;
+/// The cost of starting programs, in events of equal duration.
+const PROGRAM_COST: u64 = 1_000_000;
 /// The number of evenly spaced branch points. Up to `MAX_POINTS` are added by bisecting the
 /// steepest parts of the curve.
 const EVEN_POINTS: usize = 8;
@@ -49,6 +51,7 @@ impl ReproductionCurve {
         times.retain(|at| *at < found_at);
         times.push(found_at);
         times.dedup();
+        let events = events + variations.case.plan.programs().map_or(0, |_| PROGRAM_COST);
         let affordable = EVENT_BUDGET / (events.max(1) * MAX_POINTS as u64);
         let mut curve = ReproductionCurve {
             futures: affordable.clamp(4, 16),

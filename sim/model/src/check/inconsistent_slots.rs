@@ -200,6 +200,7 @@ impl<'a> FinalClusterViews<'a> {
         let cluster = self.plan.cluster.as_ref()?;
         let unassigns = (self.plan.operators_commands())
             .any(|command| command.kind() == CommandKind::ClusterForget)
+            || self.plan.has_operator_program()
             || self.plan.real.commands.iter().any(|raw| raw.is("CLUSTER"));
         if unassigns {
             return None;

@@ -6,7 +6,6 @@ use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
 use super::lifecycle::StepWait;
 use super::overrides::ScenarioOverride;
-use super::programs::OPERATOR;
 use super::real::RealServerPlan;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
@@ -393,9 +392,7 @@ impl Plan {
         ];
         self.operators_commands()
             .any(|command| moves.contains(&command.kind()))
-            || self.groups[self.modelled_groups().len()..]
-                .iter()
-                .any(|it| it.name == OPERATOR)
+            || self.has_operator_program()
     }
 
     /// Returns a node's name. Sentinel's messages identify a node that has moved by the index of

@@ -57,6 +57,10 @@ impl<'a> ProgramClientIo<'a> {
         ))
     }
 
+    pub(super) fn last_step_time(&self) -> Time {
+        self.recorded.last().map_or(Time::ZERO, |(at, _)| *at)
+    }
+
     /// Kills the programs and returns their steps. `replies` is the digest of what they received.
     ///
     /// # Errors
@@ -93,7 +97,7 @@ impl<'a> ProgramClientIo<'a> {
             Ok(ProgramStatus::Running) => return,
             Ok(ProgramStatus::Ended) => {}
             Ok(ProgramStatus::Overdue) => self.overdue = self.overdue.or(Some(program)),
-            Err(error) => return self.fail(now, program, &error),
+            Err(error) => return self.fail(program, &error),
         }
         self.kill(program);
         self.table.push_event(program, ProgramEvent::Exited);
@@ -104,10 +108,10 @@ impl<'a> ProgramClientIo<'a> {
         self.table.abandon(program);
     }
 
-    fn fail(&mut self, now: Time, program: usize, error: &ProgramError) {
+    fn fail(&mut self, program: usize, error: &ProgramError) {
         let name = self.config.plan.program_name(program);
         self.error
-            .get_or_insert(format!("at {now}, the program {name} {error}"));
+            .get_or_insert(format!("the program {name} {error}"));
         (0..self.instances.len()).for_each(|each| self.kill(each));
         self.table.push_event(program, ProgramEvent::Broken);
     }
@@ -199,7 +203,7 @@ impl RealClientIo for ProgramClientIo<'_> {
                 let listed = (program, &self.programs[program]);
                 match ProgramInstance::start(self.config, listed, now, seed, wall_clock) {
                     Ok(instance) => self.instances[program] = Some(instance),
-                    Err(error) => self.fail(now, program, &error),
+                    Err(error) => self.fail(program, &error),
                 }
             }
             (ProgramInput::Kill, _) => self.kill(program),

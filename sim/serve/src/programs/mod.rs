@@ -12,6 +12,7 @@ mod instance;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rebound_engine::Duration;
 use rebound_host::programs::ProgramCommand;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::Plan;
@@ -74,6 +75,7 @@ impl ProgramLauncher for ProgramSet {
             .map_err(|error| error.to_string())?;
 
         let (replies, transcript) = (bridge.digest(), bridge.transcript);
+        let last_step = bridge.frontend.last_step_time();
         let overdue = bridge.frontend.describe_overdue();
         let steps = bridge.frontend.finish(&replies)?;
         let known = ReconstructedCommands::of(&config, &transcript, replies);
@@ -82,6 +84,9 @@ impl ProgramLauncher for ProgramSet {
         let clients = known.clients_per_program.iter().map(take).collect();
         let mut replayer = build_replayer(&config, steps, transcript, known, &last_promotion);
         replayer.cut_short = overdue.or(replayer.cut_short);
-        Ok(plan.with_program_recording(clients, Arc::new(replayer)))
+        let mut recorded = plan.with_program_recording(clients, Arc::new(replayer));
+        // A grace period that no program used must not lengthen the outages of modelled clients.
+        recorded.limits.deadline = plan.program_deadline().max(last_step + Duration::nanos(1));
+        Ok(recorded)
     }
 }

@@ -153,8 +153,11 @@ fn run_baseline(
         )));
     }
     let mut runs = RunsBySeed::from_iter(run(initial.0.clone(), Some(initial.0.start))?);
-    // The number of events does not reflect the work of real servers.
-    if seeds.is_some() || baseline.behaviour.binaries().is_some() {
+    // The number of events does not reflect the work of real servers or programs.
+    if seeds.is_some()
+        || baseline.behaviour.binaries().is_some()
+        || baseline.plan.programs().is_some()
+    {
         return Ok((initial, runs));
     }
     let count = (BASELINE_EVENTS / runs[&0].0.events.max(1)).clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);

@@ -85,7 +85,10 @@ pub(super) fn operator_changes_keys(plan: &Plan) -> bool {
         CommandKind::PExpire,
         CommandKind::Set,
     ];
-    !plan.real.commands.is_empty()
+    // A program may migrate or delete the keys of the modelled clients beside it.
+    let shares_keys = plan.programs().is_some() && plan.modelled_clients() > 0;
+    shares_keys
+        || !plan.real.commands.is_empty()
         || (plan.operators_commands()).any(|command| removes.contains(&command.kind()))
 }
 

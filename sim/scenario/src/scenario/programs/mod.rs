@@ -162,6 +162,12 @@ impl Plan {
         plan
     }
 
+    /// Returns `true` if a program is the operator, whose commands are then unknown before the run.
+    pub fn has_operator_program(&self) -> bool {
+        let groups = self.programs().map(|it| &self.groups[it.first_group..]);
+        groups.into_iter().flatten().any(|it| it.name == OPERATOR)
+    }
+
     /// Returns the time at which a program that is still running receives `SIGTERM`.
     pub fn program_deadline(&self) -> Time {
         self.programs()
