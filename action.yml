@@ -69,7 +69,7 @@ inputs:
 outputs:
   exit-code:
     description: "Rebound's exit code; the step fails if it is not 0"
-    value: ${{ steps.run.outputs.exit-code }}
+    value: ${{ steps.run.outputs.exit-code || steps.inputs.outputs.exit-code }}
 
 runs:
   using: composite
@@ -86,13 +86,23 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
+        MAX_TIME: ${{ inputs.max-time }}
+        SCENARIOS: ${{ inputs.scenarios }}
+        SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
         SUMMARY: ${{ inputs.summary }}
         ANNOTATIONS: ${{ inputs.annotations }}
       run: |
         set -u
         refuse() { # MESSAGE
             echo "::error title=Rebound::$1"
+            echo "exit-code=2" >> "$GITHUB_OUTPUT"
             exit 2
+        }
+        # These inputs do not change what is tested, so workflows that pass them keep working.
+        unused() { # INPUT VALUE DEFAULT
+            if [ -n "$2" ] && [ "$2" != "$3" ]; then
+                echo "::warning title=Rebound::The input $1 has no effect on $COMMAND: remove it."
+            fi
         }
         switch() { # INPUT VALUE
             case $2 in
@@ -109,6 +119,9 @@ runs:
         check)
             if [ -n "$SCENARIO$SEEDS" ]; then
                 refuse "The inputs scenario and seeds are for a sweep: expected command: sweep."
+            fi
+            if [ -n "$BEHAVIOUR" ]; then
+                refuse "The input behaviour is for a sweep: check tests the behaviours that each scenario expects."
             fi
             ;;
         sweep)
@@ -129,6 +142,12 @@ runs:
             ;;
         *) refuse "The input command is not check, sweep or audit." ;;
         esac
+        if [ "$COMMAND" = check ]; then
+            unused max-time "$MAX_TIME" ""
+        else
+            unused scenarios "$SCENARIOS" scenarios
+            unused seeds-per-scenario "$SEEDS_PER_SCENARIO" ""
+        fi
 
     - name: Build Rebound
       if: ${{ inputs.binary == '' }}

@@ -263,19 +263,42 @@ fn the_action_names_what_is_missing() {
         (&[("scenario", CLEAN)], "expected command: sweep"),
         (&[("command", "run")], "not check, sweep or audit"),
         (&[("command", "audit")], "The input server is missing"),
+        (&[("behaviour", "8.1")], "behaviour is for a sweep"),
         (&[("baseline", "old")], "are for an audit"),
         (
             &[("annotations", "yes")],
             "The input annotations is neither",
         ),
     ] {
+        lab.write("output", "");
         let (code, printed) = script(&lab, &steps[0], &action, inputs);
+        assert_eq!(lab.read("output"), "exit-code=2\n");
         let start = "::error title=Rebound::";
         assert!(
             printed.starts_with(start) && printed.contains(message),
             "{printed}"
         );
         assert_eq!((code, printed.lines().count()), (2, 1), "{printed}");
+    }
+}
+
+#[test]
+fn the_action_warns_of_inputs_without_effect() {
+    let (lab, action) = (Lab::empty(), yaml("action.yml"));
+    let sweep = [("command", "sweep"), ("scenario", CLEAN), ("seeds", "0..2")];
+    for (needed, unused) in [
+        (&[][..], "max-time"),
+        (&sweep, "seeds-per-scenario"),
+        (&sweep, "scenarios"),
+    ] {
+        let run = |inputs: &[(&str, &str)]| script(&lab, step(&action, "inputs"), &action, inputs);
+        assert_eq!(run(needed), (0, String::new()));
+        let (code, printed) = run(&[needed, &[(unused, "5")]].concat());
+        assert_eq!(code, 0);
+        assert!(
+            printed.starts_with(&format!("::warning title=Rebound::The input {unused} ")),
+            "{printed}"
+        );
     }
 }
 
