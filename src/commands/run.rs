@@ -7,7 +7,7 @@ use itertools::Itertools;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{Finding, FindingsOfCause, RunReport, StepReport, Verdict};
+use rebound_sim::results::{Cause, Finding, FindingsOfCause, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
@@ -168,7 +168,12 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     let mut layout = OneScreenReport::default();
     let verdict = verdict(out, report.verdict);
     layout.required(format!("{}: {verdict}\n", run_title(report)));
-    if !out.quiet() {
+    // The figures of such a run describe another deployment.
+    let lacks_setting = report
+        .findings
+        .iter()
+        .any(|it| it.cause == Cause::UnsimulatedSetting.name());
+    if !out.quiet() && (out.verbose() || !lacks_setting) {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive {
         let caveats = SummaryOpening::of_run(report).caveats;

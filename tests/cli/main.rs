@@ -5,6 +5,7 @@ mod causes;
 mod commands;
 mod comparisons;
 mod conform;
+mod deployments;
 mod diagrams;
 mod drawn;
 mod explanations;

@@ -92,6 +92,12 @@ impl UntimedScenario {
         if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
             return refuse("a step on a zone", plain);
         }
+        if let Some(setting) = plan.unsimulated_setting() {
+            return refuse(
+                &format!("a setting that the model lacks ({setting})"),
+                plain,
+            );
+        }
         if plan.nodes.len() > MAX_NODES {
             return Err(format!(
                 "{} has {} nodes: explore supports at most {MAX_NODES}",

@@ -4,6 +4,7 @@
 //! The others need real servers, are ignored by default, and use those in `REBOUND_SERVERS`, which
 //! `.ci/servers` provides.
 
+mod access;
 mod audit;
 mod conform;
 mod coverage;
@@ -12,6 +13,7 @@ mod dns;
 mod exercise;
 mod expectations;
 mod explanations;
+mod identities;
 mod library;
 mod misbehaving;
 mod programs;

@@ -1,6 +1,7 @@
 //! The stage of a cluster failover, and the reason why a node considers its cluster down.
 
 use rebound_engine::CompactSort;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{
     CannotFailOver, ClusterEvent, ClusterHealth, LinkState, NodeId, VoteRefusal,
 };
@@ -150,6 +151,14 @@ impl DeploymentState<'_> {
             .iter()
             .find_map(|it| Some((*it, self.unresponsive_reason(*it)?)));
         match (node.health, silent) {
+            (ClusterHealth::Starting, _)
+                if node.is_empty && self.plan.loses_volume(InstanceId::Node(id), false) =>
+            {
+                Obstacle::describe_no_primary(format!(
+                    "{name} had no volume, and had started with a new ID and no slots"
+                ))
+                .governed_by("persistence")
+            }
             (ClusterHealth::Starting | ClusterHealth::Ok, _) => Obstacle::describe_no_primary(
                 format!("{name} had just started, and waited for news of a failover"),
             ),

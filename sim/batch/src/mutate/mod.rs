@@ -60,7 +60,7 @@ pub fn mutate(
         if let Some(place) = plan.needs_real_servers() {
             return Err(Error::Input(format!(
                 "{}: {place}: this needs real servers, and mutate injects defects only into the \
-                 model, which has no logs, files or wall clock",
+                 model, which has no logs, files, wall clock or changing IDs",
                 plan.path
             )));
         }

@@ -10,7 +10,7 @@ use rebound_sim::real::{
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
-use rebound_sim::trace::ServerCoverage;
+use rebound_sim::trace::{Event, ServerCoverage};
 use rebound_sim::valkey::{CommandKind, Message, NodeId};
 
 use super::addresses;
@@ -35,6 +35,8 @@ pub(super) struct RealServerDeployment {
     checks: Checks,
     exercise: ExerciseState,
     stream: StreamId,
+    /// The events of the warm-up that the world has yet to see, each with the index of its server.
+    deferred_events: Vec<(usize, Event)>,
 }
 
 impl RealServerDeployment {
@@ -52,6 +54,7 @@ impl RealServerDeployment {
             checks: Checks::new(plan, &servers),
             exercise: ExerciseState::new(plan, chooser),
             stream: chooser.stream("servers"),
+            deferred_events: Vec::new(),
             servers,
         }
     }
@@ -92,7 +95,13 @@ impl RealServerDeployment {
         self.relay = Relay::new(&self.plan, &self.servers);
         self.checks = Checks::new(&self.plan, &self.servers);
         self.exercise.reset(&self.servers);
+        self.deferred_events.clear();
         Ok(())
+    }
+
+    /// Records an event of the warm-up at the scenario's time zero.
+    pub(super) fn defer_to_start(&mut self, index: usize, event: Event) {
+        self.deferred_events.push((index, event));
     }
 
     /// Makes the kernels' time `now` the scenario's time zero.
@@ -268,6 +277,10 @@ impl RealServerDeployment {
         if let Some(node) = self.servers[index].node() {
             self.observers.announce(node, effects);
         }
+        let deferred = self
+            .deferred_events
+            .extract_if(.., |(server, _)| *server == index);
+        effects.extend(deferred.map(|(_, event)| Effect::Record(event)));
         self.relay.redial(index, effects);
     }
 

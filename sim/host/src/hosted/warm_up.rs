@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::real::{ConnectDestination, Context, Effect, Input, ServerError, SocketId};
+use rebound_sim::trace::Event;
 use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 
 use super::deployment::RealServerDeployment;
@@ -327,6 +328,11 @@ impl WarmUpScheduler<'_, '_> {
                 && let Some(peer) = self.peers.remove(&socket)
             {
                 self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
+            } else if let Effect::Record(event @ Event::Sentinel { .. }) = effect
+                && self.deployment.plan().access_restriction().is_some()
+            {
+                // The checks must know that a Sentinel already considers a node down.
+                self.deployment.defer_to_start(index, event);
             } else if let Effect::Crashed(why) = effect {
                 return Err(self.deployment.servers()[index]
                     .server_error(&format!("failed before the scenario's start: {why}")));

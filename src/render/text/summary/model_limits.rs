@@ -58,7 +58,9 @@ const LIMITS: [ModelLimit; 11] = [
                     return false;
                 };
                 let config = &plan.nodes[usize::from(node.0)].config;
-                config.appendonly && config.persistence != Persistence::Everything
+                action.duration().is_some()
+                    && config.appendonly
+                    && config.persistence != Persistence::Everything
             })
         },
     ),

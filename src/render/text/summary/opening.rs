@@ -80,6 +80,9 @@ impl SummaryOpening {
         let never_ended = example.is_some_and(|outage| !outage.ended);
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
+        if report.findings.contains_key(CheckId::NotSimulated.name()) {
+            caveats.push("The result is unknown, and the figures do not apply: the runs depend on something that the model does not simulate. Use --server PATH.".to_owned());
+        }
         if let Some(stop) = &report.stopped {
             let causes = report.causes.get(CheckId::BudgetExceeded.name());
             let cause = causes.and_then(|causes| causes.get(Cause::Stopped.name()));

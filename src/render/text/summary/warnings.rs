@@ -2,10 +2,11 @@
 
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
+use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientLibraryPreset, preset};
-use rebound_sim::results::{ClientGroupReport, RunReport, WriteCounts};
+use rebound_sim::results::{Cause, CheckId, ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::{ClientGroup, Plan, TimelineAction};
-use rebound_sim::valkey::{Behaviour, Command};
+use rebound_sim::valkey::{Behaviour, Command, Config, Persistence};
 use serde_json::Value;
 
 use crate::output::{Output, Style};
@@ -30,7 +31,43 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
     };
     let mut all = of_scenario(&case.plan, versions);
     all.extend(of_result(&case.plan, &report.groups, &report.writes));
+    all.extend(suspected_access_setting(&case.plan, report));
+    all.extend(missing_save_points(&case.plan, report));
     all
+}
+
+/// Names an access setting that may be why real servers did not recover.
+fn suspected_access_setting(plan: &Plan, report: &RunReport) -> Option<String> {
+    let setting = plan
+        .access_restriction()
+        .filter(|_| report.real_servers.is_some())?;
+    let checks = [CheckId::NoPrimary, CheckId::OrphanedReplica];
+    report
+        .findings
+        .iter()
+        .any(|it| checks.contains(&it.check))
+        .then(|| format!("Check whether this setting hinders the recovery: {setting}."))
+}
+
+/// Warns if a restart has lost writes that Valkey's default save points might have kept.
+fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
+    let lacks_points = |config: &Config| {
+        config.save.is_none() && !config.appendonly && config.persistence == Persistence::LastSync
+    };
+    // The shortest default save point is after 60 s and 10,000 changes, and the next after 300 s.
+    let seconds = if report.commands.served >= 10_000 {
+        60
+    } else {
+        300
+    };
+    let applies = plan.limits.heal_at > Time::ZERO + Duration::secs(seconds)
+        && plan.nodes.iter().any(|node| lacks_points(&node.config))
+        && !plan.real.all_settings().any(|(name, _)| name == "save")
+        && report
+            .findings
+            .iter()
+            .any(|it| it.cause == Cause::Restart.name());
+    applies.then(|| "A scenario without \"save\" takes no periodic snapshots. For Valkey's default, add --set 'save=3600 1 300 100 60 10000'.".to_owned())
 }
 
 /// Returns the warnings that follow from the scenario and its programs.

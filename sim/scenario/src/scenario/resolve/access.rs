@@ -94,12 +94,11 @@ fn is_reserved(name: &str) -> bool {
 /// Records how the access settings of `plan` fit together. If all nodes share one password, the
 /// model gets it too.
 pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
-    let has_access_settings = plan
-        .real
-        .all_settings()
-        .any(|(name, _)| is_access_setting(name));
-    plan.real.has_access_settings = has_access_settings;
-    if has_access_settings && plan.password.is_none() {
+    plan.real.has_access_settings = {
+        let mut settings = plan.real.all_settings();
+        settings.any(|(name, _)| is_access_setting(name))
+    };
+    if plan.real.has_access_settings && plan.password.is_none() {
         plan.password = plan
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))
             .required_password;
@@ -123,18 +122,31 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
             "no node requires a password: expected \"requirepass\": true in \"config\""
         );
     }
+    if !plan.real.has_access_settings && replicas_can_log_in(plan) {
+        return Ok(());
+    }
     check_raw_commands(plan)?;
     let all = || nodes.iter().chain(&sentinels);
     plan.real.access_restriction = all()
         .find_map(acl_restriction)
         .or_else(|| password_mismatch(plan, &nodes, &sentinels))
         .or_else(|| all().find_map(|process| missing_command(plan, process)));
-    if has_access_settings && requires_password && plan.real.access_restriction.is_none() {
-        for node in &mut plan.nodes {
-            (node.config.requirepass, node.config.primaryauth) = (true, true);
+    if plan.real.access_restriction.is_none() {
+        for (node, (_, access)) in plan.nodes.iter_mut().zip(&nodes) {
+            node.config.requirepass = access.required_password.is_some();
+            node.config.primaryauth = access.node_password.is_some();
         }
     }
     Ok(())
+}
+
+/// Returns whether the `primaryauth` in each replica's `config` suits its initial primary.
+fn replicas_can_log_in(plan: &Plan) -> bool {
+    plan.nodes.iter().all(|node| {
+        node.replica_of.is_none_or(|primary| {
+            plan.nodes[usize::from(primary.0)].config.requirepass == node.config.primaryauth
+        })
+    })
 }
 
 /// Requires standard names in `send`, because its refusals go by those.
@@ -190,12 +202,14 @@ fn password_mismatch(
             (Some(_), Some(_)) => format!("the {setting} of {from} is not the password of {to}"),
         })
     };
-    let to_nodes = |senders: &[NamedAccess], setting| {
-        // Replicas come last, and log in first.
-        senders.iter().rev().find_map(|(name, access)| {
-            log_in(name, setting, access.node_password.as_deref(), nodes)
-        })
+    let to_nodes = |(name, access): &NamedAccess, setting| {
+        log_in(name, setting, access.node_password.as_deref(), nodes)
     };
+    // A primary without `masterauth` works until it is demoted, and the model simulates that.
+    let mut replicating = nodes
+        .iter()
+        .zip(&plan.nodes)
+        .filter(|((_, access), node)| node.replica_of.is_some() || access.node_password.is_some());
     let to_peers = |(name, access): &NamedAccess| {
         let sent = access
             .peer_password
@@ -203,8 +217,10 @@ fn password_mismatch(
             .or(access.required_password.as_deref());
         log_in(name, "sentinel-pass or requirepass", sent, sentinels)
     };
-    to_nodes(sentinels, "auth-pass")
-        .or_else(|| to_nodes(nodes, "masterauth"))
+    sentinels
+        .iter()
+        .find_map(|sentinel| to_nodes(sentinel, "auth-pass"))
+        .or_else(|| replicating.find_map(|(node, _)| to_nodes(node, "masterauth")))
         .or_else(|| sentinels.iter().find_map(to_peers))
         .or_else(|| {
             log_in(

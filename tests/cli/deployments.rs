@@ -1,0 +1,298 @@
+//! Deployments with mistakes, on the model: it simulates them, or says that it cannot.
+
+use rebound_sim::scenario::{Plan, mask_passwords, parse};
+use serde_json::{Value, json};
+
+use crate::program::Lab;
+
+/// Returns a primary that crashes, two replicas and three Sentinels, with `changes` merged in.
+pub fn primary_crash(changes: &Value) -> String {
+    let mut scenario = json!({
+        "name": "s",
+        "behaviour": "9.1",
+        "config": {"repl-diskless-sync-delay": "0s"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
+        "sentinel": {"down_after": "2s"},
+        "timeline": [{"at": "2s", "do": {"crash": {"node": "a"}}}],
+        "phases": {"faults_until": "5s", "load_until": "12s"},
+    });
+    merge(&mut scenario, changes);
+    scenario.to_string()
+}
+
+fn merge(target: &mut Value, changes: &Value) {
+    match changes.as_object().filter(|_| target.is_object()) {
+        Some(fields) => fields
+            .iter()
+            .for_each(|(name, value)| merge(&mut target[name], value)),
+        None => target.clone_from(changes),
+    }
+}
+
+/// Returns the changes that give the nodes and the Sentinels these `server_config` fields.
+pub fn settings(nodes: &Value, sentinels: &Value) -> Value {
+    json!({"server_config": nodes, "sentinel": {"server_config": sentinels}})
+}
+
+/// Returns the text of a run's `no-primary` finding, or nothing.
+pub fn no_primary(report: &Value) -> &str {
+    let mut findings = report["findings"].as_array().unwrap().iter();
+    findings
+        .find(|it| it["check"] == "no-primary")
+        .map_or("", |it| it["why"].as_str().unwrap())
+}
+
+fn load(changes: &Value) -> Result<Plan, String> {
+    parse(&primary_crash(changes), "s.json").map_err(|error| error.to_string())
+}
+
+fn lab(changes: &Value) -> Lab {
+    let lab = Lab::empty();
+    lab.write("s.json", &primary_crash(changes));
+    lab
+}
+
+#[test]
+fn a_failover_waits_for_a_quorum_of_each_sentinels_own_timeout() {
+    let lab = lab(&json!({
+        "sentinel": {"down_after": "30s", "instances": [{}, {}, {"down-after-milliseconds": 2000}]},
+        "phases": {"load_until": "40s"},
+    }));
+    let outage = |options: &[&str]| {
+        no_primary(&lab.json(&[&["run", "s.json"], options].concat()).1).to_owned()
+    };
+    assert!(outage(&[]).contains("no primary for 30."));
+    assert_eq!(outage(&["--set", "sentinel/0:down_after=2s"]), "");
+    assert!(outage(&["--set", "down_after=9s", "--set", "quorum=1"]).contains("no primary for 9."));
+    assert!(outage(&["--set", "quorum=4"]).contains("until the end of the run"));
+}
+
+#[test]
+fn only_access_settings_that_can_matter_are_unsimulated() {
+    let both = json!({"requirepass": "x", "masterauth": "x"});
+    let (none, auth) = (json!({}), json!({"sentinel auth-pass": "mymaster x"}));
+    for (nodes, sentinels, reason) in [
+        (&both, &auth, ""),
+        (
+            &json!({"rename-command": "flushall ''", "user": "app on >y +get"}),
+            &none,
+            "",
+        ),
+        (
+            &json!({"user": "default on >x ~* &* +@all", "masterauth": "x"}),
+            &auth,
+            "",
+        ),
+        (
+            &both,
+            &none,
+            "sentinel/0 has no auth-pass, but a requires a password",
+        ),
+        (
+            &json!({"requirepass": "x", "masterauth": "y"}),
+            &auth,
+            "the masterauth of a is not the password of b",
+        ),
+        (
+            &json!({"requirepass": "x"}),
+            &auth,
+            "b has no masterauth, but a requires a password",
+        ),
+        (
+            &json!({"user": "default on nopass ~* +@all"}),
+            &none,
+            "a has ACL rules for the default user",
+        ),
+        (
+            &json!({"masteruser": "repl"}),
+            &none,
+            "a logs in as an ACL user (masteruser)",
+        ),
+        (
+            &json!({"rename-command": "config ''"}),
+            &none,
+            "a disables CONFIG (rename-command)",
+        ),
+    ] {
+        let plan = load(&settings(nodes, sentinels)).unwrap();
+        assert_eq!(plan.unsimulated_setting().unwrap_or_default(), reason);
+    }
+}
+
+#[test]
+fn an_unsimulated_setting_replaces_the_findings_and_shows_no_password() {
+    let lab = lab(&json!({"server_config": {"requirepass": "canary"}, "sentinel": {"quorum": 4}}));
+    let (code, report) = lab.json(&["run", "s.json"]);
+    assert_eq!(
+        (code, &report["findings_total"]),
+        (3, &json!({"not-simulated": 1}))
+    );
+    for command in [
+        &["run", "s.json"][..],
+        &["sweep", "s.json", "--seeds", "0..2", "--html", "s.html"],
+    ] {
+        let ended = lab.run(command);
+        assert_eq!(ended.code, 3);
+        assert!(
+            ended.stdout.contains("auth-pass") && ended.stdout.contains("--server"),
+            "{}",
+            ended.stdout
+        );
+        assert!(!ended.stdout.contains("canary"));
+    }
+    assert!(!lab.read("s.html").contains("canary"));
+}
+
+#[test]
+fn placeholders_keep_passwords_equal_or_different() {
+    let hash_of_abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+    let mut document = settings(
+        &json!({"masterauth": "password-1", "requirepass": "'abc'", "user": [format!("app on #{hash_of_abc} '>a b' ~*")]}),
+        &json!({"sentinel auth-pass": "mymaster abc"}),
+    );
+    assert!(mask_passwords(&mut document));
+    let expected = settings(
+        &json!({"masterauth": "password-1", "requirepass": "password-2", "user": ["app on >password-2 >password-3 ~*"]}),
+        &json!({"sentinel auth-pass": "mymaster password-2"}),
+    );
+    assert_eq!(document, expected);
+    assert!(!mask_passwords(&mut document));
+
+    let [one, other] =
+        ["canary", "other"].map(|it| load(&json!({"server_config": {"requirepass": it}})).unwrap());
+    assert_eq!((one.hash, &one.written), (other.hash, &other.written));
+    let error = one
+        .with_overrides(&["user=app on >canary".parse().unwrap()])
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("placeholder") && !error.contains("canary"),
+        "{error}"
+    );
+}
+
+#[test]
+fn mistakes_in_access_settings_are_named_without_their_values() {
+    let nodes = |lines: Value| json!({"server_config": lines});
+    let send = |command: &str| {
+        json!({
+            "server_config": {"rename-command": ["CONFIG cfg", "DEBUG ''"]},
+            "timeline": [{"at": "1s", "do": {"send": {"node": "a", "run": [command]}}}],
+        })
+    };
+    for (changes, hint) in [
+        (
+            nodes(json!({"requirepass": "'canary"})),
+            "unbalanced quotes",
+        ),
+        (nodes(json!({"requirepass": "my canary"})), "with quotes"),
+        (nodes(json!({"user": "rebound-admin off"})), "reserved"),
+        (
+            settings(&json!({}), &json!({"sentinel auth-pass": "canary"})),
+            "mymaster PASSWORD",
+        ),
+        (
+            settings(&json!({}), &json!("requirepass canary")),
+            "expected an object",
+        ),
+        (send("CFG GET dir"), "standard name"),
+        (send("rebound-debug sleep 0"), "standard name"),
+        (send("CONFIG SET requirepass canary"), "lock out"),
+        (
+            json!({"sentinel": {"instances": [{}, {}, {}, {}]}}),
+            "\"count\": 4",
+        ),
+    ] {
+        let error = load(&changes).unwrap_err();
+        assert!(error.contains(hint) && !error.contains("canary"), "{error}");
+    }
+}
+
+#[test]
+fn the_model_refuses_only_the_restarts_that_change_an_identity() {
+    let crash =
+        |node: &str| json!([{"at": "1s", "do": {"crash": {"node": node, "restart_after": "1s"}}}]);
+    let moves = json!([{"at": "1s", "do": {"restart": {"node": "sentinel/0", "address": "new"}}}]);
+    let no_volume = json!({"persistence": "no-volume"});
+    for (changes, is_refused) in [
+        (json!({"config": no_volume}), false),
+        (
+            json!({"config": no_volume, "timeline": crash("a"), "sentinel": null}),
+            false,
+        ),
+        (
+            json!({"config": {"persistence": "none"}, "timeline": crash("a")}),
+            false,
+        ),
+        (json!({"config": no_volume, "timeline": crash("a")}), true),
+        (
+            json!({"sentinel": {"volume": false}, "timeline": crash("sentinel/1")}),
+            true,
+        ),
+        (json!({"timeline": moves}), true),
+    ] {
+        let ended = lab(&changes).run(&["run", "s.json"]);
+        assert_eq!(
+            (ended.code == 2, ended.stderr.contains("--server")),
+            (is_refused, is_refused),
+            "{changes}"
+        );
+    }
+}
+
+#[test]
+fn a_zone_that_is_lost_for_good_takes_its_sentinels_along() {
+    for (lasts, never_recovers) in [(Value::Null, true), (json!("2s"), false)] {
+        let lab = lab(&json!({
+            "nodes": [{"name": "a", "zone": "x"}, {"name": "b", "replica_of": "a"}],
+            "sentinel": {"instances": [{"zone": "x"}, {"zone": "x"}]},
+            "timeline": [{"at": "2s", "do": {"host_down": {"node": "zone/x", "lasts": lasts}}}],
+        }));
+        let (_, report) = lab.json(&["run", "s.json"]);
+        assert_eq!(
+            no_primary(&report).contains("until the end"),
+            never_recovers
+        );
+    }
+}
+
+#[test]
+fn a_client_with_a_stale_slot_map_never_recovers_from_a_lost_host() {
+    let lab = lab(&json!({
+        "sentinel": null,
+        "nodes": [],
+        "cluster": {"shards": 3},
+        "config": {"cluster-node-timeout": "2s"},
+        "clients": [{"name": "app", "policy": {"preset": "lettuce-6-cluster", "command_timeout": "5s"}}],
+        "timeline": [{"at": "2s", "do": {"host_down": {"node": "shard-1-0"}}}],
+        "phases": {"load_until": "60s"},
+    }));
+    let text = lab.run(&["run", "s.json"]).stdout;
+    assert!(
+        text.contains("never recovered") && text.contains("old slot map"),
+        "{text}"
+    );
+}
+
+#[test]
+fn writes_that_the_default_save_points_would_keep_get_a_warning() {
+    let pace = json!({"closed": {"workers": 1, "think": "4ms"}});
+    let lab = lab(&json!({
+        "sentinel": null,
+        "nodes": [{"name": "a"}],
+        "clients": [{"name": "app", "workload": {"mix": {"set": 1}, "commands": 11_000, "pace": pace}}],
+        "timeline": [{"at": "65s", "do": {"crash": {"node": "a", "restart_after": "1s"}}}],
+        "phases": {"faults_until": "67s", "load_until": "68s"},
+    }));
+    let ended = lab.run(&["run", "s.json"]);
+    assert!(
+        ended.code == 1 && ended.stdout.contains("no periodic snapshots"),
+        "{}",
+        ended.stdout
+    );
+    assert_eq!(
+        lab.run(&["run", "s.json", "--set", "save=3600 1 300 100 60 10000"])
+            .code,
+        0
+    );
+}

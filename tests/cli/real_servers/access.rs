@@ -1,0 +1,90 @@
+//! Passwords, ACL users and renamed commands on real servers.
+
+use serde_json::json;
+
+use super::{Workspace, findings, servers};
+use crate::deployments::{no_primary, primary_crash, settings};
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn access_settings_decide_whether_sentinel_fails_over() {
+    let workspace = Workspace::new();
+    let acl = json!({
+        "user": ["default off", "repl on >canary +psync +replconf +ping", "watch on >canary2 &* +@all"],
+        "masteruser": "repl",
+        "masterauth": "canary",
+    });
+    let as_user = json!({"sentinel auth-user": "mymaster watch", "sentinel auth-pass": "mymaster canary2", "requirepass": "canary3"});
+    let cases = [
+        (
+            json!({"requirepass": "canary", "masterauth": "canary"}),
+            json!({}),
+            false,
+        ),
+        (
+            json!({"requirepass": "canary", "masterauth": "typo"}),
+            json!({"sentinel auth-pass": "mymaster canary"}),
+            false,
+        ),
+        (
+            json!({"rename-command": ["SLAVEOF ''", "REPLICAOF ''"]}),
+            json!({}),
+            false,
+        ),
+        (
+            json!({"rename-command": "INFO i"}),
+            json!({"sentinel rename-command": "mymaster INFO i"}),
+            true,
+        ),
+        (acl, as_user, true),
+    ];
+    for server in servers() {
+        for (nodes, sentinels, fails_over) in &cases {
+            workspace.write("s.json", &primary_crash(&settings(nodes, sentinels)));
+            let report = workspace.json("run s.json", &server);
+            assert_eq!(
+                no_primary(&report).contains("until the end"),
+                !fails_over,
+                "{nodes}: {report}"
+            );
+            assert_eq!(
+                findings(&report).len(),
+                usize::from(!fails_over),
+                "{nodes}: {report}"
+            );
+        }
+        assert!(
+            !workspace
+                .text("replay s.json --seed 1", &server)
+                .contains("canary")
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn only_the_observer_can_use_disabled_commands() {
+    let workspace = Workspace::new();
+    let renames = ["INFO ''", "KEYS ''", "EVAL run", "ROLE ''", "MODULE ''"];
+    let send = |words: &[&str]| json!({"at": "1s", "do": {"send": {"node": "a", "run": [words]}}});
+    let unreplicated = "redis.set_repl(redis.REPL_NONE) return redis.call('SET', 'stray', 1)";
+    workspace.write("s.json", &primary_crash(&json!({
+        "sentinel": null,
+        "server_config": {"user": "default off", "rename-command": renames},
+        "nodes": [
+            {"name": "a", "server_config": {"user": "repl on >x +@all"}},
+            {"name": "b", "replica_of": "a", "server_config": {"masteruser": "repl", "masterauth": "x"}},
+        ],
+        "clients": [{"name": "app", "workload": {"commands": 5}}],
+        "timeline": [send(&["EVAL", unreplicated, "0"]), send(&["KEYS", "*"])],
+    })));
+    for server in servers() {
+        let report = workspace.json("run s.json", &server);
+        assert_eq!(report["commands"]["served"], 5);
+        assert_eq!(
+            [0, 1].map(|step| &report["steps"][step]["outcome"]),
+            ["applied", "rejected"]
+        );
+        assert!(findings(&report).contains(&"diverged-replica"), "{report}");
+    }
+}
