@@ -9,6 +9,8 @@ mod command;
     path = "unavailable.rs"
 )]
 mod machine;
+#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+mod tests;
 
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};

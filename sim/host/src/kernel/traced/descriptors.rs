@@ -305,6 +305,12 @@ impl TracedKernel {
         if number == Sysno::bind && self.is_unix_address(address) {
             return unsupported("bind of a Unix domain socket");
         }
+        // A library may fail if it cannot set this option, which changes the length of an outage.
+        let [_, level, name, ..] = arguments.map(|argument| argument as i32);
+        if (number, level, name) == (Sysno::setsockopt, libc::SOL_TCP, libc::TCP_USER_TIMEOUT) {
+            self.unsupported_calls
+                .insert("setsockopt with TCP_USER_TIMEOUT (ignored)".to_owned());
+        }
         let is_of_pair = self
             .files
             .stream(id)

@@ -21,10 +21,15 @@ pub(crate) enum TracedKernelError {
     )]
     PtraceForbidden,
     #[error(
-        "computed for {0} seconds of processor time without a system call or a reading of the \
-         clock. Threads run one at a time, so a loop that waits for another thread must sleep"
+        "computed for {0} seconds of processor time without a system call. Threads run one at \
+         a time, so a loop that waits for another thread must sleep"
     )]
     Spinning(u64),
+    #[error(
+        "computed for {0} seconds of processor time without waiting. Computation takes no virtual \
+         time, so a loop that waits for the clock must sleep"
+    )]
+    NeverIdle(u64),
     #[error("receives signal {0} again each time that its handler returns")]
     FaultLoop(i32),
     #[error("has waited for {0} seconds of real time for something outside the simulation")]

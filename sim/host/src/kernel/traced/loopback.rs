@@ -48,7 +48,7 @@ impl LoopbackConnections {
                 files.receive(*self.peers.get(socket)?, bytes, None)
             }
             KernelOutput::Read { socket, count } => {
-                drop(files.acknowledge(*self.peers.get(socket)?, *count))
+                files.acknowledge(*self.peers.get(socket)?, *count);
             }
             KernelOutput::HalfClosed(socket) => files.end_input(*self.peers.get(socket)?),
             KernelOutput::Reset(socket) => files.fail(self.peers.remove(socket)?, Errno::CONNRESET),

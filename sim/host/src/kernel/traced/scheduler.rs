@@ -178,6 +178,7 @@ impl TracedKernel {
             self.route_output()?;
             let Some((tid, pid)) = self.choose_thread() else {
                 self.costs = CallCostMeter::default();
+                self.tracer.watchdog.note_idle();
                 break;
             };
             (self.current_tid, self.current_pid) = (tid, pid);

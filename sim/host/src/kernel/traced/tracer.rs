@@ -18,7 +18,7 @@ pub(super) struct Tracer {
     group_leader: Tracee,
     /// The threads that have stopped at least once and have not been reaped.
     alive: BTreeSet<Tracee>,
-    watchdog: SpinWatchdog,
+    pub(super) watchdog: SpinWatchdog,
 }
 
 /// Returns the error for a stop that the protocol of `ptrace` does not allow at this point.
