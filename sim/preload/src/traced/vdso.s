@@ -1,6 +1,6 @@
 # A replacement for Linux's vDSO, as a complete ELF shared object of one page. It reads the
 # virtual clock from the page that follows it. glibc requires a single PT_LOAD segment and a
-# read-only PT_DYNAMIC. No runtime requires symbol versions.
+# read-only PT_DYNAMIC. Go requires the symbol version.
 .pushsection .rodata.rebound_vdso, "a"
 .balign 16
 .globl rebound_vdso
@@ -28,6 +28,9 @@ rebound_vdso:
     .quad 10, .Lread - .Lnames              # DT_STRSZ
     .quad 11, 24                            # DT_SYMENT
     .quad 14, 1                             # DT_SONAME
+    .quad 0x6ffffff0, .Lversions - .Lvdso   # DT_VERSYM
+    .quad 0x6ffffffc, .Lverdef - .Lvdso     # DT_VERDEF
+    .quad 0x6ffffffd, 1                     # DT_VERDEFNUM
     .quad 0, 0
 .Lsymbols:
     .zero 24
@@ -39,8 +42,16 @@ rebound_vdso:
 .Lhash:
     .long 1, 4, 1                           # one bucket, whose chain has all symbols
     .long 0, 2, 3, 0
+.Lversions:
+    .short 0, 2, 2, 2
+.Lverdef:
+    .short 1, 0, 2, 1                       # defines version 2, with one name
+    .long 0x3ae75f6, 20, 0                  # the name's ELF hash, and the offset of its entry
+    .long .Lname_version - .Lnames, 0
 .Lnames:
     .asciz "", "linux-vdso.so.1"
+.Lname_version:
+    .asciz "LINUX_2.6"
 .irp function, clock_gettime, gettimeofday, time
 .Lname_\function:
     .asciz "__vdso_\function"

@@ -11,6 +11,7 @@ use super::error::TracedCallError;
 use super::processes::selects;
 use super::scheduler::{AwaitedKernelEvent, TracedThreadState};
 use super::{TracedKernel, TracedKernelError};
+use crate::kernel::system::words_to_bytes;
 
 /// Returns the signal set that contains only `signal`.
 const fn set_of(signal: i32) -> u64 {
@@ -33,6 +34,11 @@ pub(super) struct SignalActions {
     ignored: u64,
     handled: u64,
     restarting: u64,
+    /// The `struct sigaction` of `SIGSEGV`.
+    fault_action: [u64; 4],
+    /// True if an instruction has trapped since Linux received `fault_action`. Linux removes the
+    /// handler if that happens while the thread blocks `SIGSEGV`.
+    may_have_lost_fault_action: bool,
 }
 
 impl SignalActions {
@@ -137,7 +143,7 @@ impl TracedKernel {
         if action == 0 || !(1..=64).contains(&signal) {
             return PASS_TO_LINUX;
         }
-        let [handler, flags] = self.memory().read_words(action)?;
+        let action @ [handler, flags, _, _] = self.memory().read_words(action)?;
         let assign = |set: &mut u64, is_member: bool| {
             *set = *set & !set_of(signal) | u64::from(is_member) << (signal - 1)
         };
@@ -148,6 +154,9 @@ impl TracedKernel {
             &mut actions.restarting,
             flags as i32 & libc::SA_RESTART != 0,
         );
+        if signal == libc::SIGSEGV {
+            actions.fault_action = action;
+        }
         if actions.discards(signal) {
             let pid = self.current_pid;
             for thread in self.threads.values_mut().filter(|thread| thread.pid == pid) {
@@ -249,14 +258,44 @@ impl TracedKernel {
     pub(super) fn screen_signal(&mut self, number: i32) -> Result<i32, TracedKernelError> {
         if let Some(signal) = self.thread().signals.remove(&number) {
             self.thread().tracee.set_signal_info(&signal.to_siginfo())?;
-        } else if number == libc::SIGSEGV && self.emulate_instruction()? {
-            return Ok(0);
+        } else if number == libc::SIGSEGV {
+            let is_trap = self.emulate_instruction()?;
+            let actions = &mut self.process_mut().signal_actions;
+            let may_be_lost = std::mem::replace(&mut actions.may_have_lost_fault_action, is_trap);
+            if is_trap {
+                return Ok(0);
+            }
+            if may_be_lost && actions.handled & set_of(number) != 0 {
+                // The instruction then faults again.
+                return self.restore_fault_action().map(|()| 0);
+            }
+            return Ok(number);
         }
         Ok(if self.process().signal_actions.discards(number) {
             0
         } else {
             number
         })
+    }
+
+    /// Makes the current thread, which is stopped at a fault, install its `SIGSEGV` handler again.
+    fn restore_fault_action(&mut self) -> Result<(), TracedKernelError> {
+        const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
+        let action = words_to_bytes(&self.process().signal_actions.fault_action);
+        let address = self
+            .shared
+            .stage_string(&[&action, SYSCALL_INSTRUCTION].concat())?;
+        let tracee = self.thread().tracee;
+        let at_fault = tracee.registers()?;
+        let mut call = at_fault.with_call(
+            Sysno::rt_sigaction.id() as u64,
+            [libc::SIGSEGV as u64, address, 0, 8],
+        );
+        call.rip = address + action.len() as u64;
+        tracee.set_registers(&call)?;
+        self.tracer.resume(tracee, 0)?;
+        self.tracer.continue_call(tracee)?;
+        Ok(tracee.set_registers(&at_fault)?)
     }
 
     /// Returns a queued signal that the current thread does not block during its call.

@@ -142,6 +142,32 @@ fn the_environment_has_only_search_paths_and_given_variables() {
 }
 
 #[test]
+fn the_time_stamp_counter_is_virtual_and_its_trap_keeps_the_fault_handler() {
+    const SOURCE: &str = r#"
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+int main(void) {
+    sigset_t all, before;
+    signal(SIGSEGV, exit);
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, &before);
+    unsigned long long start = __builtin_ia32_rdtsc();
+    sleep(100);
+    printf("%llu", (__builtin_ia32_rdtsc() - start) / 1000000);
+    sigprocmask(SIG_SETMASK, &before, 0);
+    return *(volatile int *)8;
+}"#;
+    // The compiler runs in the simulation too.
+    let script = r#"cd "$TMPDIR" && cc -x c - <<< "$0" && exec ./a.out"#;
+    assert_eq!(
+        lines(&mut start(&["bash", "-c", script, SOURCE])),
+        ["100000", "exited with code 11"]
+    );
+}
+
+#[test]
 fn sigterm_interrupts_a_program_that_waits_forever() {
     let mut machine = start(&["python3", "-c", "import signal; signal.pause()"]);
     assert_eq!(lines(&mut machine), [""; 0]);
