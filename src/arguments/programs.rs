@@ -154,7 +154,7 @@ fn parse_variable(argument: &OsStr) -> Result<(OsString, OsString), Failure> {
 
 /// Finds the program of a command in the shell's syntax. As in `make`, a shell runs the command only
 /// if it is more than a list of words.
-fn resolve_command(
+pub(super) fn resolve_command(
     text: &str,
     variables: Vec<(OsString, OsString)>,
 ) -> Result<ProgramCommand, Failure> {

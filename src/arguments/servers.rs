@@ -8,12 +8,13 @@ use std::sync::{Arc, OnceLock};
 use clap::Args;
 use itertools::{Either, Itertools};
 use rebound_engine::{Duration, Time};
-use rebound_host::{DebuggerAttachPoint, ServerBinarySelection};
+use rebound_host::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
 use super::load::{behaviour_named, load};
+use super::programs::resolve_command;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{print_message, print_multiline};
@@ -38,7 +39,24 @@ pub struct RealServerArguments {
         help_heading = "Real servers"
     )]
     logs: Option<PathBuf>,
-    /// Warn unless the binaries have these hashes; printed replay commands include this
+    /// Run this command for each start of a node. It chooses the configuration and executes
+    /// valkey-server
+    #[arg(
+        long,
+        value_name = "COMMAND",
+        requires = "servers",
+        help_heading = "Real servers"
+    )]
+    start_script: Option<String>,
+    /// Run this command when a node is terminated, before its server gets SIGTERM
+    #[arg(
+        long,
+        value_name = "COMMAND",
+        requires = "servers",
+        help_heading = "Real servers"
+    )]
+    pre_stop_script: Option<String>,
+    /// Warn unless binaries and scripts have these hashes; printed replay commands include this
     #[arg(
         long,
         value_name = "HASH,…",
@@ -126,6 +144,7 @@ impl RealServerArguments {
             let mut selection = ServerBinarySelection::new(programs[0]);
             selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
             selection.overrides.clone_from(&overrides);
+            selection.scripts = self.scripts()?;
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
             selection.logs = self
                 .logs
@@ -145,20 +164,47 @@ impl RealServerArguments {
         Ok(cache.get_or_init(|| behaviours).clone())
     }
 
+    fn scripts(&self) -> Result<Vec<NodeScript>, Failure> {
+        let mut scripts = Vec::new();
+        for (kind, text) in [
+            (NodeScriptKind::Start, &self.start_script),
+            (NodeScriptKind::PreStop, &self.pre_stop_script),
+        ] {
+            let Some(text) = text else { continue };
+            if text.trim().is_empty() {
+                let option = kind.option_name();
+                return Err(Failure::usage(format!(
+                    "--{option} is empty: expected a command, such as ./script.sh"
+                )));
+            }
+            scripts.push(NodeScript::new(
+                kind,
+                text,
+                resolve_command(text, Vec::new())?,
+            ));
+        }
+        Ok(scripts)
+    }
+
     fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
-        let launchers = behaviours
-            .iter()
-            .filter_map(|behaviour| behaviour.binaries());
-        for (build, expected) in launchers
-            .flat_map(|launcher| launcher.builds())
-            .zip(&self.build)
-        {
-            if !build.hash.starts_with(&expected.to_ascii_lowercase()) {
-                print_message(&format!(
-                    "warning: the server is {}, but this run was recorded with build {expected}; \
-                     a seed gives the same run only with the same binary",
-                    build.label()
-                ));
+        let mut recorded = self.build.iter().map(|hash| hash.to_ascii_lowercase());
+        for launcher in behaviours.iter().filter_map(|it| it.binaries()) {
+            for (build, expected) in launcher.builds().iter().zip(&mut recorded) {
+                if !build.hash.starts_with(&expected) {
+                    print_message(&format!(
+                        "warning: the server is {}, but this run was recorded with build {expected}; \
+                         a seed gives the same run only with the same binary",
+                        build.label()
+                    ));
+                }
+            }
+            for (label, expected) in launcher.script_labels().iter().zip(&mut recorded) {
+                if !label.contains(&format!("@{expected}")) {
+                    print_message(&format!(
+                        "warning: the script is {label}, but this run was recorded with {expected}; \
+                         a seed gives the same run only with the same script"
+                    ));
+                }
             }
         }
     }

@@ -42,7 +42,7 @@ pub mod server_log;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
-pub use selection::{DebuggerAttachPoint, ServerBinarySelection};
+pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 
 impl ServerBinarySelection {
     /// Checks that each program is a server that can be hosted, and returns their behaviour.

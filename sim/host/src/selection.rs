@@ -5,8 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_sim::scenario::shell_word;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::coverage::WatchedLines;
+use crate::programs::ProgramCommand;
 
 /// The binaries of a run.
 ///
@@ -29,6 +32,8 @@ pub struct ServerBinarySelection {
     pub warn: fn(&str),
     /// The lines whose coverage each run measures, in the processes that run their binary.
     pub watched_lines: Option<Arc<WatchedLines>>,
+    /// The scripts of all nodes, at most one of each kind.
+    pub scripts: Vec<NodeScript>,
 }
 
 impl ServerBinarySelection {
@@ -42,7 +47,77 @@ impl ServerBinarySelection {
             breakpoint: None,
             warn: |_| {},
             watched_lines: None,
+            scripts: Vec::new(),
         }
+    }
+}
+
+/// The occasion on which a [`NodeScript`] runs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NodeScriptKind {
+    /// Each start of a node. The script executes the server.
+    Start,
+    /// Each `terminate` of a node, before the server gets `SIGTERM`.
+    PreStop,
+}
+
+impl NodeScriptKind {
+    /// Returns the name of its command-line option, without the dashes in front.
+    pub const fn option_name(self) -> &'static str {
+        match self {
+            NodeScriptKind::Start => "start-script",
+            NodeScriptKind::PreStop => "pre-stop-script",
+        }
+    }
+}
+
+impl fmt::Display for NodeScriptKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            NodeScriptKind::Start => "start script",
+            NodeScriptKind::PreStop => "pre-stop script",
+        })
+    }
+}
+
+/// A program of the user that runs on each node's host.
+#[derive(Clone, Debug)]
+pub struct NodeScript {
+    pub(crate) kind: NodeScriptKind,
+    text: String,
+    pub(crate) command: ProgramCommand,
+}
+
+impl NodeScript {
+    /// Creates a script. `text` is the command as replay commands will print it.
+    pub fn new(kind: NodeScriptKind, text: &str, command: ProgramCommand) -> NodeScript {
+        let text = text.to_owned();
+        NodeScript {
+            kind,
+            text,
+            command,
+        }
+    }
+
+    /// Returns a label such as `start-script@5f3a09c1`, whose hash covers the arguments and the files
+    /// that they name.
+    pub fn label(&self) -> String {
+        let mut identity = self.command.hash().into_bytes();
+        for argument in &self.command.arguments()[1..] {
+            identity.push(0);
+            identity.extend(argument.as_encoded_bytes());
+        }
+        format!(
+            "{}@{:08x}",
+            self.kind.option_name(),
+            xxh3_64(&identity) >> 32
+        )
+    }
+
+    /// Returns the shell words that select this script.
+    pub fn option(&self) -> String {
+        format!("--{} {}", self.kind.option_name(), shell_word(&self.text))
     }
 }
 

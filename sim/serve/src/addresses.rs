@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use rebound_engine::Time;
 use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Addr;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -82,4 +83,33 @@ impl ServerAddresses {
         let all = always.into_iter().chain(password);
         all.map(|(name, value)| (name.to_owned(), value)).collect()
     }
+}
+
+/// Returns the variables that give a program the scenario's host names in place of loopback ports.
+pub(crate) fn host_name_variables(config: &SessionConfig) -> [(String, String); 4] {
+    let plan = &config.plan;
+    let host = |address| plan.host_name_of(address).unwrap_or_default().to_owned();
+    let port = |address| plan.addresses.entry(address).port;
+    let join = |is_listed: &dyn Fn(Addr) -> bool| {
+        let listed = config
+            .listeners()
+            .filter(|(address, _)| is_listed(*address));
+        let texts: Vec<String> = listed
+            .map(|(it, _)| format!("{}:{}", host(it), port(it)))
+            .collect();
+        texts.join(",")
+    };
+    [
+        ("REBOUND_HOST", host(config.start())),
+        ("REBOUND_PORT", port(config.start()).to_string()),
+        (
+            "REBOUND_NODES",
+            join(&|it| usize::from(it.0) < plan.nodes.len()),
+        ),
+        (
+            "REBOUND_SENTINELS",
+            join(&|it| plan.sentinels().any(|id| plan.sentinel_address(id) == it)),
+        ),
+    ]
+    .map(|(name, value)| (name.to_owned(), value))
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Workspace, findings, server, servers};
+use super::{Workspace, assert_has, findings, server, servers};
 
 /// Returns a primary, a replica, a Sentinel and a client that all use host names.
 fn with_sentinel(timeline: &Value) -> Value {
@@ -26,12 +26,6 @@ fn moves(node: &str) -> Vec<Value> {
         json!({"at": "100ms", "do": {"crash": {"node": node}}}),
         json!({"at": "200ms", "do": {"restart": restart}}),
     ]
-}
-
-fn assert_has(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "no {part:?} in {text}");
-    }
 }
 
 #[test]
@@ -118,7 +112,9 @@ fn cluster_clients_reach_a_moved_node_when_its_record_expires() {
     for (ttl, follows) in [("5s", true), ("5m", false)] {
         scenario["dns"]["ttl"] = json!(ttl);
         workspace.write("s.json", &scenario.to_string());
-        let story = workspace.text("replay s.json --kind log", &server);
+        let story = workspace.text("replay s.json --kind log --client app/0", &server);
+        let summary = workspace.text("run s.json", &server);
+        assert_has(&summary, &["b.pods.example had resolved to an old address"]);
         assert_eq!(
             story.contains("b.pods.example resolves to the address moved"),
             follows,
@@ -138,9 +134,28 @@ fn failover_finds_its_target_under_the_announced_name() {
     scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
     workspace.write("s.json", &scenario.to_string());
     assert_has(
-        &workspace.text("replay s.json", &server),
+        &workspace.text("replay s.json --all", &server),
         &["REDIRECT replica.example:6379"],
     );
     let report = workspace.json("run s.json", &server);
     assert_eq!(report["verdict"], "clean", "{report}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_program_follows_a_repointed_record_after_its_ttl() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let point = json!({"point": {"name": "db.example", "to": "b"}});
+    let mut scenario = with_sentinel(&json!([{"at": "1s", "do": point}]));
+    scenario["names"] = json!([{"name": "db.example", "leads_to": "a"}]);
+    scenario["dns"] = json!({"records": [{"name": "db.example", "ttl": "3s"}]});
+    scenario["clients"] = json!([{"name": "app", "start": "db.example"}]);
+    workspace.write("s.json", &scenario.to_string());
+    let script = "for at in 0 2 4; do echo $at $(\"$0\" -h $REBOUND_HOST SET k v); sleep 2; done";
+    let mut command = workspace.command("replay s.json --kind log", &server);
+    command
+        .args(["--", "sh", "-c", script])
+        .arg(server.with_file_name("valkey-cli"));
+    let story = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    assert_has(&story, &["0 OK", "2 OK", "4 READONLY"]);
 }

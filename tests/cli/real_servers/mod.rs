@@ -19,6 +19,7 @@ mod misbehaving;
 mod programs;
 mod runs;
 mod safety;
+mod scripts;
 mod serve;
 
 use std::path::{Path, PathBuf};
@@ -154,4 +155,10 @@ fn findings(report: &Value) -> Vec<&str> {
         .keys()
         .map(String::as_str)
         .collect()
+}
+
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in {text}");
+    }
 }

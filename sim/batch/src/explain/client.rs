@@ -1,7 +1,10 @@
 //! The reason why a client is not served although a node could serve it.
 
+use std::collections::BTreeMap;
+
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{CommandOutcome, Policy, RefreshPolicy, RefreshTrigger, WaitReason};
+use rebound_sim::dns::DnsAnswer;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{Addr, GateVerdict, NodeId};
@@ -26,6 +29,8 @@ pub(super) struct ClientView<'a> {
     pub(super) last_verdict: Option<(Time, NodeId, GateVerdict)>,
     /// The node that it has last connected to or heard from.
     pub(super) last_peer: Option<NodeId>,
+    /// The answer to its last lookup of each name, if one came.
+    pub(super) lookups: BTreeMap<Addr, Option<&'a DnsAnswer>>,
 }
 
 /// The nodes that can serve the client.
@@ -64,6 +69,11 @@ impl ClientView<'_> {
             | WaitReason::Redial { to, .. } => to,
         };
         let target = self.target_node(state, address, command);
+        if target.is_some_and(|node| able.nodes.contains(&node))
+            && let Some(obstacle) = self.dns_obstacle(state, address, command)
+        {
+            return obstacle;
+        }
         let reads_replicas = self.policy.readonly && command.kind == ReadOrWrite::Read;
         match target {
             Some(node) if able.nodes.contains(&node) => {
@@ -73,6 +83,41 @@ impl ClientView<'_> {
                 .obstacle_at(node, self.requests)
                 .unwrap_or_else(|| self.at_server(state, node, command, length)),
             Some(_) | None => self.misrouted_obstacle(state, able, address, command),
+        }
+    }
+
+    /// Returns what was wrong with the last lookup of `address`, if `command` lacks a connection.
+    fn dns_obstacle(
+        &self,
+        state: &DeploymentState<'_>,
+        address: Addr,
+        command: &OpenCommand,
+    ) -> Option<Obstacle> {
+        let host = &state.plan.addresses.entry(address).host;
+        let is_dialing = matches!(
+            command.wait_reason,
+            WaitReason::Connection(_) | WaitReason::Redial { .. } | WaitReason::Retry { .. }
+        );
+        let Some(answer) = self.lookups.get(&address).filter(|_| is_dialing)? else {
+            return Some(Obstacle::new(
+                Unreachable,
+                format!("the lookup of {host} got no answer"),
+            ));
+        };
+        let is_current = |found: &Addr| state.resolve(*found) == state.resolve(address);
+        if answer.addresses.is_empty() {
+            Some(Obstacle::new(
+                StaleClient,
+                format!("{host} did not resolve"),
+            ))
+        } else if !answer.addresses.iter().any(is_current) {
+            Some(Obstacle::new(
+                StaleClient,
+                format!("{host} had resolved to an old address"),
+            ))
+        } else {
+            (answer.latency > self.latency)
+                .then(|| Obstacle::new(Unreachable, format!("the lookup of {host} was slow")))
         }
     }
 

@@ -39,7 +39,7 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
     let within = changes.iter().rev().filter(|(at, _)| *at <= outage.until);
     let mut commands = within.flat_map(|(_, change)| match change {
         ClientChange::Open(open) => &open[..],
-        ClientChange::Ended(..) | ClientChange::Verdict(..) => &[],
+        ClientChange::Ended(..) | ClientChange::Verdict(..) | ClientChange::Lookup(..) => &[],
     });
     Some(commands.find(|it| it.kind == outage.kind)?.shard)
 }
@@ -146,6 +146,7 @@ fn obstacle_segments(
         last_outcome: None,
         last_verdict: None,
         last_peer: None,
+        lookups: Default::default(),
     };
     let mut state = DeploymentState::new(plan);
     let (mut events, mut changes) = (&recorder.events[..], changes);
@@ -178,6 +179,9 @@ fn obstacle_segments(
                     client.last_outcome = Some(*outcome);
                 }
                 ClientChange::Ended(..) => {}
+                ClientChange::Lookup(name, answer) => {
+                    _ = client.lookups.insert(*name, answer.as_ref())
+                }
                 ClientChange::Verdict(node, verdict) => {
                     client.last_verdict = Some((*at, *node, *verdict));
                     client.last_peer = Some(*node);

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::{CompactSort, Time};
+use rebound_net::HostId;
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
+use rebound_sim::dns::DnsAnswer;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Event, Record, Sink};
-use rebound_sim::valkey::{Gate, GateVerdict, HashSlot, NodeId, ServerEvent};
+use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, NodeId, ServerEvent};
 
 /// The most open commands of a client that are examined after one input.
 const MAX_EXAMINED_COMMANDS: usize = 256;
@@ -34,6 +36,8 @@ pub(super) enum ClientChange {
     Ended(ReadOrWrite, NodeId, CommandOutcome),
     /// A node has decided on one of its commands.
     Verdict(NodeId, GateVerdict),
+    /// It has looked up a name, and has had this answer or none.
+    Lookup(Addr, Option<DnsAnswer>),
 }
 
 /// The history of a watched client.
@@ -125,6 +129,13 @@ pub(super) fn closed_gate(verdict: GateVerdict) -> Option<Gate> {
 }
 
 impl Sink for OutageRecorder<'_> {
+    fn looked_up(&mut self, at: Time, host: HostId, name: Addr, answer: Option<&DnsAnswer>) {
+        let client = self.plan.client_at(host);
+        if let Some(history) = client.and_then(|client| self.clients.get_mut(&client)) {
+            history.push(at, ClientChange::Lookup(name, answer.cloned()));
+        }
+    }
+
     fn record(&mut self, record: &Record) {
         let is_kept = match record.event {
             Event::Net(_) => false,

@@ -117,7 +117,8 @@ impl<'a> DeploymentState<'a> {
         }
         let node = self.plan.addresses.node(address)?;
         let moved_to = self.node(node).moved_to;
-        moved_to.is_none_or(|to| to == address).then_some(node)
+        let is_name = self.plan.real.dns.record_at(address).is_some();
+        (is_name || moved_to.is_none_or(|to| to == address)).then_some(node)
     }
 
     /// Returns whether a fault of this kind affects a node.

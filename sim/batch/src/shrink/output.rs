@@ -9,13 +9,14 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 15] = [
+const ORDER: [&str; 16] = [
     "name",
     "description",
     "source",
     "behaviour",
     "nodes",
     "names",
+    "dns",
     "cluster",
     "config",
     "server_config",

@@ -63,11 +63,10 @@ pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
     let dns = &plan.real.dns;
     // Cluster nodes meet and replicate by IP address, whatever they announce to clients.
     let by_name = dns.uses_hostnames && plan.cluster.is_none();
-    let record = match dns.record_at(addr) {
-        Some(index) => Some(&dns.records[index]),
-        None => (process_listening(plan, addr).filter(|_| by_name)).map(|it| dns.host_record(it)),
-    };
-    let host = record.map_or_else(|| simulated_ip(addr).to_string(), |it| it.name.clone());
+    let name = plan
+        .host_name_of(addr)
+        .filter(|_| by_name || dns.record_at(addr).is_some());
+    let host = name.map_or_else(|| simulated_ip(addr).to_string(), str::to_owned);
     (host, plan.addresses.entry(addr).port)
 }
 

@@ -8,6 +8,7 @@ use rebound_net::HostId;
 use rebound_sim::real::{
     Context, Effect, FinalNodeState, Input, ServerError, SocketId, simulated_ip,
 };
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::{Event, ServerCoverage};
@@ -20,6 +21,7 @@ use super::exercise::ExerciseState;
 use super::launch::{RealServers, VerifiedBinarySet, config};
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{OperatorCommand, OperatorCommandSource, OperatorConnection, Relay};
+use super::scripts::{AfterScript, NodeScriptRunner, ScriptHost};
 use super::turn::Turn;
 use crate::kernel::{EmulatedKernel, FileId};
 use crate::reply::Resp;
@@ -34,6 +36,7 @@ pub(super) struct RealServerDeployment {
     operators: Vec<OperatorConnection>,
     checks: Checks,
     exercise: ExerciseState,
+    scripts: NodeScriptRunner,
     stream: StreamId,
     /// The events of the warm-up that the world has yet to see, each with the index of its server.
     deferred_events: Vec<(usize, Event)>,
@@ -53,6 +56,7 @@ impl RealServerDeployment {
             operators: servers.iter().map(OperatorConnection::new).collect(),
             checks: Checks::new(plan, &servers),
             exercise: ExerciseState::new(plan, chooser),
+            scripts: NodeScriptRunner::default(),
             stream: chooser.stream("servers"),
             deferred_events: Vec::new(),
             servers,
@@ -90,6 +94,7 @@ impl RealServerDeployment {
         seed: u64,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
+        self.scripts = NodeScriptRunner::default();
         self.servers.begin_run(seed, self.stream, context)?;
         self.observers = Observers::new(&self.plan, &self.servers);
         self.relay = Relay::new(&self.plan, &self.servers);
@@ -111,10 +116,35 @@ impl RealServerDeployment {
         self.observers.end_warm_up();
     }
 
-    /// Stops the commands that Rebound sends by itself, so that the nodes' data stay as they are.
-    pub(super) fn end_scenario(&mut self) {
+    /// Stops the scripts and Rebound's own commands, so that the nodes' data stay as they are.
+    pub(super) fn end_scenario(&mut self, context: &mut Context<'_>) {
+        let hanging = self.stop_scripts(context.now).into_iter();
+        context
+            .effects
+            .extend(hanging.map(|text| Effect::Violation(Cause::UnfinishedScript, text)));
         self.checks.stop();
         self.exercise.stop();
+    }
+
+    pub(super) fn has_running_scripts(&self) -> bool {
+        !self.scripts.is_idle()
+    }
+
+    /// See [`NodeScriptRunner::stop`].
+    pub(super) fn stop_scripts(&mut self, now: Time) -> Vec<String> {
+        self.scripts.stop(&self.servers, now)
+    }
+
+    /// Returns the scripts, with the parts that those of the server at `index` use.
+    fn scripts_at(&mut self, index: usize) -> (&mut NodeScriptRunner, ScriptHost<'_>) {
+        let host = ScriptHost {
+            plan: &self.plan,
+            index,
+            servers: &mut self.servers,
+            observers: &mut self.observers,
+            relay: &mut self.relay,
+        };
+        (&mut self.scripts, host)
     }
 
     /// Adds what the workload and the checks have collected during the run to the final states.
@@ -142,12 +172,21 @@ impl RealServerDeployment {
         coverage
     }
 
-    /// Starts a process of the server at `index`.
+    /// Starts a process of the server at `index`, or its start script if it has one.
     pub(super) fn start(
         &mut self,
         index: usize,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
+        self.servers.prepare_start(index)?;
+        let (scripts, mut host) = self.scripts_at(index);
+        if scripts.start(&mut host, context)? {
+            return Ok(());
+        }
+        self.start_server(index, context)
+    }
+
+    fn start_server(&mut self, index: usize, context: &mut Context<'_>) -> Result<(), ServerError> {
         let started = self.servers.start(index, context.chooser)?;
         self.observers
             .process_started(&self.servers, index, &started);
@@ -165,6 +204,7 @@ impl RealServerDeployment {
                 .process_killed(&self.servers[index], &self.observers[index]);
         }
         self.reap(index);
+        self.scripts.kill(index);
         self.relay.process_killed(&mut self.servers, index);
     }
 
@@ -187,6 +227,10 @@ impl RealServerDeployment {
         input: Input,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
+        let (scripts, mut host) = self.scripts_at(index);
+        if scripts.handle(&mut host, input, context)? {
+            return Ok(());
+        }
         let clock = self.servers.clock();
         let server = &mut self.servers[index];
         match input {
@@ -302,16 +346,25 @@ impl RealServerDeployment {
         }
     }
 
+    /// Like [`next_turn`](Self::next_turn), for the warm-up, which has no checks or workload.
+    pub(super) fn next_warm_up_turn(&self, index: usize) -> Time {
+        let server = self.servers[index]
+            .kernel()
+            .map_or(Time::NEVER, EmulatedKernel::next_turn);
+        server.min(self.scripts.next_turn(index, self.servers.clock()))
+    }
+
     /// Returns the world's time at which the server at `index` needs its next turn.
     pub(super) fn next_turn(&self, index: usize) -> Time {
+        let script = self.scripts.next_turn(index, self.servers.clock());
         let Some(kernel) = self.servers[index].kernel() else {
-            return Time::NEVER;
+            return script;
         };
         if self.checks.comparisons().needs_turn(index) {
             return Time::ZERO;
         }
         let own = self.servers.clock().world_time(kernel.next_turn());
-        own.min(self.exercise.next_batch(index))
+        own.min(self.exercise.next_batch(index)).min(script)
     }
 
     /// Runs a turn of the server at `index` and returns its virtual duration.
@@ -320,6 +373,15 @@ impl RealServerDeployment {
         index: usize,
         context: &mut Context<'_>,
     ) -> Result<Duration, ServerError> {
+        let (scripts, mut host) = self.scripts_at(index);
+        match scripts.run_turn(&mut host, context)? {
+            Some(AfterScript::StartServer) => self.start_server(index, context)?,
+            Some(AfterScript::TerminateServer) => self.servers[index]
+                .kernel_mut()
+                .into_iter()
+                .for_each(EmulatedKernel::terminate),
+            None => {}
+        }
         let turn = Turn {
             plan: &self.plan,
             index,

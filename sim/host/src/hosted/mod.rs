@@ -10,6 +10,7 @@
 //! | [`relay`] | Carries bytes between the servers' kernels and the simulated network |
 //! | [`checks`] | Judges the rules that need a real server's links, files or data |
 //! | [`exercise`] | Sends the workload of all commands |
+//! | [`scripts`] | Runs the user's start and pre-stop scripts |
 //! | [`turn`] | Runs one event-loop iteration, and routes its output to the modules above |
 //! | [`deployment`] | Owns the modules above, and routes the world's inputs to them |
 //! | [`warm_up`], [`inspection`] | Drive a deployment before and after the scenario |
@@ -26,6 +27,7 @@ mod launch;
 mod observe;
 mod processes;
 mod relay;
+mod scripts;
 mod turn;
 mod warm_up;
 

@@ -12,7 +12,7 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::ServerCoverage;
 
 use super::deployment::RealServerDeployment;
-use super::launch::{VerifiedBinarySet, owning_server};
+use super::launch::{VerifiedBinarySet, is_script_socket, owning_server};
 use super::{inspection, warm_up};
 use crate::kernel::FileId;
 
@@ -85,7 +85,8 @@ impl RealServerProcesses for HostedProcesses {
     fn has_unread_input(&self, socket: SocketId) -> bool {
         let socket = FileId(socket.0);
         let kernel = self.0.servers()[owning_server(socket)].kernel();
-        kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
+        !is_script_socket(socket)
+            && kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
     }
 
     fn wall_clock(&self) -> Option<Duration> {
@@ -98,7 +99,7 @@ impl RealServerProcesses for HostedProcesses {
 
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
         self.0.stop_if_due(context.now);
-        self.0.end_scenario();
+        self.0.end_scenario(context);
         let finals = inspection::run(&mut self.0, context)?;
         self.0.end_run()?;
         Ok(finals)

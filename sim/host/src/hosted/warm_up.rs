@@ -19,10 +19,14 @@ use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 use super::deployment::RealServerDeployment;
 use super::launch::owning_server;
 use super::observe::ObserverQuery;
+use super::scripts::initial_start_error;
+use crate::NodeScriptKind;
 use crate::kernel::FileId;
 
 /// The timeout for the initial synchronization, in addition to the configured delays.
 const SYNC_TIMEOUT: Duration = Duration::secs(60);
+/// The time that start scripts get, first before the Sentinels run and then after.
+const SCRIPT_TIMEOUT: Duration = Duration::secs(120);
 const POLL_INTERVAL: Duration = Duration::millis(500);
 /// The period of `replicationCron`, and of a replica's acknowledgements.
 const SECOND: Duration = Duration::secs(1);
@@ -60,7 +64,16 @@ pub(super) fn run(
     let spread = node_timeout.map_or(SECOND, |timeout| {
         SECOND.min(Duration(timeout.as_nanos() / 4))
     });
-    warm_up.start(0..plan.nodes.len(), spread)?;
+    if warm_up
+        .deployment
+        .servers()
+        .script_of(0, NodeScriptKind::Start)
+        .is_some()
+    {
+        warm_up.start_by_script(spread)?;
+    } else {
+        warm_up.start(0..plan.nodes.len(), spread)?;
+    }
     warm_up.await_replication()?;
     warm_up.feed_streams()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
@@ -118,13 +131,15 @@ pub(super) fn run(
 }
 
 impl WarmUpScheduler<'_, '_> {
-    /// Starts servers at random times within `spread`, which decide the phases of their crons.
+    /// Starts those of `servers` that are not running, at random times within `spread`. The times
+    /// decide the phases of their crons.
     fn start(
         &mut self,
-        servers: std::ops::Range<usize>,
+        servers: impl Iterator<Item = usize>,
         spread: Duration,
     ) -> Result<(), ServerError> {
         let mut starts: Vec<(Duration, usize)> = servers
+            .filter(|index| !self.deployment.servers()[*index].is_running())
             .map(|index| {
                 let stream = self.deployment.servers()[index].streams().boot;
                 (
@@ -140,6 +155,55 @@ impl WarmUpScheduler<'_, '_> {
         for (offset, index) in starts {
             self.advance((begin + offset).since(self.context.now))?;
             self.deployment.start(index, self.context)?;
+        }
+        Ok(())
+    }
+
+    /// Brings the nodes up through their start scripts. Outside a cluster the order is that of a
+    /// `StatefulSet`: the primaries, the Sentinels, and then the replicas, whose scripts can ask them.
+    fn start_by_script(&mut self, spread: Duration) -> Result<(), ServerError> {
+        let plan = self.deployment.plan().clone();
+        let nodes = 0..plan.nodes.len();
+        let is_first =
+            |index: &usize| plan.cluster.is_some() || plan.nodes[*index].replica_of.is_none();
+        self.start(nodes.clone().filter(is_first), spread)?;
+        self.await_scripts()?;
+        if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
+            self.start(
+                nodes.end..self.deployment.servers().len(),
+                sentinels.config.timers.info_period,
+            )?;
+            self.advance(SECOND)?;
+        }
+        self.start(nodes.clone().filter(|index| !is_first(index)), spread)?;
+        self.await_scripts()?;
+        if let Some(failure) = self.deployment.stop_scripts(self.context.now).first() {
+            return Err(initial_start_error(failure));
+        }
+        self.advance(POLL_INTERVAL)?;
+        self.refresh_statuses()?;
+        for (index, node) in plan.nodes.iter().enumerate() {
+            let observer = self.deployment.observer(index);
+            if observer.status().is_some() && observer.is_primary() != node.replica_of.is_none() {
+                let role = if observer.is_primary() {
+                    "primary"
+                } else {
+                    "replica"
+                };
+                return Err(initial_start_error(&format!(
+                    "The script made {} a {role}, which contradicts \"replica_of\" in the scenario.",
+                    node.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs until no script is left, or for [`SCRIPT_TIMEOUT`].
+    fn await_scripts(&mut self) -> Result<(), ServerError> {
+        let deadline = self.context.now + SCRIPT_TIMEOUT;
+        while self.deployment.has_running_scripts() && self.context.now < deadline {
+            self.advance(POLL_INTERVAL)?;
         }
         Ok(())
     }
@@ -269,15 +333,8 @@ impl WarmUpScheduler<'_, '_> {
     fn advance(&mut self, span: Duration) -> Result<(), ServerError> {
         let end = self.context.now + span;
         loop {
-            let due = self
-                .deployment
-                .servers()
-                .iter()
-                .zip(&self.busy_until)
-                .zip(0..)
-                .filter_map(|((server, busy), index)| {
-                    Some((server.kernel()?.next_turn().max(*busy), index))
-                });
+            let due = (self.busy_until.iter().enumerate())
+                .map(|(index, busy)| (self.deployment.next_warm_up_turn(index).max(*busy), index));
             let Some((at, index)) = due.min().filter(|(at, _)| *at < end) else {
                 self.context.now = end;
                 return Ok(());

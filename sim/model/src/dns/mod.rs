@@ -138,7 +138,7 @@ impl DnsResolver {
     }
 
     /// Returns the answer for a name before the scenario's time zero.
-    pub fn initial_answer(&self, name: &str) -> DnsAnswer {
+    pub(crate) fn initial_answer(&self, name: &str) -> DnsAnswer {
         let record = self.plan.real.dns.find(name);
         DnsAnswer {
             addresses: record.map_or_else(Vec::new, |record| self.addresses_at(record, None)),

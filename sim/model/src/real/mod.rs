@@ -61,6 +61,10 @@ impl OpaqueServerBinaries for LaunchableBinaries {
     fn options(&self) -> String {
         self.0.options()
     }
+
+    fn script_labels(&self) -> Vec<String> {
+        self.0.script_labels()
+    }
 }
 
 /// Returns a behaviour under which `launcher` starts all nodes and Sentinels.
@@ -224,6 +228,8 @@ pub enum Input {
     DiskFaultBegins(DiskFault),
     /// Such a fault ends.
     DiskFaultEnds(DiskFault),
+    /// The grace period after [`Input::Terminate`] has ended, and the process is about to be killed.
+    GraceOver,
 }
 
 /// The target of a connection attempt.

@@ -5,11 +5,12 @@ mod hash;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::dns::DnsAnswer;
 use rebound_client::{Client, ClientId, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{Finding, ReadOrWrite, TimeBins};
-use rebound_server::valkey::{Message, NodeId};
+use rebound_server::valkey::{Addr, Message, NodeId};
 
 #[doc(hidden)]
 pub use crate::compat::trace::*;
@@ -85,6 +86,10 @@ pub trait Sink {
     /// what the program does, such as `prints: done`.
     fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
 
+    /// Receives a modelled client's DNS lookup, and its answer if one comes.
+    #[doc(hidden)]
+    fn looked_up(&mut self, _at: Time, _host: HostId, _name: Addr, _answer: Option<&DnsAnswer>) {}
+
     /// Receives the index of a timeline step when it is due.
     fn step(&mut self, _at: Time, _index: usize) {}
 
@@ -154,6 +159,16 @@ impl<'a> SinkWithTraceLevel<'a> {
     #[inline(never)]
     fn pass_open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
         self.sink.open_commands(at, id, &mut client.unfinished());
+    }
+
+    pub(crate) fn looked_up(
+        &mut self,
+        at: Time,
+        host: HostId,
+        name: Addr,
+        answer: Option<&DnsAnswer>,
+    ) {
+        self.sink.looked_up(at, host, name, answer);
     }
 
     pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {

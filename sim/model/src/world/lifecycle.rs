@@ -56,6 +56,7 @@ impl ActiveRun<'_> {
         if self.generation(process) != Some(generation) {
             return;
         }
+        self.send_input(process, Input::GraceOver, sched);
         match process {
             InstanceId::Node(id) => {
                 self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, id, sched);

@@ -65,6 +65,7 @@ impl ActiveRun<'_> {
         if let Some(record) = dns.record_at(address) {
             let name = &dns.records[record].name;
             let answer = resolver.look_up(at, from, name);
+            self.sink.looked_up(at, from, address, answer.as_ref());
             is_answered = answer.is_some();
             let answer = answer.unwrap_or_default();
             is_resolved = !answer.addresses.is_empty();

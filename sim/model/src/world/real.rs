@@ -10,6 +10,7 @@ use super::dispatch::ReceivingEndpoint;
 use super::process::{HostOwner, Process, SocketOwner};
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
 use crate::check::RawFinding;
+use crate::dns::DnsResolver;
 use crate::real::{
     ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
     ServerLauncher, SocketId,
@@ -271,6 +272,8 @@ impl ActiveRun<'_> {
             return Ok(());
         }
         self.with_servers(sched, |servers, context| servers.begin(seed, context));
+        // The warm-up has its own clock, so its cached answers must not carry over.
+        self.state.resolver = DnsResolver::new(&self.state.plan);
         self.real_driver().error.take().map_or(Ok(()), Err)
     }
 

@@ -297,6 +297,8 @@ pub enum Cause {
     ExitCode,
     /// A program died of a signal that the scenario did not send.
     FatalSignal,
+    /// A start script did not start the server, or a script outlasted the grace period.
+    UnfinishedScript,
 }
 
 impl Cause {
@@ -409,7 +411,9 @@ impl Cause {
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
             Cause::UnsimulatedSetting | Cause::UnsimulatedCommand => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
-            Cause::ExitCode | Cause::FatalSignal => CheckId::ProgramFailed,
+            Cause::ExitCode | Cause::FatalSignal | Cause::UnfinishedScript => {
+                CheckId::ProgramFailed
+            }
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,
             Cause::ReplicaLacksWrite => CheckId::OverstatedWait,

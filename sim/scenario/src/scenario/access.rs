@@ -137,9 +137,12 @@ impl Plan {
         let access = self
             .access_restriction()
             .filter(|_| self.real.has_access_settings);
-        access.map(str::to_owned).or_else(|| {
-            self.actions()
-                .find_map(|action| self.identity_change(action))
-        })
+        access
+            .map(str::to_owned)
+            .or_else(|| self.unresolved_announcement())
+            .or_else(|| {
+                self.actions()
+                    .find_map(|action| self.identity_change(action))
+            })
     }
 }

@@ -4,6 +4,8 @@ use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::Addr;
 
+use super::Plan;
+
 /// The names that resolve in a scenario.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
@@ -115,5 +117,19 @@ impl DnsPlan {
     /// Returns whether a process announces a name in place of its IP address.
     pub fn announces_name(&self, process: InstanceId) -> bool {
         self.uses_hostnames || self.announcing.contains(&process)
+    }
+}
+
+impl Plan {
+    /// Returns the host name of whatever listens at `address`, if the scenario uses DNS.
+    #[doc(hidden)]
+    pub fn host_name_of(&self, address: Addr) -> Option<&str> {
+        let dns = Some(&self.real.dns).filter(|dns| dns.is_configured)?;
+        if let Some(index) = dns.record_at(address) {
+            return Some(&dns.records[index].name);
+        }
+        let node = self.addresses.node(address).map(InstanceId::Node);
+        let process = node.or(self.sentinel_listening(address).map(InstanceId::Sentinel))?;
+        Some(&dns.host_record(process).name)
     }
 }

@@ -205,6 +205,7 @@ const LISTS: &[&str] = &[
     "never",
     "nodes",
     "paths",
+    "records",
     "run",
     "servers",
     "slots",

@@ -227,7 +227,32 @@ impl Plan {
         let dns = &self.real.dns;
         let can_change = || self.changes_addresses() || dns.records.iter().any(|it| it.vanishes);
         let why = "records change in this scenario, and the model's servers do not resolve names";
-        (dns.uses_hostnames && can_change()).then(|| ("dns.hostnames".to_owned(), why.to_owned()))
+        let announced = (!dns.announcing.is_empty()).then_some("server_config");
+        let place = dns
+            .uses_hostnames
+            .then_some("dns.hostnames")
+            .or(announced)?;
+        can_change().then(|| (place.to_owned(), why.to_owned()))
+    }
+
+    /// Describes a Sentinel that cannot resolve the name that a node announces, if there is one.
+    pub(super) fn unresolved_announcement(&self) -> Option<String> {
+        let dns = Some(&self.real.dns).filter(|dns| dns.is_configured)?;
+        let mut nodes = self.addresses.nodes();
+        let (_, node) = nodes.find(|(id, _)| dns.announces_name(InstanceId::Node(*id)))?;
+        let resolves = |id: &SentinelId| {
+            let settings = self.real.settings_of(InstanceId::Sentinel(*id));
+            let own = settings.filter(|(name, _)| name == "sentinel resolve-hostnames");
+            own.last().map_or(dns.uses_hostnames, |(_, value)| {
+                value.eq_ignore_ascii_case("yes")
+            })
+        };
+        let sentinel = self
+            .names()
+            .sentinel(self.sentinels().find(|id| !resolves(id))?);
+        Some(format!(
+            "{node} announces a host name, but {sentinel} lacks resolve-hostnames"
+        ))
     }
 
     /// Returns the action of each step and then of each random fault, with its JSON path.

@@ -31,7 +31,7 @@ impl ValidationError {
 
 /// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
 /// The first match counts, and the empty path is the whole scenario.
-const DEPENDENTS: [(&str, &[&str]); 22] = [
+const DEPENDENTS: [(&str, &[&str]); 23] = [
     ("behaviour", &["expect"]),
     ("checks", &["expect"]),
     ("config", &["password"]),
@@ -53,6 +53,7 @@ const DEPENDENTS: [(&str, &[&str]); 22] = [
     ("sentinel", &[""]),
     ("cluster", &[""]),
     ("names", &[""]),
+    ("dns", &["dns.records", "timeline", "faults"]),
     ("allow_several_primaries", &["nodes"]),
 ];
 

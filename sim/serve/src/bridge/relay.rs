@@ -3,6 +3,7 @@
 //! Replies are paired with requests only to judge the session. If a pairing is wrong, as after
 //! `CLIENT REPLY OFF`, the client still gets every byte in order.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
@@ -144,10 +145,18 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     fn rewrite_addresses(&self, tokens: &mut [RespToken]) {
+        let mut hosts = Vec::new();
         for (address, _) in self.config.listeners() {
+            hosts.push((address, simulated_ip(address).to_string()));
+            let name = self.config.plan.host_name_of(address);
+            hosts.extend(name.map(|name| (address, name.to_owned())));
+        }
+        // One name can be the end of another.
+        hosts.sort_by_key(|(_, host)| Reverse(host.len()));
+        for (address, host) in hosts {
             let simulated_port = self.config.plan.addresses.entry(address).port;
             let readdress = AddressRewrite {
-                host: [simulated_ip(address), HOST].map(|ip| ip.to_string()),
+                host: [host, HOST.to_string()],
                 port: [simulated_port, self.config.port(address)].map(|port| port.to_string()),
             };
             readdress.apply(tokens);

@@ -13,7 +13,7 @@ use rebound_sim::scenario::{escape, truncate};
 
 use super::ListedProgram;
 use super::connections::ProgramConnectionTable;
-use crate::addresses::ServerAddresses;
+use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
 
 const SIGTERM: i32 = 15;
@@ -69,6 +69,9 @@ impl<'a> ProgramInstance<'a> {
         let mut options = ProgramMachineOptions::new(seed, program_ip(index));
         options.host_name = config.plan.program_name(index).to_owned();
         options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
+        if config.plan.real.dns.is_configured {
+            options.variables.extend(host_name_variables(&own));
+        }
         options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));
         Ok(ProgramInstance {
             machine: ProgramMachine::start(&program.command, options)?,

@@ -86,7 +86,6 @@ impl AddressRewrite {
         } = self;
         for index in 0..tokens.len() {
             if tokens[index].text == old_host.as_bytes() {
-                tokens[index].text = host.clone().into_bytes();
                 // `CLUSTER SLOTS` and `ROLE`; the fields of `SENTINEL`; those of `CLUSTER SHARDS`.
                 let places = [index + 1, index + 2, index.wrapping_sub(2)];
                 let is_port = |place: &usize| {
@@ -94,7 +93,13 @@ impl AddressRewrite {
                         .get(*place)
                         .is_some_and(|token| token.text == old_port.as_bytes())
                 };
-                if let Some(place) = places.into_iter().find(is_port) {
+                let place = places.into_iter().find(is_port);
+                // A host name such as `master` can also be another value.
+                let is_endpoint = index > 0 && tokens[index - 1].text == b"endpoint";
+                if place.is_some() || is_endpoint || old_host.contains('.') {
+                    tokens[index].text = host.clone().into_bytes();
+                }
+                if let Some(place) = place {
                     tokens[place].text = port.clone().into_bytes();
                 }
             } else if let Ok(text) = str::from_utf8(&tokens[index].text)

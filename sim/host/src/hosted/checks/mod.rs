@@ -67,7 +67,7 @@ impl Checks {
     pub(super) fn new(plan: &Arc<Plan>, servers: &RealServers) -> Checks {
         Checks {
             plan: Arc::clone(plan),
-            safety: SafetyRuleMonitor::new(plan, servers.len()),
+            safety: SafetyRuleMonitor::new(plan, servers),
             durability: DurabilityChecks::new(plan, servers.len()),
             waits: WaitChecks::new(plan, servers.len()),
             comparisons: ReplicaComparisons::new(plan, servers),

@@ -1,5 +1,6 @@
 //! Finding and identifying server binaries.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
@@ -21,7 +22,7 @@ use crate::kernel::{
     OpenFileTable, ProcessExit,
 };
 use crate::program::{binary_hash, find};
-use crate::{DebuggerAttachPoint, ServerBinarySelection};
+use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
 pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
@@ -228,6 +229,8 @@ pub(crate) struct VerifiedBinarySet {
     breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
     warn: fn(&str),
     warned: Arc<Once>,
+    shown_warnings: Arc<Mutex<BTreeSet<String>>>,
+    pub(super) scripts: Vec<NodeScript>,
 }
 
 impl VerifiedBinarySet {
@@ -259,6 +262,8 @@ impl VerifiedBinarySet {
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
             warn: selection.warn,
             warned: Arc::new(Once::new()),
+            shown_warnings: Arc::default(),
+            scripts: selection.scripts,
         };
         watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
         Ok(binaries)
@@ -291,6 +296,17 @@ impl VerifiedBinarySet {
     /// Shows a warning, unless a run of these binaries has already shown one.
     pub(crate) fn warn_once(&self, text: &str) {
         self.warned.call_once(|| (self.warn)(text));
+    }
+
+    /// Shows a warning, unless a run of these binaries has already shown the same one.
+    pub(crate) fn warn_once_each(&self, text: &str) {
+        let mut shown = self
+            .shown_warnings
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if shown.insert(text.to_owned()) {
+            (self.warn)(text);
+        }
     }
 
     /// Returns the binary that is nearest to a version, or `None` if there is no choice.
@@ -343,6 +359,10 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .collect()
     }
 
+    fn script_labels(&self) -> Vec<String> {
+        self.scripts.iter().map(NodeScript::label).collect()
+    }
+
     fn options(&self) -> String {
         let option = |prefix: &str, binary: &VerifiedServerBinary| {
             let path = binary.given_path.display().to_string();
@@ -361,13 +381,20 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
         let overrides =
             (self.overrides.iter()).map(|(name, binary)| option(&format!("{name}="), binary));
         let builds = self.builds();
-        let hashes: Vec<&str> = builds.iter().map(ServerBuild::short_hash).collect();
+        let labels = self.script_labels();
+        let script_hashes = labels.iter().filter_map(|label| label.rsplit('@').next());
+        let hashes: Vec<&str> = builds
+            .iter()
+            .map(ServerBuild::short_hash)
+            .chain(script_hashes)
+            .collect();
+        let scripts = self.scripts.iter().map(|script| script.option() + " ");
         format!(
             "{}{}--build {}",
             ([&self.default].into_iter().chain(&self.alternatives))
                 .map(|binary| option("", binary))
                 .collect::<String>(),
-            overrides.collect::<String>(),
+            overrides.chain(scripts).collect::<String>(),
             hashes.join(",")
         )
     }

@@ -29,7 +29,7 @@ impl RunClock {
         self.warm_up.is_some()
     }
 
-    pub(super) fn epoch(self) -> Duration {
+    pub(crate) fn epoch(self) -> Duration {
         self.epoch
     }
 

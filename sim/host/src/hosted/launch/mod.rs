@@ -15,6 +15,7 @@ mod server;
 use std::fs;
 use std::io;
 use std::ops::{Index, IndexMut};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
@@ -26,12 +27,14 @@ use rebound_sim::sentinel::InstanceId;
 use self::binary::EPOCH;
 pub(crate) use self::binary::VerifiedBinarySet;
 pub(super) use self::clock::RunClock;
-pub(super) use self::server::{RealServerInstance, StartedProcess, owning_server};
+pub(super) use self::server::{
+    RealServerInstance, StartedProcess, is_script_socket, owning_server,
+};
 use super::addresses;
-use crate::DebuggerAttachPoint;
 use crate::kernel::affinity::CpuPin;
 use crate::kernel::directory::RunTempDir;
 use crate::kernel::{FileId, OpenFileTable};
+use crate::{DebuggerAttachPoint, NodeScript, NodeScriptKind};
 
 /// The operating system resources of one run.
 struct RunOsResources {
@@ -125,7 +128,8 @@ impl RealServers {
         Some((index, port))
     }
 
-    /// Calls `change` on the file table that `file` belongs to, unless its process is gone.
+    /// Calls `change` on the file table that `file` belongs to, unless its process is gone or is a
+    /// script.
     pub(super) fn with_files<T: Default>(
         &mut self,
         file: FileId,
@@ -133,6 +137,7 @@ impl RealServers {
     ) -> T {
         let kernel = self[owning_server(file)].kernel_mut();
         kernel
+            .filter(|_| !is_script_socket(file))
             .map(|kernel| change(&mut kernel.files))
             .unwrap_or_default()
     }
@@ -192,15 +197,42 @@ impl RealServers {
             .for_each(RealServerInstance::end_warm_up);
     }
 
-    /// Starts a process of the server at `index`. It runs no code of its own before its first turn.
+    pub(super) fn has_scripts(&self) -> bool {
+        !self.binaries.scripts.is_empty()
+    }
+
+    /// Returns the script of this kind for the server at `index`. A Sentinel has none.
+    pub(super) fn script_of(&self, index: usize, kind: NodeScriptKind) -> Option<NodeScript> {
+        self[index].node()?;
+        self.binaries
+            .scripts
+            .iter()
+            .find(|script| script.kind == kind)
+            .cloned()
+    }
+
+    /// Returns the real directory that the server at `index` sees as `/data`.
+    pub(super) fn directory_of(&self, index: usize) -> PathBuf {
+        let resources = self.resources.as_ref().expect("the run has begun");
+        resources.directory.path().join(self[index].file_name())
+    }
+
+    /// Gives that directory the files that the server's next process finds.
+    pub(super) fn prepare_start(&mut self, index: usize) -> Result<(), ServerError> {
+        let directory = self.directory_of(index);
+        self.servers[index].prepare_start(&self.plan, &directory)
+    }
+
+    /// Starts a process of the server at `index`, after [`prepare_start`](Self::prepare_start). It runs
+    /// no code of its own before its first turn.
     pub(super) fn start(
         &mut self,
         index: usize,
         chooser: &mut RandomChooser,
     ) -> Result<StartedProcess, ServerError> {
-        let resources = self.resources.as_ref().expect("the run has begun");
+        let directory = self.directory_of(index);
         let server = &mut self.servers[index];
-        let started = server.start(&self.plan, resources.directory.path(), chooser)?;
+        let started = server.start(&self.plan, directory, chooser)?;
         server.set_wall_clock(self.clock);
         if let Some(kernel) = server.kernel_mut() {
             kernel.may_be_debugged = self.may_be_debugged;

@@ -41,6 +41,14 @@ pub(crate) fn owning_server(file: FileId) -> usize {
     (file.0 >> FILE_BITS) as usize
 }
 
+/// The highest file IDs of each server are for the sockets of its scripts.
+const SCRIPT_SOCKETS: u32 = 1 << 20;
+const FIRST_SCRIPT_SOCKET: u32 = (1 << FILE_BITS) - SCRIPT_SOCKETS;
+
+pub(crate) fn is_script_socket(file: FileId) -> bool {
+    file.0 % (1 << FILE_BITS) >= FIRST_SCRIPT_SOCKET
+}
+
 /// The random streams of a server.
 #[derive(Copy, Clone)]
 pub(crate) struct ServerRandomStreams {
@@ -94,6 +102,7 @@ pub(crate) struct RealServerInstance {
     /// still name a socket of a dead process.
     next_file: FileId,
     starts: u32,
+    script_sockets: u32,
     /// The number of times that it has lost its volume.
     incarnation: u32,
     /// The address of its last process.
@@ -141,6 +150,7 @@ impl RealServerInstance {
             first_file,
             next_file: first_file,
             starts: 0,
+            script_sockets: 0,
             incarnation: 0,
             last_address: address,
         }
@@ -150,6 +160,7 @@ impl RealServerInstance {
     pub(super) fn reset(&mut self) {
         self.process = None;
         self.log.clear();
+        self.script_sockets = 0;
         self.reached_lines.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
@@ -301,11 +312,34 @@ impl RealServerInstance {
         Ok(())
     }
 
-    /// Starts a process below the run's directory.
+    pub(super) fn prepare_start(
+        &mut self,
+        plan: &Plan,
+        directory: &Path,
+    ) -> Result<(), ServerError> {
+        self.prepare_directory(plan, directory)
+            .map_err(|error| write_error(&error))?;
+        self.starts += 1;
+        Ok(())
+    }
+
+    /// Returns the seed for the random bytes of a new process or script.
+    pub(crate) fn draw_seed(&self, chooser: &mut RandomChooser) -> u64 {
+        // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
+        let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
+        xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.starts))
+    }
+
+    pub(crate) fn new_script_socket(&mut self) -> FileId {
+        self.script_sockets = (self.script_sockets + 1) % SCRIPT_SOCKETS;
+        FileId(self.first_file.0 + FIRST_SCRIPT_SOCKET + self.script_sockets)
+    }
+
+    /// Starts a process in its prepared directory.
     pub(super) fn start(
         &mut self,
         plan: &Plan,
-        run_directory: &Path,
+        directory: PathBuf,
         chooser: &mut RandomChooser,
     ) -> Result<StartedProcess, ServerError> {
         if !self.binary.is_unchanged() {
@@ -313,13 +347,7 @@ impl RealServerInstance {
                 "has changed on disk since this command started; run the command again",
             ));
         }
-        let directory = run_directory.join(self.file_name());
-        self.prepare_directory(plan, &directory)
-            .map_err(|error| write_error(&error))?;
-        self.starts += 1;
-        // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
-        let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
-        let seed = xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.starts));
+        let seed = self.draw_seed(chooser);
         let ip = self.address.ip().to_string();
         // As in a pod, `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
         let arguments: &[&str] = match self.id {
@@ -388,8 +416,18 @@ impl RealServerInstance {
 
     /// Makes the files of the warm-up durable, and marks its end in the log.
     pub(super) fn end_warm_up(&mut self) {
+        self.sync_disk();
+        self.annotate_log("--- The scenario starts here. ---");
+    }
+
+    /// Makes every change on its disk durable.
+    pub(crate) fn sync_disk(&mut self) {
         self.disk_and_faults().0.write_back();
-        self.log += "--- The scenario starts here. ---\n";
+    }
+
+    /// Adds a line to the log that is not the server's.
+    pub(crate) fn annotate_log(&mut self, line: &str) {
+        self.log.extend([line, "\n"]);
     }
 
     /// Returns the time since 1970 that its machine shows at `now`.
@@ -397,7 +435,8 @@ impl RealServerInstance {
         self.with_clock_error(clock.epoch() + clock.kernel_time(now).since(Time::ZERO))
     }
 
-    fn with_clock_error(&self, exact: Duration) -> Duration {
+    /// Returns what its machine shows when the other wall clocks show `exact`.
+    pub(crate) fn with_clock_error(&self, exact: Duration) -> Duration {
         // A thousand jumps of a week each stay far from both bounds.
         Duration(exact.as_nanos().saturating_add_signed(self.clock_error))
     }

@@ -1,4 +1,4 @@
-//! Carries TCP connections between real servers over the simulated network.
+//! Carries TCP connections of real servers and their scripts over the simulated network.
 //!
 //! The simulated network carries a small [`Message`] for each segment. The bytes wait at the
 //! receiving end and are released as the messages arrive, which TCP keeps in order.
@@ -22,7 +22,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::atomicity::TransactionFraming;
 use super::stream_arrivals::StreamArrivals;
 use crate::hosted::addresses;
-use crate::hosted::launch::{RealServers, owning_server};
+use crate::hosted::launch::{RealServers, is_script_socket, owning_server};
 use crate::hosted::observe::{Observers, ReplIdAndShardMap};
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -128,7 +128,7 @@ impl PeerConnectionEnd {
 }
 
 /// The connections between servers in one run.
-pub(super) struct PeerLinks {
+pub(crate) struct PeerLinks {
     plan: Arc<Plan>,
     ends: BTreeMap<FileId, PeerConnectionEnd>,
 }
@@ -141,7 +141,7 @@ impl PeerLinks {
         }
     }
 
-    pub(super) fn contains(&self, socket: FileId) -> bool {
+    pub(crate) fn contains(&self, socket: FileId) -> bool {
         self.ends.contains_key(&socket)
     }
 
@@ -151,7 +151,7 @@ impl PeerLinks {
     }
 
     /// Handles a server's `connect`.
-    pub(super) fn dial(
+    pub(crate) fn dial(
         &mut self,
         servers: &mut RealServers,
         socket: FileId,
@@ -177,7 +177,7 @@ impl PeerLinks {
         };
         let link = PeerConnectionEnd {
             origin: Some(from),
-            in_handshake: !on_bus && matches!(id, InstanceId::Node(_)),
+            in_handshake: !on_bus && !is_script_socket(socket) && matches!(id, InstanceId::Node(_)),
             ..PeerConnectionEnd::default()
         };
         self.ends.insert(socket, link);
@@ -245,7 +245,7 @@ impl PeerLinks {
     }
 
     /// Sends what a server has written, with or without `TCP_NODELAY`.
-    pub(super) fn send(
+    pub(crate) fn send(
         &mut self,
         servers: &RealServers,
         observers: &mut Observers,
@@ -312,7 +312,7 @@ impl PeerLinks {
 
     /// Ends one direction of a connection. The network's FIN would end both, so an empty segment
     /// stands for it.
-    pub(super) fn half_close(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
+    pub(crate) fn half_close(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
         let Some(link) = self.ends.get_mut(&socket) else {
             return;
         };
@@ -325,7 +325,7 @@ impl PeerLinks {
     }
 
     /// Returns the bytes of a message that has arrived at an end.
-    pub(super) fn on_message_arrived(
+    pub(crate) fn on_message_arrived(
         &mut self,
         servers: &mut RealServers,
         observers: &Observers,
@@ -368,7 +368,7 @@ impl PeerLinks {
     }
 
     /// Opens the peer's window by what a server has read. The acknowledgement takes no time.
-    pub(super) fn acknowledge(
+    pub(crate) fn acknowledge(
         &self,
         servers: &mut RealServers,
         observers: &mut Observers,
@@ -390,7 +390,7 @@ impl PeerLinks {
     }
 
     /// Forgets an end that its server has closed or lost.
-    pub(super) fn remove(&mut self, servers: &mut RealServers, socket: FileId) {
+    pub(crate) fn remove(&mut self, servers: &mut RealServers, socket: FileId) {
         let peer = self.ends.remove(&socket).and_then(|link| link.peer);
         // The network cannot tell a peer that it has no connection for.
         if let Some(peer) = peer.filter(|peer| {

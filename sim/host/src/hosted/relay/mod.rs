@@ -29,7 +29,7 @@ use self::links::PeerLinks;
 pub(super) use self::operator::{OperatorCommand, OperatorCommandSource, OperatorConnection};
 pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::addresses;
-use super::launch::{RealServers, owning_server};
+use super::launch::{RealServers, is_script_socket, owning_server};
 use super::observe::Observers;
 use crate::kernel::{FileId, KernelOutput};
 
@@ -61,7 +61,13 @@ impl Relay {
 
     /// Returns the index of the server at the other end of a connection, if a server is there.
     pub(super) fn peer_of(&self, socket: FileId) -> Option<usize> {
-        self.links.peer_of(socket).map(owning_server)
+        let peer = self.links.peer_of(socket)?;
+        (!is_script_socket(peer)).then(|| owning_server(peer))
+    }
+
+    /// Returns the connections between the servers' hosts, which scripts use too.
+    pub(super) fn links_mut(&mut self) -> &mut PeerLinks {
+        &mut self.links
     }
 
     /// Returns whether the server at `index` has yet to answer a client's write.

@@ -108,13 +108,10 @@ pub(super) fn run_kernel(
     kernel.run(now, &mut delays)?;
     let mut prompt_answers = 0;
     while let Some(lookup) = kernel.take_lookup() {
-        let answer = if in_scenario {
-            let host = plan.names().party_host(id);
-            context.resolver.look_up(context.now, host, &lookup.name)
-        } else {
-            Some(context.resolver.initial_answer(&lookup.name))
+        let host = plan.names().party_host(id);
+        let Some(answer) = context.resolver.look_up(context.now, host, &lookup.name) else {
+            continue;
         };
-        let Some(answer) = answer else { continue };
         let address = answer.addresses.first().copied().map(simulated_ip);
         kernel.answer_lookup(&lookup, address, answer.latency);
         if answer.latency == Duration::ZERO && prompt_answers < MAX_LOOKUPS_PER_TURN {

@@ -384,7 +384,7 @@ fn why_unconnected(
             "clients accept no connections: expected them as \"from\", the side that opens connections"
         }
         (HostKind::Nodes, HostKind::Sentinels) if !both_ways => {
-            "nodes open no connections to Sentinels: expected the Sentinels as \"from\""
+            "nodes open no connections to Sentinels: expected the Sentinels as \"from\", or \"both_ways\" to include scripts"
         }
         (
             HostKind::Clients | HostKind::Sentinels | HostKind::Nodes,

@@ -18,6 +18,17 @@ fn every_process_and_every_announced_name_has_a_record() {
 }
 
 #[test]
+fn the_model_does_not_simulate_a_sentinel_that_cannot_resolve_an_announced_name() {
+    let reason = |fields| with(fields).unwrap().unsimulated_setting();
+    assert_eq!(
+        reason(r#""sentinel": {}, "dns": {"hostnames": true}"#),
+        None
+    );
+    let why = reason(r#""sentinel": {}, "server_config": {"replica-announce-ip": "db"}"#);
+    assert!(why.unwrap().ends_with("sentinel/0 lacks resolve-hostnames"));
+}
+
+#[test]
 fn a_mistake_is_reported_with_its_place() {
     #[rustfmt::skip]
     let mistakes = [

@@ -47,6 +47,11 @@ pub trait OpaqueServerBinaries: Any + Debug + Send + Sync {
 
     /// Returns the shell-quoted command-line options that select the same binaries.
     fn options(&self) -> String;
+
+    /// Returns a label such as `start-script@5f3a09c1` for each script that runs with the servers.
+    fn script_labels(&self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 type RegisteredBinaries = (&'static Behaviour, &'static dyn OpaqueServerBinaries);
@@ -84,11 +89,18 @@ impl OpaqueServerBinaries for UnavailableBinaries {
     }
 
     fn options(&self) -> String {
-        let labels = self.0.split(',');
-        let hashes: Vec<&str> = labels
-            .filter_map(|label| Some(label.rsplit_once('@')?.1))
+        let labels = self.0.split(',').filter_map(|label| label.rsplit_once('@'));
+        let (names, hashes): (Vec<&str>, Vec<&str>) = labels.unzip();
+        let scripts = ["start-script", "pre-stop-script"]
+            .into_iter()
+            .filter(|it| names.contains(it));
+        let scripts: String = scripts
+            .map(|option| format!("--{option} COMMAND "))
             .collect();
-        format!("--server PATH --build {}", shell_word(&hashes.join(",")))
+        format!(
+            "--server PATH {scripts}--build {}",
+            shell_word(&hashes.join(","))
+        )
     }
 }
 
@@ -111,7 +123,11 @@ impl Behaviour {
     pub fn of_real_servers(binaries: impl OpaqueServerBinaries) -> &'static Behaviour {
         let builds = binaries.builds();
         let nearest = builds.first().and_then(nearest_model);
-        let labels: Vec<String> = builds.iter().map(|build| build.label()).collect();
+        let labels: Vec<String> = builds
+            .iter()
+            .map(ServerBuild::label)
+            .chain(binaries.script_labels())
+            .collect();
         Behaviour::register(labels.join(","), nearest, binaries)
     }
 

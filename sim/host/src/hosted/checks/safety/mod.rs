@@ -191,9 +191,9 @@ pub(super) struct SafetyRuleMonitor {
 }
 
 impl SafetyRuleMonitor {
-    pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> SafetyRuleMonitor {
-        // Rebound does not see the commands of real clients.
-        let has_real_clients = plan.visit.is_some();
+    pub(super) fn new(plan: &Arc<Plan>, servers: &RealServers) -> SafetyRuleMonitor {
+        // Rebound does not see the commands of real clients and scripts.
+        let has_real_clients = plan.visit.is_some() || servers.has_scripts();
         let server = |index: usize| {
             let mut settings = plan.real.node_settings.get(index).into_iter().flatten();
             let mut server = WatchedServerState {
@@ -206,7 +206,7 @@ impl SafetyRuleMonitor {
         };
         SafetyRuleMonitor {
             plan: Arc::clone(plan),
-            watched: (0..server_count).map(server).collect(),
+            watched: (0..servers.len()).map(server).collect(),
             resharded: has_real_clients,
             clock_has_jumped: false,
             unreported_findings: Vec::new(),
@@ -274,7 +274,7 @@ impl SafetyRuleMonitor {
             reported_causes: old.reported_causes,
             ..WatchedServerState::default()
         };
-        new.failover.may_be_forced = self.plan.visit.is_some();
+        new.failover.may_be_forced = self.plan.visit.is_some() || servers.has_scripts();
         new.context.now = servers.clock().kernel_time(now);
         // A server that could not save, or has lost its volume, has made promises that it cannot keep.
         let has_saved = !old.context.cannot_save && old.incarnation == new.incarnation;

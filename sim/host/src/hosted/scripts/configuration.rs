@@ -1,0 +1,182 @@
+//! Reads the configuration with which a start script has executed the server.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use rebound_sim::scenario::{
+    Plan, ServerSetting, quote_config_word, quoted, server_config_refusal, setting_name,
+    split_config_line,
+};
+
+use crate::hosted::launch::RealServerInstance;
+use crate::hosted::launch::config::{CONFIG_FILE, initial_files};
+
+/// The limit also ends a cycle of `include` lines.
+const MAX_FILES: usize = 32;
+/// The settings that a scenario may not have, but that are a start script's job.
+const TOPOLOGY: [&str; 3] = ["replicaof", "replica-announce-ip", "cluster-announce-ip"];
+/// The settings that only the scenario may have, because Rebound and its clients must log in.
+const ACCESS: [&str; 5] = [
+    "requirepass",
+    "primaryauth",
+    "primaryuser",
+    "user",
+    "rename-command",
+];
+
+/// Returns the contents of a file as the script sees it.
+type ReadFile<'a> = &'a dyn Fn(&str) -> io::Result<Vec<u8>>;
+
+/// The settings in a server's command line and in the files that it names.
+#[derive(Debug, Default)]
+pub(super) struct ScriptedConfiguration {
+    /// The path of the configuration file.
+    pub(super) file: Option<String>,
+    settings: Vec<ServerSetting>,
+    /// The names of the settings that were left out.
+    pub(super) ignored: BTreeSet<String>,
+    files_read: usize,
+}
+
+impl ScriptedConfiguration {
+    /// Reads the arguments that follow the server's name: a file, and then `--name value…`.
+    ///
+    /// # Errors
+    /// A sentence without its subject, which is the script. It quotes no value.
+    pub(super) fn read(
+        arguments: &[String],
+        read_file: ReadFile<'_>,
+    ) -> Result<ScriptedConfiguration, String> {
+        let mut configuration = ScriptedConfiguration::default();
+        for group in arguments.chunk_by(|_, next| !next.starts_with("--")) {
+            if let Some(option) = group[0].strip_prefix("--") {
+                // One argument may hold both the name and its values, as in `--save 60 1`.
+                let mut words = split_config_line(option).unwrap_or_default();
+                words.extend_from_slice(&group[1..]);
+                configuration.add(&words, read_file)?;
+            } else if let [file] = group
+                && !file.starts_with('-')
+            {
+                configuration.file = Some(file.clone());
+                configuration.include(file, read_file)?;
+            } else {
+                return Err(
+                    "gave the server other arguments than a file and --NAME VALUE".to_owned(),
+                );
+            }
+        }
+        Ok(configuration)
+    }
+
+    /// Returns the server's configuration file: the scenario's settings without the node's role, and
+    /// then the script's.
+    pub(super) fn file_text(&self, plan: &Plan, server: &RealServerInstance) -> String {
+        let files = initial_files(plan, server.id(), server.incarnation(), server.binary());
+        let generated = files
+            .iter()
+            .filter(|(name, _)| *name == CONFIG_FILE)
+            .flat_map(|(_, text)| text.lines());
+        let base = generated.filter(|line| !line.starts_with("replicaof "));
+        let own = self
+            .settings
+            .iter()
+            .map(|(name, value)| format!("{name} {value}\n"));
+        base.map(|line| format!("{line}\n")).chain(own).collect()
+    }
+
+    fn include(&mut self, path: &str, read_file: ReadFile<'_>) -> Result<(), String> {
+        let problem = |why: String| format!("gave the server the file {}, {why}", quoted(path));
+        self.files_read += 1;
+        if self.files_read > MAX_FILES {
+            return Err(problem(format!(
+                "which exceeds the limit of {MAX_FILES} included files"
+            )));
+        }
+        let bytes =
+            read_file(path).map_err(|error| problem(format!("which cannot be read: {error}")))?;
+        for (number, line) in (1..).zip(String::from_utf8_lossy(&bytes).lines()) {
+            if !line.trim_start().starts_with('#') {
+                let words = split_config_line(line)
+                    .ok_or_else(|| problem(format!("whose line {number} has an unclosed quote")))?;
+                self.add(&words, read_file)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, words: &[String], read_file: ReadFile<'_>) -> Result<(), String> {
+        let [name, values @ ..] = words else {
+            return Ok(());
+        };
+        let name = name.to_ascii_lowercase();
+        if let ("include", [path]) = (&*name, values) {
+            return self.include(path, read_file);
+        }
+        if name.is_empty()
+            || !name
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+        {
+            return Err("gave the server a setting with a malformed name".to_owned());
+        }
+        let values: Vec<String> = values.iter().map(|word| quote_config_word(word)).collect();
+        let (value, current_name) = (values.join(" "), setting_name(&name));
+        let is_refused =
+            server_config_refusal(&name, &value).is_some() && !TOPOLOGY.contains(&&*current_name);
+        if is_refused || ACCESS.contains(&&*current_name) {
+            self.ignored.insert(name);
+        } else {
+            self.settings.push((name, value));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(arguments: &str) -> Result<ScriptedConfiguration, String> {
+        let arguments: Vec<String> = arguments.split(' ').map(str::to_owned).collect();
+        ScriptedConfiguration::read(&arguments, &|path| match path {
+            "main" => Ok(b"# it's a comment\r\nhz 5\r\ninclude more\n\nSLAVEOF a 1".into()),
+            "more" => Ok(b"\"dir\" elsewhere\nmasterauth secret\nsave \"\"".into()),
+            "cycle" => Ok(b"include cycle".into()),
+            "unclosed" => Ok(b"hz 5\nrequirepass \"secret".into()),
+            _ => Err(io::ErrorKind::NotFound.into()),
+        })
+    }
+
+    #[test]
+    fn files_and_options_are_read_in_order_without_the_refused_settings() {
+        let configuration = read("main --loadmodule x.so --hz 6\nport").unwrap();
+        let settings = configuration.settings.iter();
+        let lines: Vec<String> = settings
+            .map(|(name, value)| format!("{name} {value}"))
+            .collect();
+        assert_eq!(
+            lines,
+            ["hz 5", "save \"\"", "slaveof a 1", "hz \"6\\x0aport\""]
+        );
+        assert_eq!(
+            Vec::from_iter(configuration.ignored),
+            ["dir", "loadmodule", "masterauth"]
+        );
+    }
+
+    #[test]
+    fn a_bad_file_is_named_without_its_contents() {
+        for (arguments, expected) in [
+            ("missing", "\"missing\", which cannot be read"),
+            ("cycle", "limit of 32"),
+            ("unclosed", "line 2"),
+            ("main more", "other arguments"),
+        ] {
+            let error = read(arguments).unwrap_err();
+            assert!(
+                error.contains(expected) && !error.contains("secret"),
+                "{error}"
+            );
+        }
+    }
+}

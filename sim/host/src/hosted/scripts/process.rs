@@ -1,0 +1,256 @@
+//! One running script: its machine, its connections and its DNS queries.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddrV4;
+
+use rebound_engine::Time;
+use rebound_net::ConnectFailure;
+use rebound_sim::real::{Context, Effect, Input};
+use rebound_sim::scenario::{Plan, truncate};
+use rebound_sim::sentinel;
+
+use crate::hosted::addresses;
+use crate::hosted::launch::{RealServers, RunClock};
+use crate::hosted::observe::Observers;
+use crate::hosted::relay::Relay;
+use crate::kernel::FileId;
+use crate::programs::{ProgramError, ProgramExit, ProgramMachine, ProgramOutput, ProgramSocket};
+use crate::selection::NodeScriptKind;
+
+/// The parts of a deployment that a script of the node at `index` uses.
+pub(crate) struct ScriptHost<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) index: usize,
+    pub(crate) servers: &'a mut RealServers,
+    pub(crate) observers: &'a mut Observers,
+    pub(crate) relay: &'a mut Relay,
+}
+
+impl ScriptHost<'_> {
+    /// Adds a line to the node's log file and to the trace.
+    pub(super) fn log(&mut self, line: &str, effects: &mut Vec<Effect>) {
+        self.servers[self.index].annotate_log(line);
+        let text = addresses::with_names(self.plan, line);
+        effects.push(Effect::Log { text, hashed: true });
+    }
+
+    /// Returns the listener that a script means. As in a pod, the loopback address is the node's
+    /// own, and Sentinel N is a sidecar of node N.
+    fn destination(&self, mut to: SocketAddrV4) -> SocketAddrV4 {
+        if to.ip().is_loopback() {
+            to.set_ip(*self.servers[self.index].address().ip());
+        }
+        let nodes = self.servers.iter().take(self.plan.nodes.len());
+        let mut pods = nodes.zip(self.servers.iter().skip(self.plan.nodes.len()));
+        let pod = pods.find(|(node, _)| node.address().ip() == to.ip() && node.address() != to);
+        pod.filter(|_| to.port() == sentinel::PORT)
+            .map_or(to, |(_, sidecar)| sidecar.address())
+    }
+}
+
+/// The last thing that a script does.
+pub(super) enum ScriptEnd {
+    /// It has executed the server with these arguments, of which the first is the server's name.
+    ServerExec(Vec<String>),
+    Exited(ProgramExit),
+}
+
+/// A running script. Dropping it kills its processes.
+pub(super) struct ScriptProcess {
+    pub(super) kind: NodeScriptKind,
+    pub(super) machine: ProgramMachine,
+    pub(super) started_at: Time,
+    /// True if it has been sent `SIGTERM`.
+    pub(super) is_terminated: bool,
+    /// The relay's ID for each open socket.
+    sockets: BTreeMap<ProgramSocket, FileId>,
+    /// The DNS responses on their way, each with its arrival time.
+    dns_responses: Vec<(Time, ProgramSocket, Vec<u8>)>,
+    last_line: Option<String>,
+}
+
+impl ScriptProcess {
+    pub(super) fn new(kind: NodeScriptKind, machine: ProgramMachine, now: Time) -> ScriptProcess {
+        ScriptProcess {
+            kind,
+            machine,
+            started_at: now,
+            is_terminated: false,
+            sockets: BTreeMap::new(),
+            dns_responses: Vec::new(),
+            last_line: None,
+        }
+    }
+
+    /// Returns the sentences that report a failure. `what` continues the script's name.
+    pub(super) fn describe_failure(&self, node: &str, what: &str) -> String {
+        let mut text = format!("The {} of {node} {what}.", self.kind);
+        if let Some(line) = &self.last_line {
+            text += &format!(
+                " Its last output was {:?}.",
+                truncate(line, 200).to_string()
+            );
+        }
+        let calls = self.machine.unsupported_calls();
+        if !calls.is_empty() {
+            text += &format!(
+                " Rebound does not simulate its calls of {}.",
+                calls.join(", ")
+            );
+        }
+        text
+    }
+
+    /// Returns the world's time of its next turn.
+    pub(super) fn next_turn(&self, clock: RunClock) -> Time {
+        let arrivals = self.dns_responses.iter().map(|(at, ..)| *at);
+        arrivals.fold(clock.world_time(self.machine.next_turn()), Time::min)
+    }
+
+    /// Handles a network event for the socket `id`.
+    pub(super) fn handle(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        id: FileId,
+        input: Input,
+        context: &mut Context<'_>,
+    ) {
+        let Some((&socket, _)) = self.sockets.iter().find(|(_, own)| **own == id) else {
+            return;
+        };
+        if let Input::Connected(_) = input {
+            self.machine.complete_connect(socket);
+        } else if let Input::ConnectFailed(_, why) = input {
+            self.machine.fail_connect(socket, why);
+        } else if let Input::Closed(_, how) = input {
+            self.machine.close(socket, how);
+        } else if let Input::Received(_, message) = input {
+            let (links, effects) = (host.relay.links_mut(), &mut *context.effects);
+            if let Some(bytes) = links.on_message_arrived(
+                host.servers,
+                host.observers,
+                id,
+                message,
+                context.now,
+                effects,
+            ) {
+                links.acknowledge(host.servers, host.observers, id, bytes.len(), effects);
+                self.machine.receive(socket, &bytes);
+            }
+        }
+    }
+
+    /// Runs the script until it waits. If it has ended instead, closes its connections.
+    pub(super) fn run(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<ScriptEnd>, ProgramError> {
+        for (_, socket, response) in self
+            .dns_responses
+            .extract_if(.., |(at, ..)| *at <= context.now)
+        {
+            self.machine.answer_dns(socket, &response);
+        }
+        for output in self
+            .machine
+            .run(host.servers.clock().kernel_time(context.now))?
+        {
+            if let Some(end) = self.carry_out(host, output, context) {
+                while let Some(&socket) = self.sockets.keys().next() {
+                    self.close(host, socket, false, context.effects);
+                }
+                return Ok(Some(end));
+            }
+        }
+        Ok(None)
+    }
+
+    fn carry_out(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        output: ProgramOutput,
+        context: &mut Context<'_>,
+    ) -> Option<ScriptEnd> {
+        let effects = &mut *context.effects;
+        match output {
+            ProgramOutput::Connect { socket, to, .. } => self.connect(host, socket, to, effects),
+            ProgramOutput::Wrote { socket, bytes } => {
+                let id = *self.sockets.get(&socket)?;
+                host.relay.links_mut().send(
+                    host.servers,
+                    host.observers,
+                    id,
+                    &bytes,
+                    true,
+                    effects,
+                );
+            }
+            ProgramOutput::Read { .. } => {}
+            ProgramOutput::Keepalive(socket, options) => {
+                effects.push(Effect::Keepalive(
+                    self.sockets.get(&socket)?.0.into(),
+                    options,
+                ));
+            }
+            ProgramOutput::HalfClosed(socket) => host
+                .relay
+                .links_mut()
+                .half_close(*self.sockets.get(&socket)?, effects),
+            ProgramOutput::Closed { socket, reset } => self.close(host, socket, reset, effects),
+            ProgramOutput::DnsQuery { socket, bytes } => {
+                let from = host.plan.names().party_host(host.servers[host.index].id());
+                let (latency, response) =
+                    context
+                        .resolver
+                        .answer_datagram(context.now, from, &bytes)?;
+                self.dns_responses
+                    .push((context.now + latency, socket, response));
+            }
+            ProgramOutput::Line(line) => {
+                host.log(&format!("{}: {line}", self.kind), effects);
+                self.last_line = Some(addresses::with_names(host.plan, &line));
+            }
+            ProgramOutput::ServerExec { arguments } => {
+                return Some(ScriptEnd::ServerExec(arguments));
+            }
+            ProgramOutput::Exited(exit) => return Some(ScriptEnd::Exited(exit)),
+        }
+        None
+    }
+
+    fn connect(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        socket: ProgramSocket,
+        to: SocketAddrV4,
+        effects: &mut Vec<Effect>,
+    ) {
+        let (id, to) = (
+            host.servers[host.index].new_script_socket(),
+            host.destination(to),
+        );
+        let links = host.relay.links_mut();
+        links.dial(host.servers, id, to, effects);
+        if links.contains(id) {
+            self.sockets.insert(socket, id);
+        } else {
+            self.machine.fail_connect(socket, ConnectFailure::Refused);
+        }
+    }
+
+    fn close(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        socket: ProgramSocket,
+        resets: bool,
+        effects: &mut Vec<Effect>,
+    ) {
+        if let Some(id) = self.sockets.remove(&socket) {
+            host.relay.links_mut().remove(host.servers, id);
+            // As for a server, a reset precedes the close.
+            effects.extend(resets.then_some(Effect::Abort(id.0.into())));
+            effects.push(Effect::Close(id.0.into()));
+        }
+    }
+}

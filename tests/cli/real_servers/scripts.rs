@@ -1,0 +1,185 @@
+//! `--start-script` and `--pre-stop-script`, with the files of `examples/kubernetes`.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::{Workspace, assert_has, findings, server};
+
+fn example_workspace() -> Workspace {
+    let workspace = Workspace::new();
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/kubernetes");
+    for name in ["restart.json", "start.sh", "pre-stop.sh"] {
+        std::fs::copy(examples.join(name), workspace.path().join(name)).unwrap();
+    }
+    workspace
+}
+
+/// Writes `script.sh`, and `s.json` with a primary, a replica and these steps.
+fn write_case(workspace: &Workspace, script: &str, timeline: &Value) {
+    workspace.write("script.sh", &format!("#!/bin/sh\n{script}\n"));
+    let executable = PermissionsExt::from_mode(0o755);
+    std::fs::set_permissions(workspace.path().join("script.sh"), executable).unwrap();
+    let scenario = json!({
+        "name": "s",
+        "config": {"repl-diskless-sync-delay": "0s"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "timeline": timeline,
+        "phases": {"faults_until": "3s", "load_until": "13s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+}
+
+fn restart(node: &str) -> Value {
+    json!({"at": "1s", "do": {"crash": {"node": node, "restart_after": "100ms"}}})
+}
+
+const FIXED_ROLES: &str =
+    "[ $HOSTNAME = a ] || set -- --replicaof a 6379\nexec redis-server \"$@\"";
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_examples_lose_writes_only_without_the_pre_stop_script() {
+    let (workspace, server) = (example_workspace(), server("9.1.0"));
+    let report = workspace.json("run restart.json --start-script ./start.sh", &server);
+    assert!(findings(&report).contains(&"lost-write"), "{report}");
+    let replay = "replay restart.json --start-script ./start.sh --pre-stop-script ./pre-stop.sh";
+    let story = workspace.text(replay, &server);
+    assert_has(
+        &story,
+        &[
+            "pre-stop script: another node",
+            "start script: the primary is valkey-1.",
+            "; clean",
+        ],
+    );
+    assert_eq!(story, example_workspace().text(replay, &server));
+    assert_eq!(
+        (workspace.servers_running(), workspace.run_directories()),
+        (0, 0)
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_start_script_is_subject_to_the_faults_of_its_nodes_paths() {
+    let (workspace, server) = (example_workspace(), server("9.1.0"));
+    let text = std::fs::read_to_string(workspace.path().join("restart.json")).unwrap();
+    let mut scenario: Value = serde_json::from_str(&text).unwrap();
+    let cut = json!({"from": "valkey-0", "to": "sentinel", "both_ways": true, "lasts": "5s"});
+    (scenario["timeline"].as_array_mut().unwrap()).push(json!({"then": true, "do": {"cut": cut}}));
+    workspace.write("s.json", &scenario.to_string());
+    let report = workspace.json(
+        "run s.json --start-script ./start.sh --pre-stop-script ./pre-stop.sh",
+        &server,
+    );
+    assert!(findings(&report).contains(&"two-primaries"), "{report}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_start_script_that_fails_or_hangs_in_the_scenario_is_a_finding() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    for (second_start, expected, recovers) in [
+        ("exit 3", "exited with code 3", true),
+        ("exec valkey-server missing.conf", "cannot be read", true),
+        ("sleep 1000", "had not executed the server", false),
+    ] {
+        let script = format!(
+            "if rm /data/seen; then echo oops; {second_start}; fi\n: > /data/seen\n{FIXED_ROLES}"
+        );
+        write_case(&workspace, &script, &json!([restart("b")]));
+        let report = workspace.json("run s.json --start-script ./script.sh", &server);
+        assert_has(
+            &report.to_string(),
+            &["program-failed", "The start script of b", expected, "oops"],
+        );
+        let story = workspace.text("replay s.json --start-script ./script.sh", &server);
+        assert_eq!(story.contains("Ready to accept"), recovers, "{story}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_start_script_that_does_not_reach_the_initial_state_is_an_error() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    for (script, expected) in [
+        ("true", "exited with code 0 without executing"),
+        ("sleep 1000", "had not executed the server"),
+        ("exec valkey-server", "made b a primary"),
+        ("exec valkey-server --no-such-setting 1", "no-such-setting"),
+    ] {
+        write_case(&workspace, script, &json!([]));
+        let output = workspace.run("run s.json --start-script ./script.sh", &server);
+        assert_eq!(output.status.code(), Some(2), "{output:?}");
+        assert_has(&String::from_utf8_lossy(&output.stderr), &[expected]);
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_pre_stop_script_delays_sigterm_until_it_exits() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let timeline = json!([{"at": "1s", "do": {"terminate": {"node": "b", "grace": "2s"}}}]);
+    for (script, expected, shuts_down) in [
+        ("exit 4", "exited with code 4", true),
+        ("sleep 5", "grace period", false),
+    ] {
+        write_case(&workspace, script, &timeline);
+        let report = workspace.json("run s.json --pre-stop-script ./script.sh", &server);
+        assert_has(&report.to_string(), &["The pre-stop script of b", expected]);
+        let story = workspace.text("replay s.json --pre-stop-script ./script.sh", &server);
+        assert_eq!(story.contains("Received SIGTERM"), shuts_down, "{story}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_configuration_on_the_volume_is_confined_and_receives_rewrites() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let script = "cd /data; grep maxmemory own.conf || echo 'logfile own.log' > own.conf\n\
+        [ $HOSTNAME = a ] || set -- --replicaof a 6379\nexec valkey-server own.conf \"$@\"";
+    let rewrite = json!({"node": "b", "run": ["CONFIG SET maxmemory 1gb", "CONFIG REWRITE"]});
+    write_case(
+        &workspace,
+        script,
+        &json!([{"at": "500ms", "do": {"send": rewrite}}, restart("b")]),
+    );
+    let output = workspace.run("replay s.json --start-script ./script.sh", &server);
+    assert_has(
+        &String::from_utf8_lossy(&output.stdout),
+        &["start script: maxmemory 1gb", "Ready to accept"],
+    );
+    assert_has(
+        &String::from_utf8_lossy(&output.stderr),
+        &["decides them: logfile"],
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn replay_commands_and_checkpoints_identify_the_script() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    write_case(&workspace, FIXED_ROLES, &json!([]));
+    let summary = workspace.text("run s.json --start-script ./script.sh", &server);
+    let (_, rest) = summary
+        .split_once("--start-script ./script.sh --build ")
+        .unwrap();
+    let hashes = rest.split_whitespace().next().unwrap();
+    let replay = format!("replay s.json --start-script ./script.sh --build {hashes}");
+    let sweep = "sweep s.json --seeds 0..2 --resume state --start-script ./script.sh";
+    let warns = || {
+        String::from_utf8_lossy(&workspace.run(&replay, &server).stderr).contains("the same script")
+    };
+    assert!(!warns());
+    workspace.text(sweep, &server);
+    write_case(&workspace, &format!("sleep 1\n{FIXED_ROLES}"), &json!([]));
+    assert!(warns());
+    let refused = workspace.run(sweep, &server);
+    assert_eq!(refused.status.code(), Some(2));
+    assert_has(
+        &String::from_utf8_lossy(&refused.stderr),
+        &["start-script@"],
+    );
+}
