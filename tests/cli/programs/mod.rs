@@ -286,6 +286,24 @@ fn searches_run_the_program_in_every_variant() {
 }
 
 #[test]
+fn an_operator_command_that_the_model_lacks_makes_the_run_inconclusive() {
+    let lab = lab_with(json!([]));
+    lab.write(
+        "send.sh",
+        "exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo $* >&3; read <&3",
+    );
+    let run = |request, code| {
+        output(
+            &lab,
+            &format!("run s.json --program 'operator=bash send.sh {request}'"),
+            code,
+        )
+    };
+    assert_in_order(&run("CONFIG REWRITE", 3), &["CONFIG", "--server"]);
+    run("CLIENT MAINT_NOTIFICATIONS ON", 0);
+}
+
+#[test]
 fn mistakes_name_their_fix() {
     let lab = lab_with(json!([]));
     for (arguments, message) in [

@@ -1,5 +1,6 @@
 //! Executes a real client's request once it reaches a simulated node or Sentinel.
 
+use rebound_sim::scenario::programs::OPERATOR;
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
     CommandKind, ErrorKind, ExternalCommandContext, ExternalCommandHandler, ExternalCommandOutcome,
@@ -55,6 +56,20 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         (call, exchange.spec)
     }
 
+    /// Returns true for a request of an operator program, other than a library's handshake.
+    fn is_operator_action(&self, call: ExternalRequestId) -> bool {
+        let exchange = self.transcript.exchange(call);
+        let program = self.transcript.connection(exchange.connection).program;
+        let has = |index: usize, names: &[&str]| {
+            let word = exchange.args.get(index);
+            word.is_some_and(|word| names.iter().any(|name| word.is_keyword(name)))
+        };
+        let is_handshake = has(0, &["client", "command", "hello"])
+            && !has(1, &["kill", "pause", "unblock", "unpause"]);
+        !is_handshake
+            && program.is_some_and(|it| self.config.plan.program_name(it.index) == OPERATOR)
+    }
+
     /// Stores a handler's result, and returns the outcome that the model sees.
     fn store_result(
         &mut self,
@@ -72,7 +87,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
                 *unknown.entry(name.clone()).or_default() += 1;
-                if self.transcript.needs_real_server(call) {
+                if self.transcript.needs_real_server(call) || self.is_operator_action(call) {
                     self.transcript.unmodelled.insert(name);
                 }
                 (
