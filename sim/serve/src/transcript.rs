@@ -38,6 +38,8 @@ pub(crate) struct ClientTrafficTranscript {
     pub unknown: BTreeMap<String, u64>,
     /// Those of them that [need a real server](Self::needs_real_server).
     pub unmodelled: BTreeSet<String>,
+    /// The index and the time of each exit of a program in virtual time.
+    pub program_exits: Vec<(usize, Time)>,
     pub latest: TranscriptPosition,
     pub end: Option<ServeEndReason>,
 }
@@ -129,6 +131,13 @@ pub(crate) struct TranscriptConnection {
     pub unanswered: VecDeque<ExternalRequestId>,
     /// Messages that the client gets after the next reply.
     pub postponed: Vec<RespFrame>,
+}
+
+impl TranscriptConnection {
+    /// Returns the index of its program, or `None` under `serve`.
+    pub(crate) fn program_index(&self) -> Option<usize> {
+        self.program.map(|it| it.index)
+    }
 }
 
 /// The cause of a connection's close.

@@ -1,5 +1,7 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
+mod judging;
+
 use serde_json::{Value, json};
 
 use crate::program::{Ended, Lab};

@@ -168,7 +168,7 @@ impl DuplicateWriteCheck {
             "The element was added to the list once per execution."
         } else if kind.is_blocking_pop() {
             "One element was popped per execution, but the application received at most one."
-        } else if self.plan.visit.is_some() {
+        } else if self.plan.is_external(all[0].client) {
             // A real client's transaction or script can do anything.
             "Each execution changed the dataset."
         } else {

@@ -100,7 +100,7 @@ impl Check for LostWriteCheck {
         ) = *event
             && writes.count > 0
             // A modelled pop has a write ID even if it found nothing.
-            && (kind != CommandKind::BlPop || self.plan.visit.is_some())
+            && (kind != CommandKind::BlPop || self.plan.is_external(client))
             // Neither did a DEL of a key that was not there.
             && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {

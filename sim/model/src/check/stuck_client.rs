@@ -70,7 +70,7 @@ impl Check for StuckClientCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        self.judge_consumers(state, findings);
+        self.judge_stalls(state, findings);
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = if unfinished.issued_at < ending.healed_at {
@@ -107,23 +107,15 @@ fn classify_cause(waits: Option<WaitReason>) -> Cause {
 }
 
 impl StuckClientCheck {
-    /// Reports the external clients that have stopped consuming.
-    fn judge_consumers(&self, state: &CheckState, findings: &mut Findings) {
-        let stalled = self.plan.visit.iter().flat_map(|it| it.stalled_consumers());
-        for consumer in stalled.filter(|it| it.is_stuck(&self.plan)) {
-            findings.mark_affected(Cause::NeverResumed, consumer.command.0);
-            findings.add(Cause::NeverResumed, || {
-                let writable = consumer.writable_at.map_or(String::new(), |at| {
-                    format!(", although its process had a write served at {at}")
-                });
-                let why = format!(
-                    "{} The consumer never resumed in the remaining {}{writable}.{}",
-                    consumer.description,
-                    consumer.until.since(consumer.since),
-                    self.describe_dead_nodes(state)
-                );
-                RawFinding::of_command(Cause::NeverResumed, consumer.since, consumer.command, why)
-                    .during(consumer.since, consumer.until)
+    /// Reports the external clients that were stuck without an open command.
+    fn judge_stalls(&self, state: &CheckState, findings: &mut Findings) {
+        let stalls = self.plan.visit.iter().flat_map(|it| it.stalls());
+        for stall in stalls.filter(|it| it.is_stuck(&self.plan)) {
+            findings.mark_affected(stall.cause, stall.command.0);
+            findings.add(stall.cause, || {
+                let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
+                RawFinding::of_command(stall.cause, stall.since, stall.command, why)
+                    .during(stall.since, stall.until)
             });
         }
     }

@@ -19,7 +19,7 @@ use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, 
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{ClientGroupTally, ReadOrWrite};
-use rebound_scenario::scenario::wire_evidence::StalledConsumer;
+use rebound_scenario::scenario::wire_evidence::ClientStall;
 use rebound_scenario::scenario::{ClientGroup, Plan};
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent};
 
@@ -345,11 +345,11 @@ impl ClientMetrics {
             .mark_connected(pending.command, in_transit_since)
     }
 
-    /// Records the outage of a consumer, which its client's other commands do not end.
-    pub(super) fn add_stalled_consumer(&mut self, consumer: &StalledConsumer) {
-        let (client, _, kind) = consumer.command;
+    /// Records an outage that an external client's commands do not show.
+    pub(super) fn add_stall(&mut self, stall: &ClientStall) {
+        let (client, _, kind) = stall.command;
         self.clients[client.0 as usize].outages_by_kind[ReadOrWrite::of(kind) as usize]
-            .add_unended([consumer.since, consumer.until]);
+            .add_period([stall.since, stall.until], stall.has_ended);
     }
 
     /// Closes the metrics of a client at the end of the run.

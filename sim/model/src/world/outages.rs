@@ -128,10 +128,10 @@ impl ClientOutageTracker {
         }
     }
 
-    /// Records an outage that was still going on at the end of `period`.
-    pub(super) fn add_unended(&mut self, period: [Time; 2]) {
+    /// Records an outage that was measured elsewhere.
+    pub(super) fn add_period(&mut self, period: [Time; 2], has_ended: bool) {
         self.longest
-            .keep_longer(OutageScope::Keyless, period, false);
+            .keep_longer(OutageScope::Keyless, period, has_ended);
     }
 
     /// Ends the run, and with it every outage that is still going on.

@@ -295,8 +295,8 @@ impl ScenarioRunner {
     /// only the commands that had waited too long by then.
     fn finish_external(&mut self, visit: &dyn RecordedClients) -> Vec<UnfinishedCommand> {
         let (plan, mut stuck) = (&self.plan, Vec::new());
-        for consumer in visit.stalled_consumers() {
-            self.state.recorder.metrics.add_stalled_consumer(consumer);
+        for stall in visit.stalls() {
+            self.state.recorder.metrics.add_stall(stall);
         }
         let external = (plan.modelled_clients()..).map(ClientId);
         for (id, left) in external.zip(visit.departures()) {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use super::programs::{ProgramEvent, ProgramInput};
-use super::wire_evidence::{PossibleWrite, StalledConsumer};
+use super::wire_evidence::{ClientStall, PossibleWrite};
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
@@ -144,8 +144,8 @@ pub trait RecordedClients: Debug + Send + Sync {
         None
     }
 
-    /// Returns the consumers that never resumed after a failure.
-    fn stalled_consumers(&self) -> &[StalledConsumer] {
+    /// Returns the outages in which clients had no open command.
+    fn stalls(&self) -> &[ClientStall] {
         &[]
     }
 

@@ -4,6 +4,7 @@ use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_server::valkey::{CommandKind, HashSlot};
 
+use crate::results::Cause;
 use crate::scenario::Plan;
 
 /// The evidence in a real server's reply that the request changed data.
@@ -62,40 +63,46 @@ impl PossibleWrite {
     }
 }
 
-/// A client that stopped waiting for a key or a channel after a failure, and never waited again.
+/// An outage in which a client had no open command: it had stopped consuming, or could not connect.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct StalledConsumer {
-    /// The client, number and kind of the last wait.
+pub struct ClientStall {
+    /// The cause of its `stuck-client` finding, if it lasts long enough for one.
+    pub cause: Cause,
+    /// The client, number and kind of the last command before it.
     pub command: (ClientId, u32, CommandKind),
-    /// The time of the failure.
+    /// The time of the failure with which it began.
     pub since: Time,
-    /// The last time at which the client could have resumed.
+    /// Its end, or the last time at which it could have ended.
     pub until: Time,
-    /// The first time after the failure at which its process had a write served.
+    /// True if the client recovered.
+    pub has_ended: bool,
+    /// The first time in it at which the client's process had a write served.
     pub writable_at: Option<Time>,
-    /// The wait and the failure, as a sentence.
+    /// The explanation, in full sentences.
     pub description: String,
 }
 
-impl StalledConsumer {
-    /// Describes a consumer that did not wait between two times.
+impl ClientStall {
+    /// Describes a stall from which the client did not recover.
     pub fn new(
+        cause: Cause,
         command: (ClientId, u32, CommandKind),
         [since, until]: [Time; 2],
-        writable_at: Option<Time>,
         description: String,
-    ) -> StalledConsumer {
-        StalledConsumer {
+    ) -> ClientStall {
+        ClientStall {
+            cause,
             command,
             since,
             until,
-            writable_at,
+            has_ended: false,
+            writable_at: None,
             description,
         }
     }
 
-    /// Returns true if it could have resumed for longer than `stuck-client` allows.
+    /// Returns true if the client could have recovered for longer than `stuck-client` allows.
     pub fn is_stuck(&self, plan: &Plan) -> bool {
         let healed = plan
             .limits

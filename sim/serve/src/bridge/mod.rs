@@ -345,6 +345,9 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
                 return self.close(conn, ConnectionCloseCause::End, effects);
             }
             BridgeStep::Event(program, event) => {
+                if matches!(event, ProgramEvent::Exited) {
+                    self.transcript.program_exits.push((program, now));
+                }
                 self.program_event = Some((program, event));
                 return;
             }

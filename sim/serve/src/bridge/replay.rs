@@ -9,7 +9,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::{
     ClientExitState, ExternalClientIdentity, ExternalClients, RecordedClients,
 };
-use rebound_sim::scenario::wire_evidence::StalledConsumer;
+use rebound_sim::scenario::wire_evidence::ClientStall;
 use rebound_sim::valkey::{ExternalRequestId, WriteId};
 
 use super::{RealClientBridge, RealClientIo, SimStateForClientIo};
@@ -170,8 +170,8 @@ impl RecordedClients for ClientRecordingReplayer {
             .map(String::as_str)
     }
 
-    fn stalled_consumers(&self) -> &[StalledConsumer] {
-        &self.reconstruction.stalled_consumers
+    fn stalls(&self) -> &[ClientStall] {
+        &self.reconstruction.stalls
     }
 
     fn unmodelled_commands(&self) -> Option<&str> {

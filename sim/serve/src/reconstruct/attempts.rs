@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rebound_engine::{CompactSort, Duration, Time};
-use rebound_sim::client::CommandOutcome;
+use rebound_sim::client::{ClientId, CommandOutcome};
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Redirect, Reply};
 
 use crate::classify::blocking_limit;
@@ -19,7 +19,7 @@ use crate::transcript::{
 const REPLY_TIME: Duration = Duration::millis(50);
 /// The time by which a server may overrun the timeout of a blocking command, at the lowest `hz`.
 const TIMEOUT_RESOLUTION: Duration = Duration::secs(1);
-/// A connection that closes within this time of the session's end closes because its client exits.
+/// A connection that closes within this time of its program's last one closes because of the exit.
 const EXIT_TIME: Duration = Duration::secs(1);
 
 /// A data request, a whole transaction, or a subscription to one channel.
@@ -54,6 +54,14 @@ impl RequestAttempt<'_> {
     pub(super) fn overlaps(&self, later: &RequestAttempt) -> bool {
         self.ended.is_none_or(|(ended, _)| ended > later.begun)
     }
+}
+
+/// An attempt with its client and the number of its command.
+#[derive(Copy, Clone)]
+pub(super) struct NumberedAttempt<'a> {
+    pub client: ClientId,
+    pub number: u32,
+    pub attempt: &'a RequestAttempt<'a>,
 }
 
 /// The outcome of an attempt.
@@ -150,8 +158,44 @@ pub(super) fn collect_attempts(transcript: &ClientTrafficTranscript) -> Vec<Requ
             });
         }
     }
+    end_abandoned(transcript, &mut attempts);
     attempts.compact_sort_by_key(|attempt| attempt.begun);
     attempts
+}
+
+/// Ends the waiting attempts whose connection closed although their program went on or restarted.
+fn end_abandoned(transcript: &ClientTrafficTranscript, attempts: &mut Vec<RequestAttempt>) {
+    let mut last_close: BTreeMap<Option<usize>, Time> = BTreeMap::new();
+    for connection in &transcript.connections {
+        let latest = last_close.entry(connection.program_index()).or_default();
+        *latest = transcript.end_of(connection).at.max(*latest);
+    }
+    attempts.retain_mut(|attempt| {
+        let connection = transcript.connection(attempt.connection);
+        let closed = transcript.end_of(connection);
+        if attempt.ended.is_some()
+            || last_close[&connection.program_index()].since(closed.at) <= EXIT_TIME
+        {
+            return true;
+        }
+        let last = transcript.exchange(attempt.last_call());
+        let gave_up = matches!(connection.closed, Some((_, ConnectionCloseCause::Client)))
+            || closed.at > attempt.due;
+        // Closing the connection is the usual way to cancel a blocking pop.
+        let outcome = if attempt.kind.is_blocking_pop()
+            && last.has_reached_server
+            && closed.at <= attempt.due
+        {
+            RequestAttemptOutcome::Served
+        } else if gave_up && last.answer.is_none() {
+            RequestAttemptOutcome::Failed(CommandOutcome::TimedOut)
+        } else {
+            // The program was killed or left a transaction open, so no application saw an outcome.
+            return false;
+        };
+        attempt.ended = Some((closed, outcome));
+        true
+    });
 }
 
 pub(super) fn is_subscription(kind: CommandKind) -> bool {
@@ -192,6 +236,13 @@ fn build_attempt<'a>(
         exchanges().filter_map(|exchange| Some(RequestAttemptOutcome::of(exchange.answer?.1)));
     let trouble = outcomes.find(|outcome| *outcome != RequestAttemptOutcome::Served);
     let lost = |outcome| trouble.unwrap_or(RequestAttemptOutcome::Failed(outcome));
+    // A program that exits has not timed out, however long it has waited.
+    let is_exit = |closed: Time| {
+        transcript.program_exits.iter().any(|(program, at)| {
+            Some(*program) == connection.program_index()
+                && (closed..closed + REPLY_TIME).contains(at)
+        })
+    };
     let ended = match (last.answer, connection.closed) {
         // 8.0.0-rc1 executes the rest of a transaction after a redirect, which is usually nothing.
         (Some((moment, Reply::Array(1..))), _) => Some((moment, RequestAttemptOutcome::Served)),
@@ -203,22 +254,10 @@ fn build_attempt<'a>(
         } else {
             (moment, lost(CommandOutcome::Unreachable))
         }),
-        (None, Some((moment, ConnectionCloseCause::Client))) if moment.at > due => {
-            Some((moment, lost(CommandOutcome::TimedOut)))
-        }
-        // Closing the connection is the usual way to cancel a blocking pop.
         (None, Some((moment, ConnectionCloseCause::Client)))
-            if transcript.latest.at.since(moment.at) > EXIT_TIME =>
+            if moment.at > due && !is_exit(moment.at) =>
         {
-            let is_cancelled = kind.is_blocking_pop() && last.has_reached_server;
-            Some((
-                moment,
-                if is_cancelled {
-                    RequestAttemptOutcome::Served
-                } else {
-                    lost(CommandOutcome::TimedOut)
-                },
-            ))
+            Some((moment, lost(CommandOutcome::TimedOut)))
         }
         (_, Some((_, ConnectionCloseCause::Client | ConnectionCloseCause::End)) | None) => None,
     };

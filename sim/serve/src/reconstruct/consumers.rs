@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientId, CommandOutcome};
-use rebound_sim::scenario::wire_evidence::StalledConsumer;
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::wire_evidence::ClientStall;
 use rebound_sim::valkey::CommandKind;
 
-use super::attempts::{RequestAttempt, RequestAttemptOutcome, is_subscription};
+use super::attempts::{NumberedAttempt, RequestAttempt, RequestAttemptOutcome, is_subscription};
 use super::resends::MAX_RESEND_DELAY;
 use crate::classify::first_key;
 use crate::resp::Arg;
@@ -34,14 +35,6 @@ const POLLS: [&str; 10] = [
     "zpopmin",
 ];
 
-/// An attempt with its client and the number of its command.
-#[derive(Copy, Clone)]
-pub(super) struct NumberedAttempt<'a> {
-    pub client: ClientId,
-    pub number: u32,
-    pub attempt: &'a RequestAttempt<'a>,
-}
-
 fn is_wait(attempt: &RequestAttempt) -> bool {
     attempt.kind.is_blocking_pop() || is_subscription(attempt.kind)
 }
@@ -59,7 +52,7 @@ fn script<'a>(attempt: &RequestAttempt<'a>) -> Option<&'a Arg> {
 pub(super) fn find_stalled(
     transcript: &ClientTrafficTranscript,
     attempts: &[NumberedAttempt],
-) -> Vec<StalledConsumer> {
+) -> Vec<ClientStall> {
     let mut consumers: BTreeMap<(ClientId, &Arg), Vec<NumberedAttempt>> = BTreeMap::new();
     let mut latest_wait = BTreeMap::new();
     for wait in attempts.iter().filter(|it| is_wait(it.attempt)) {
@@ -99,7 +92,7 @@ struct ConsumerTraffic<'a> {
 }
 
 impl ConsumerTraffic<'_> {
-    fn find_stall(&self) -> Option<StalledConsumer> {
+    fn find_stall(&self) -> Option<ClientStall> {
         let (wait, since, what) = self.find_interruption()?;
         let until = self.present_until();
         if until.since(since) <= MAX_RESEND_DELAY || self.has_resumed(since) {
@@ -110,13 +103,17 @@ impl ConsumerTraffic<'_> {
             (!attempt.has_failed() && !attempt.writes.is_empty()).then_some(ended.at)
         });
         let command = (wait.client, wait.number, wait.attempt.kind);
-        let description = format!("It waited for \"{}\", and {what} at {since}.", self.key);
-        Some(StalledConsumer::new(
-            command,
-            [since, until],
-            writable_at,
-            description,
-        ))
+        let writable = writable_at.map_or(String::new(), |at| {
+            format!(", although its process had a write served at {at}")
+        });
+        let description = format!(
+            "It waited for \"{}\", and {what} at {since}. The consumer never resumed in the remaining {}{writable}.",
+            self.key,
+            until.since(since)
+        );
+        let mut stall = ClientStall::new(Cause::NeverResumed, command, [since, until], description);
+        stall.writable_at = writable_at;
+        Some(stall)
     }
 
     fn connection(&self, attempt: &RequestAttempt) -> &TranscriptConnection {
@@ -192,7 +189,14 @@ impl ConsumerTraffic<'_> {
 
     /// Returns the last time at which the consumer's program is known to have been running.
     fn present_until(&self) -> Time {
-        if self.transcript.end == Some(ServeEndReason::Left) {
+        let program = self.connection(self.last.attempt).program_index();
+        let mut exits = self.transcript.program_exits.iter();
+        if let Some((_, at)) =
+            exits.find(|(index, at)| Some(*index) == program && *at >= self.last.attempt.begun.at)
+        {
+            return *at;
+        }
+        if program.is_none() && self.transcript.end == Some(ServeEndReason::Left) {
             return self.transcript.latest.at;
         }
         let ends = self

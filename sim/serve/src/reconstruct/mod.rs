@@ -6,6 +6,7 @@ mod clients;
 mod consumers;
 mod history;
 mod programs;
+mod reconnects;
 mod resends;
 mod senders;
 mod waits;
@@ -19,11 +20,10 @@ use rebound_sim::client::{
     ClientEvent, ClientId, PendingCommandInfo, ReadResult, WaitReason, WriteRange, WrittenKeys,
 };
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClientIdentity};
-use rebound_sim::scenario::wire_evidence::StalledConsumer;
+use rebound_sim::scenario::wire_evidence::ClientStall;
 use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTag, WriteId};
 
-use self::attempts::{RequestAttempt, RequestAttemptOutcome};
-use self::consumers::NumberedAttempt;
+use self::attempts::{NumberedAttempt, RequestAttempt, RequestAttemptOutcome};
 use self::history::SessionOperationHistory;
 use self::resends::{CommandWithRetries, MAX_RESEND_DELAY, follows_redirect};
 use crate::config::SessionConfig;
@@ -50,7 +50,7 @@ pub(crate) struct ReconstructedCommands {
     pub confirmations: BTreeMap<(ClientId, u32), bool>,
     /// The names of the commands that have no kind of their own.
     pub command_names: BTreeMap<(ClientId, u32), String>,
-    pub stalled_consumers: Vec<StalledConsumer>,
+    pub stalls: Vec<ClientStall>,
     /// A list of the data commands that the model rejected, with their counts.
     pub unmodelled_commands: Option<String>,
     /// The digest of the replies in the transcript, which the second pass must reproduce.
@@ -113,11 +113,18 @@ impl ReconstructedCommands {
                 .push(command);
         }
         let confirmations = waits::confirmations(transcript);
+        let first_client = if config.program_count() > 0 {
+            config.plan.modelled_clients()
+        } else {
+            0
+        };
         let mut numbered = Vec::new();
         for (client, commands) in own {
             let last_issue = commands[commands.len() - 1].attempts[0].begun;
             for (number, command) in (0..).zip(commands) {
                 known.add_command(transcript, (client, number), command, last_issue);
+                // The checks read these directly, and count the modelled clients first.
+                let client = ClientId(first_client + client.0);
                 known.add_details((client, number), command.last_attempt(), &confirmations);
                 numbered.extend(command.attempts.iter().map(|attempt| NumberedAttempt {
                     client,
@@ -127,7 +134,12 @@ impl ReconstructedCommands {
             }
         }
         numbered.compact_sort_by_key(|it| it.attempt.begun);
-        known.stalled_consumers = consumers::find_stalled(transcript, &numbered);
+        known.stalls = consumers::find_stalled(transcript, &numbered);
+        for program in 0..config.program_count() {
+            known.stalls.extend(reconnects::find_outages(
+                config, transcript, &numbered, program,
+            ));
+        }
         known.add_subscriptions(transcript);
         known
             .events

@@ -8,6 +8,7 @@ use crate::transcript::{ClientTrafficTranscript, TranscriptConnection, Transcrip
 /// The origin of a connection. Connections with the same sender belong to one client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct ConnectionSender<'a> {
+    program: Option<usize>,
     pub label: Option<&'a Arg>,
     /// Tells apart the processes that use this label at the same time, counting from zero.
     pub instance: usize,
@@ -31,12 +32,17 @@ pub(super) fn identify_senders<'a>(
     let mut instances = BTreeMap::new();
     let senders = transcript.connections.iter().map(|connection| {
         let (label, process) = origin(connection);
+        let program = connection.program_index();
         if process.is_none() {
-            return label.map(|_| ConnectionSender { label, instance: 0 });
+            return label.map(|_| ConnectionSender {
+                program,
+                label,
+                instance: 0,
+            });
         }
         let instance = *instances.entry(origin(connection)).or_insert_with(|| {
             let (ends, end) = (
-                busy_until.entry(label).or_default(),
+                busy_until.entry((program, label)).or_default(),
                 last_close[&origin(connection)],
             );
             // A predecessor's close can be noticed together with the new connection.
@@ -47,7 +53,11 @@ pub(super) fn identify_senders<'a>(
             }
             free.unwrap_or(ends.len() - 1)
         });
-        Some(ConnectionSender { label, instance })
+        Some(ConnectionSender {
+            program,
+            label,
+            instance,
+        })
     });
     senders.collect()
 }

@@ -143,6 +143,12 @@ fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) ->
     })
 }
 
+fn is_inconclusive(name: &str) -> bool {
+    CheckId::ALL
+        .iter()
+        .any(|check| check.is_inconclusive() && check.name() == name)
+}
+
 fn was_or_were(count: u64) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
@@ -251,6 +257,11 @@ impl ClientImpactMetrics<'_> {
             return "The clients issued no commands.".to_owned();
         }
         let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
+        if found(CheckId::NotSimulated) > 0
+            && self.findings.keys().all(|name| is_inconclusive(name))
+        {
+            return "The effect on the clients was not judged.".to_owned();
+        }
         let counted = |number: u64, noun: &str, rest: &str| {
             (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
         };

@@ -51,7 +51,7 @@ struct SamplingState {
 #[derive(Debug, Default)]
 pub(crate) struct ReplicaComparisons {
     queries: Vec<Query>,
-    has_one_version: bool,
+    compares_metadata: bool,
     /// True if data are read before the end of the run.
     is_periodic: bool,
     /// The first difference of each replica.
@@ -80,9 +80,10 @@ impl ReplicaComparisons {
         let version = &binaries.default.build.version;
         ReplicaComparisons {
             queries: options.queries(),
-            has_one_version: binaries
-                .all()
-                .all(|binary| binary.build.version == *version),
+            compares_metadata: plan.visit.is_none()
+                && binaries
+                    .all()
+                    .all(|binary| binary.build.version == *version),
             // Redis 6.2 has no `EVAL_RO`, and a failover's pause would hold up the observer's `EVAL`.
             is_periodic: plan.checks.diverged_replica.enabled && options.has_absolute_expiry,
             processes: servers.iter().map(|_| SamplingState::default()).collect(),
@@ -95,9 +96,10 @@ impl ReplicaComparisons {
         &self.queries
     }
 
-    /// Returns whether all servers have the same version.
-    pub(crate) fn has_one_version(&self) -> bool {
-        self.has_one_version
+    /// Returns whether stream metadata are compared. They differ between versions, and an external
+    /// client's idle `XREADGROUP` creates a consumer that no version replicates.
+    pub(crate) fn compares_metadata(&self) -> bool {
+        self.compares_metadata
     }
 
     /// Returns whether the server at `index` needs a turn to compare itself with a new snapshot.
@@ -146,7 +148,7 @@ impl ReplicaComparisons {
             let mut newest_first = snapshots.iter().rev().map(|(_, snapshot)| snapshot);
             let same = newest_first
                 .find(|own| own.replid == replica.replid && own.offset == replica.offset)?;
-            Some((*primary, same.differences(replica, self.has_one_version)))
+            Some((*primary, same.differences(replica, self.compares_metadata)))
         });
         if let Some((primary, differences)) = found.filter(|(_, all)| !all.is_empty()) {
             let mut data = ReplicaDataDiff::new(primary, replica.offset, differences);

@@ -104,8 +104,8 @@ fn compare_with_primary(
         return Ok(None);
     };
     let is_behind = primary.status.offset != status.offset;
-    let has_one_version = deployment.checks_mut().comparisons().has_one_version();
-    let mut differences = primary.keys.differences(keys, has_one_version);
+    let compares_metadata = deployment.checks_mut().comparisons().compares_metadata();
+    let mut differences = primary.keys.differences(keys, compares_metadata);
     differences.retain(|found| found.is_key || !is_behind);
     let mut data = ReplicaDataDiff::new(primary.node, status.offset, differences);
     if is_behind {
