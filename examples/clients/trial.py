@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Takes client libraries and their presets through the same failovers, and compares them.
 
-Prints a table in Markdown. Ends with 1 if a case differs in every try. README.md has the rules.
+Prints a table in Markdown. Ends with 1 if a case differs. README.md has the rules.
 """
 
 import argparse
 import collections
 import json
 import re
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -32,6 +33,7 @@ OUTAGE_TOLERANCE_MS = 100
 # Errors that an application can see although no server has sent them.
 NOT_ON_THE_WIRE = {"TIMEOUT", "UNREACHABLE", "DISCONNECTED"}
 UNKNOWN_TO_VALKEY = {"CLIENT MAINT_NOTIFICATIONS"}
+CONNECTS_TO_NODE = "is connected to (?!sentinel)"
 
 # A mode is what the name of a preset ends with.
 STANDALONE, CLUSTER, SENTINEL = ALL = ("", "-cluster", "-sentinel")
@@ -136,6 +138,7 @@ class Case:
     failover: Failover
     preset: str
     observations: Path | None = None
+    real_time: bool = False
 
     def __str__(self):
         failover = self.failover
@@ -157,7 +160,7 @@ class Case:
         scenario = json.loads(path.read_text()) | self.failover.changes | changes
         # Lettuce's last command may wait for its timeout of 60 s.
         scenario["phases"] = scenario.get("phases", {}) | {"settle_within": "70s"}
-        if self.library.command.startswith(JAVA):
+        if self.real_time and self.library.command.startswith(JAVA):
             postpone(scenario, JAVA_START_MS)
         return scenario
 
@@ -166,7 +169,7 @@ class Case:
             print(json.dumps(self.scenario()), file=file, flush=True)
             words = [self.program, command, file.name, f"--seed={seed}", "--format=json", *options]
             try:
-                ended = subprocess.run(words, cwd=HERE, capture_output=True, text=True, timeout=150)
+                ended = subprocess.run(words, cwd=HERE, capture_output=True, text=True, timeout=600)
             except subprocess.TimeoutExpired as error:
                 raise Failed(f"`rebound {command}` did not end") from error
         if ended.returncode not in (0, 1, 3):  # clean, flagged, inconclusive
@@ -177,11 +180,25 @@ class Case:
         run = json.loads(self.rebound("run", seed).stdout)
         trace = self.rebound("replay", seed, "--all", "--kind=connection,command").stdout
         events = [event for event in map(json.loads, trace.splitlines()) if event["who"] == "app/0"]
-        connections = sum(
-            bool(re.match("is connected to (?!sentinel)", event["words"])) for event in events
-        )
+        connections = count_matches(CONNECTS_TO_NODE, events)
         outage = longest_outage(events)
         return figures(run["hops"]["total"], run["errors"], connections, round(outage / 1e6))
+
+    def simulate_library(self, seed: int) -> dict:
+        """The figures of one run of the library in virtual time."""
+        kinds = "--kind=connection,message,log"
+        trace = self.rebound("replay", seed, "--all", kinds, "--", *self.library.command.split())
+        events = [json.loads(line) for line in trace.stdout.splitlines()]
+        events = [event for event in events if event["who"].split("/")[0] == "app"]
+        output = [event["words"] for event in events if event["kind"] == "log"]
+        results = [line for line in output if '"outage_ms"' in line]
+        if not results:
+            raise Failed(f"seed {seed} printed no result: {output[-3:]}")
+        seen = json.loads(results[0].removeprefix("prints: "))
+        redirects = count_matches("receives -(REDIRECT|MOVED|ASK) ", events)
+        hops = redirects - seen["errors"].get("REDIRECT", 0)
+        connections = count_matches(CONNECTS_TO_NODE, events)
+        return figures(hops, seen["errors"], connections, seen["outage_ms"])
 
     def observe(self, seed: int) -> dict:
         """Runs the library, unless this run is among the stored observations."""
@@ -221,6 +238,10 @@ def figures(hops, errors, connections, outage):
         "connections": {"": connections},
         "outage": {"ms": outage},
     }
+
+
+def count_matches(pattern: str, events: list) -> int:
+    return sum(bool(re.match(pattern, event["words"])) for event in events)
 
 
 def longest_outage(events: list) -> int:
@@ -295,13 +316,53 @@ def judge(case, presets, seed):
     return Result(row, agreements, all(agreements) and not problems)
 
 
+def judge_seeds(case: Case, seeds: range) -> Result:
+    """Runs a case in virtual time. It passes if the library's median figures agree."""
+    presets = [case.run_preset(seed) for seed in SEEDS]
+    try:
+        runs = [case.simulate_library(seed) for seed in seeds]
+    except Failed as error:
+        failures = [False] * len(presets[0]) * len(seeds)
+        return Result(f"| {case} | | | | | {error} |", failures, False)
+    cells, agreements, passed = [], [], True
+    for name in presets[0]:
+        found, expected = [run[name] for run in runs], [run[name] for run in presets]
+        kinds = set().union(*found)
+        median = {kind: statistics.median_low(run.get(kind, 0) for run in found) for kind in kinds}
+        agrees, text = compare(name, median, expected)
+        cells.append(text if agrees else f"**{text}**")
+        agreements += [compare(name, run, expected)[0] for run in found]
+        passed &= agrees
+    return Result(f"| {case} | {' | '.join(cells)} | |", agreements, passed)
+
+
+def run_in_virtual_time(cases: list[Case], seeds: range, jobs: int) -> bool:
+    """Prints each case's row when it is ready. Returns whether all passed."""
+    print(f"\nThe library's median of {len(seeds)} seeds / preset. Differences are bold.\n")
+    print_table_header()
+    results = []
+    with ThreadPoolExecutor(jobs) as pool:
+        for result in pool.map(lambda case: judge_seeds(case, seeds), cases):
+            print(result.row, flush=True)
+            results.append(result)
+    agreements = [agrees for result in results for agrees in result.agreements]
+    passed = sum(result.passed for result in results)
+    print(f"\n{sum(agreements)} of {len(agreements)} comparisons of single runs agree.")
+    print(f"{passed} of {len(results)} cases passed.")
+    return passed == len(results)
+
+
+def print_table_header() -> None:
+    print("| library | failover | hops | errors | connections | longest outage | problems |")
+    print("|---|---|---|---|---|---|---|", flush=True)
+
+
 def run_round(pool, cases, first_seed, tries):
     """Runs each case, and those that differ with the next seed. Returns whether all passed."""
     for attempt in range(1, tries + 1):
         seed = first_seed + attempt - 1
         print(f"\nSeed {seed}, try {attempt}: library / preset. Differences are bold.\n")
-        print("| library | failover | hops | errors | connections | longest outage | problems |")
-        print("|---|---|---|---|---|---|---|", flush=True)
+        print_table_header()
         results = list(pool.map(lambda case: judge(*case, seed), cases))
         print(*(result.row for result in results), sep="\n")
         agreements = [agrees for result in results for agrees in result.agreements]
@@ -319,11 +380,19 @@ def parse_arguments():
     add("--crashes", action="store_true", help="run crashes instead of planned failovers")
     add("--only", default="", metavar="REGEX", help="run the cases whose row matches")
     add("--preset", metavar="NAME", help="compare with this preset instead of the library's own")
+    add("--seeds", type=int, default=20, metavar="K", help="run each library with seeds 1 to K")
+    add("--jobs", type=int, default=8, metavar="N", help="run N cases at once")
+    add = parser.add_argument_group("options that select real time").add_argument
+    add("--real-time", action="store_true", help="run the libraries under `rebound serve`")
     add("--observations", type=Path, metavar="DIR", help="store the libraries' runs, and reuse them")
     add("--repeat", type=int, default=1, metavar="K", help="run K rounds, with seeds 1 to K")
     add("--tries", type=int, default=3, metavar="K", help="run a case that differs up to K times")
-    add("--jobs", type=int, default=8, metavar="N", help="run N cases at once")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.seeds < 1:
+        parser.error("--seeds must be at least 1")
+    for name in ("observations", "repeat", "tries"):
+        options.real_time |= getattr(options, name) != parser.get_default(name)
+    return options
 
 
 def main():
@@ -338,7 +407,7 @@ def main():
     cases = [
         Case(
             program, library, failover, options.preset or library.preset + failover.mode,
-            options.observations,
+            options.observations, options.real_time,
         )
         for library in libraries
         for failover in (CRASHES if options.crashes else PLANNED)
@@ -347,6 +416,8 @@ def main():
     cases = [case for case in cases if re.search(options.only, str(case))]
     if not cases:
         sys.exit(f"no case matches {options.only}")
+    if not options.real_time:
+        sys.exit(0 if run_in_virtual_time(cases, range(1, options.seeds + 1), options.jobs) else 1)
     with ThreadPoolExecutor(options.jobs) as pool:
         # Presets go first: they keep the processor busy, which would disturb the libraries.
         cases = [(case, list(pool.map(case.run_preset, SEEDS))) for case in cases]
