@@ -271,6 +271,8 @@ mod tests {
     use rebound_sim::scenario::{StepTiming, Trigger};
     use rebound_sim::valkey::NodeId;
 
+    use rebound_sim::results::CheckId;
+
     use super::*;
 
     #[test]
