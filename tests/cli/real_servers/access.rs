@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Workspace, findings, servers};
+use super::{Workspace, findings, server, servers};
 use crate::deployments::{no_primary, primary_crash, settings};
 
 #[test]
@@ -87,4 +87,22 @@ fn only_the_observer_can_use_disabled_commands() {
         );
         assert!(findings(&report).contains(&"diverged-replica"), "{report}");
     }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_outage_of_locked_out_sentinels_is_not_blamed_on_their_timeout() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "s.json",
+        &primary_crash(&json!({
+            "server_config": {"requirepass": "x", "masterauth": "x"},
+            "clients": [{"name": "app", "policy": "valkey-py-sentinel"}],
+        })),
+    );
+    let text = workspace.text("run s.json --set pace.closed.think=200ms", &server("9.1.0"));
+    assert!(
+        text.contains("but lacked") && text.contains("auth-pass") && !text.contains("down-after"),
+        "{text}"
+    );
 }

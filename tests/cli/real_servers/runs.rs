@@ -439,3 +439,18 @@ fn a_server_that_spins_during_a_run_is_a_finding() {
     assert!(report.to_string().contains("endless loop"), "{report}");
     assert_eq!(workspace.servers_running(), 0);
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_cluster_forms_on_ports_without_room_for_the_default_bus_port() {
+    let workspace = Workspace::new();
+    let nodes = r#"[{"name": "a", "port": 55536}, {"name": "b", "port": 65535}]"#;
+    workspace.write(
+        "s.json",
+        &format!(r#"{{"name": "s", "cluster": {{}}, "nodes": {nodes}}}"#),
+    );
+    assert_eq!(
+        workspace.json("run s.json", &server("9.1.0"))["verdict"],
+        "clean"
+    );
+}

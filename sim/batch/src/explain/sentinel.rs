@@ -157,6 +157,17 @@ impl DeploymentState<'_> {
         } else if is_odown {
             let why = "the Sentinels waited after an earlier failover attempt";
             (why, Some("failover-timeout"))
+        } else if self.plan.access_restriction().is_some()
+            && watching()
+                .filter(|it| it.sdown_nodes.contains(&primary))
+                .count()
+                >= quorum
+        {
+            // Sentinels that cannot log in never find each other.
+            (
+                "the Sentinels had marked it down, but lacked each other's reports",
+                None,
+            )
         } else {
             let why = "too few Sentinels had marked it down";
             (why, Some("down-after-milliseconds"))

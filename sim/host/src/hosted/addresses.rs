@@ -35,8 +35,10 @@ pub(super) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
     SocketAddrV4::new(simulated_ip(addr), plan.addresses.entry(addr).port)
 }
 
+/// Returns the cluster bus port of a node. It lies below a port that has no room for the default.
 pub(super) fn bus_port(port: u16) -> u16 {
-    port.wrapping_add(BUS_OFFSET)
+    port.checked_add(BUS_OFFSET)
+        .unwrap_or_else(|| port - BUS_OFFSET)
 }
 
 /// Returns the node or Sentinel that a host belongs to, or `None` for a client.

@@ -67,7 +67,9 @@ fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
             .findings
             .iter()
             .any(|it| it.cause == Cause::Restart.name());
-    applies.then(|| "A scenario without \"save\" takes no periodic snapshots. For Valkey's default, add --set 'save=3600 1 300 100 60 10000'.".to_owned())
+    let warning = "A scenario without \"save\" takes no periodic snapshots. For Valkey's default, \
+                   add --set 'save=3600 1 300 100 60 10000'.";
+    applies.then(|| warning.to_owned())
 }
 
 /// Returns the warnings that follow from the scenario and its programs.

@@ -144,6 +144,10 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     }
     if plan.cluster.is_some() {
         lines.push("cluster-enabled yes".to_owned());
+        let port = addresses::of_process(plan, InstanceId::Node(node)).port();
+        if bus_port(port) < port && binary.is_at_least(7, 0) {
+            lines.push(format!("cluster-port {}", bus_port(port)));
+        }
         let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
         lines.extend(cluster_settings(&config, since_8_1));
     } else if let Some(primary) = own.replica_of {

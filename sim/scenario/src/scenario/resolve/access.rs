@@ -94,11 +94,12 @@ fn is_reserved(name: &str) -> bool {
 /// Records how the access settings of `plan` fit together. If all nodes share one password, the
 /// model gets it too.
 pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
-    plan.real.has_access_settings = {
-        let mut settings = plan.real.all_settings();
-        settings.any(|(name, _)| is_access_setting(name))
-    };
-    if plan.real.has_access_settings && plan.password.is_none() {
+    let has_settings = plan
+        .real
+        .all_settings()
+        .any(|(name, _)| is_access_setting(name));
+    plan.real.has_access_settings = has_settings;
+    if has_settings && plan.password.is_none() {
         plan.password = plan
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))
             .required_password;
@@ -122,7 +123,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
             "no node requires a password: expected \"requirepass\": true in \"config\""
         );
     }
-    if !plan.real.has_access_settings && replicas_can_log_in(plan) {
+    if !has_settings && replicas_can_log_in(plan) {
         return Ok(());
     }
     check_raw_commands(plan)?;
