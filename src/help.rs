@@ -29,6 +29,7 @@ const EXAMPLES: &[&str] = &[
     "audit --server src/valkey-server --seeds 0..200 sentinel-classic-crash",
     "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
+    "init compose.yml --drill all",
     "init --mode cluster > starter.json",
     "run handover-slow",
     "run my-scenario.json --behaviour 9.1 --seed 7",

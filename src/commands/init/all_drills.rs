@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_batch::explain::{RunExplanation, WorstOutages};
+use rebound_batch::explain::WorstOutages;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::Plan;
@@ -90,8 +90,8 @@ impl DrillOutcome {
         let case = RunSpec::new(Arc::new(plan), behaviour, RunArguments::DEFAULT_SEED);
         let mut worst = WorstOutages::new(&case.plan, None);
         let report = case.run(&mut worst)?;
-        let explanation = RunExplanation::new(&case, &report, &worst)?;
-        let outage = explanation.outages.first();
+        let outages = worst.explain(&case, &report)?;
+        let outage = outages.first();
         Ok(DrillOutcome {
             drill: drill.to_string(),
             verdict: Some(report.verdict),

@@ -33,7 +33,6 @@ const RELEVANT: &[(&str, &str)] = &[
     ("busy-reply-threshold", "5000"),
     ("client-query-buffer-limit", "1gb"),
     ("cluster-allow-pubsubshard-when-down", "yes"),
-    ("cluster-announce-hostname", ""),
     ("cluster-blacklist-ttl", "60"),
     ("cluster-config-save-behavior", "sync"),
     ("cluster-link-sendbuf-limit", "0"),
@@ -77,6 +76,10 @@ const OF_ELASTICACHE: &str = "exists only in ElastiCache";
 const UNSUPPORTED: &[(&str, &str)] = &[
     ("include", "names a file that is not among the inputs"),
     ("aclfile", "names a file that is not among the inputs"),
+    (
+        "cluster-announce-hostname",
+        "is replaced by the node's name",
+    ),
     ("close-on-replica-write", OF_ELASTICACHE),
     ("replica-allow-chaining", OF_ELASTICACHE),
     ("reserved-memory", OF_ELASTICACHE),

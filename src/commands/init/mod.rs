@@ -19,6 +19,7 @@ mod input;
 mod notes;
 mod options;
 mod process;
+mod reachability;
 mod report;
 mod scenario;
 mod sentinel;
@@ -99,7 +100,12 @@ fn read_deployment(arguments: &Arguments) -> Result<(ImportedDeployment, ImportN
         let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
         let last = (omitted > 0).then(|| format!("and {omitted} more"));
         return Err(report_all(
-            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
+            notes
+                .errors
+                .into_iter()
+                .take(MAX_ERRORS)
+                .chain(last)
+                .chain(notes.error_hint.map(str::to_owned)),
         ));
     }
     let names: Vec<String> = arguments

@@ -12,6 +12,8 @@ use super::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, Se
 pub struct ImportNotes {
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
+    /// Advice that follows the errors, if there are any.
+    pub error_hint: Option<&'static str>,
     /// Reasons why a failover will go wrong or the drill may mislead, each with its fix.
     pub warnings: Vec<String>,
     /// Facts that no input gave.

@@ -9,8 +9,9 @@ use super::input::{InfoOutput, InitInputs, SentinelReplyEntry};
 use super::notes::ImportNotes;
 use super::options::Arguments;
 use super::process::ProcessConfig;
+use super::reachability::is_loopback;
 use super::sentinel::{ImportedSentinel, services, services_with};
-use super::settings::{ImportedSettings, is_loopback, node_name};
+use super::settings::{ImportedSettings, node_name};
 
 /// A primary that Sentinels monitor.
 #[derive(Default)]

@@ -4,7 +4,6 @@ use rebound_sim::scenario::{is_access_setting, parse, setting_name};
 use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
 
-use super::access;
 use super::catalog::{self, TOPOLOGY};
 use super::directive::ConfigDirective;
 use super::notes::ImportNotes;
@@ -12,6 +11,7 @@ use super::process::{ContainerFacts, ProcessConfig};
 use super::report::SettingTreatment;
 use super::source::InputPlace;
 use super::template::find_placeholder;
+use super::{access, reachability};
 
 /// The settings of a server.
 #[derive(Clone, Default)]
@@ -26,8 +26,8 @@ pub struct ImportedSettings {
     pub has_include: bool,
     /// Whether it may have ACL users that the inputs do not show.
     pub has_hidden_users: bool,
-    /// The line that limits it to connections from its own machine.
-    pub loopback_bind: Option<InputPlace>,
+    /// The warning that only its own machine can reach it.
+    pub unreachable: Option<String>,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
 }
@@ -43,14 +43,6 @@ pub fn node_name(host: &str, port: &str) -> Option<String> {
     };
     let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
     parse(&scenario.to_string(), "").is_ok().then_some(name)
-}
-
-/// Returns whether `address` is a loopback address, with or without a port.
-pub fn is_loopback(address: &str) -> bool {
-    let address = address.trim_start_matches(['-', '[']);
-    ["127.", "::1", "localhost"]
-        .iter()
-        .any(|it| address.starts_with(it))
 }
 
 /// Warns that `directive` has no effect on the drill, because its file is missing.
@@ -82,11 +74,9 @@ impl ImportedSettings {
 
     /// Returns the facts about `process`, without its directives.
     pub fn empty(process: &ProcessConfig) -> ImportedSettings {
-        let bind = process.directives.iter().rfind(|it| it.name == "bind");
-        let bind = bind.filter(|it| it.value().split(' ').all(is_loopback));
         ImportedSettings {
             has_hidden_users: process.is_reply,
-            loopback_bind: bind.map(|it| it.place.clone()),
+            unreachable: reachability::warning(process),
             place: process.place.clone(),
             container: process.container.clone(),
             ..ImportedSettings::default()
@@ -114,7 +104,7 @@ impl ImportedSettings {
         }
         self.topology.extend(later.topology.clone());
         self.has_hidden_users |= later.has_hidden_users;
-        self.loopback_bind = later.loopback_bind.clone().or(self.loopback_bind.take());
+        self.unreachable = later.unreachable.clone().or(self.unreachable.take());
         self.place = later.place.clone();
         self.container.clone_from(&later.container);
         changed
@@ -205,12 +195,6 @@ impl ImportedSettings {
         directive: &ConfigDirective,
     ) -> Result<(SettingTreatment, Option<&'static str>), String> {
         let value = directive.value();
-        if name == "cluster-announce-hostname" && !value.is_empty() {
-            return Ok((
-                SettingTreatment::Unsupported,
-                Some("is replaced by the node's name"),
-            ));
-        }
         let (treatment, reason) = catalog::classify(&name, &value);
         if treatment == SettingTreatment::RealServers {
             check_arity(&name, directive)?;

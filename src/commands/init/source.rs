@@ -126,7 +126,11 @@ pub fn find_by_path<'t>(
     path: &str,
 ) -> Vec<&'t InputText> {
     let shared_parts = |text: &&InputText| {
-        let parts = text.path.iter().rev().zip(path.rsplit('/'));
+        let parts = text
+            .path
+            .iter()
+            .rev()
+            .zip(path.rsplit(['/', '\\']).filter(|it| !it.is_empty()));
         parts
             .take_while(|(own, pattern)| matches_glob(&own.to_string_lossy(), pattern))
             .count()

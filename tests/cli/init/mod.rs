@@ -205,6 +205,7 @@ fn info_on_standard_input_gives_the_version_the_replicas_and_the_load() {
     let lab = lab();
     let info = "# Server\r\nredis_version:7.2.4\r\nvalkey_version:8.1.1\r\n\
                 connected_clients:12\r\nused_memory:2000000000\r\nrole:master\r\n\
+                used_memory_peak_perc:99.10%\r\n\
                 slave0:ip=fd00::2,port=7000,state=online,offset=1,lag=0\r\n";
     lab.write("info", info);
     let ended = lab.shell("rebound init - < info");

@@ -14,6 +14,7 @@ mod exercise;
 mod expectations;
 mod explanations;
 mod identities;
+mod init;
 mod library;
 mod misbehaving;
 mod programs;

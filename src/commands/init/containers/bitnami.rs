@@ -96,6 +96,8 @@ impl BitnamiSetup<'_> {
 
     fn configure_server(&mut self) {
         self.add("dir", &[&format!("/bitnami/{}/data", self.product)]);
+        self.add("bind", &["0.0.0.0"]);
+        self.add("protected-mode", &["no"]);
         self.add("appendonly", &[&self.get("AOF_ENABLED", "yes")]);
         self.add_if_set("port", &[], "PORT_NUMBER");
         self.add_if_set("requirepass", &[], "PASSWORD");

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use crate::commands::init::process::DataStorage;
-use crate::commands::init::source::{InputLine, InputText, find_by_path, read_lines};
+use crate::commands::init::source::{InputLine, InputText, find_by_path, matches_glob, read_lines};
 
 /// A file or a directory that appears at another path in a container.
 #[derive(Clone)]
@@ -69,7 +69,36 @@ impl<'t> ContainerFiles<'t> {
         self.resolve(path).0.is_some_and(|mount| mount.is_external)
     }
 
+    /// Returns the names and contents of the known files that match `pattern`.
+    pub fn matching(&self, pattern: &str) -> Vec<(String, Rc<[InputLine]>)> {
+        let (_, source) = self.resolve(pattern);
+        let found = self
+            .contents
+            .iter()
+            .filter(|(path, _)| matches_glob(path, &source));
+        found
+            .map(|(path, lines)| (file_name(path).to_owned(), Rc::clone(lines)))
+            .collect()
+    }
+
+    /// Returns whether `path` is a mount point, or a directory with a known file.
+    pub fn has_directory(&self, path: &str) -> bool {
+        self.mounts
+            .iter()
+            .any(|it| Path::new(&it.target).starts_with(path))
+            || !self.matching(&format!("{path}/*")).is_empty()
+    }
+
+    /// Returns a file, or all that match a pattern.
     pub fn read(&self, path: &str) -> Option<Vec<InputLine>> {
+        if path.contains('*') && !self.is_external(path) {
+            return Some(
+                self.matching(path)
+                    .iter()
+                    .flat_map(|(_, lines)| lines.to_vec())
+                    .collect(),
+            );
+        }
         let (_, source) = self.resolve(path);
         let known = self.contents.get(&source).map(|lines| lines.to_vec());
         known.or_else(|| {

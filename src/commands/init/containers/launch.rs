@@ -100,8 +100,11 @@ impl ContainerSpec {
     }
 
     pub fn warn_of_script(&self, notes: &mut ImportNotes) {
-        notes.warn(format!(
-            "The start script of {} makes decisions at run time. init takes the settings of every \
+        notes.error_hint = Some(
+            "init follows start scripts only in part. If the servers start, pass the output of \
+             CONFIG GET * and SENTINEL MASTERS instead",
+        );
+        notes.warn(format!("The start script of {} makes decisions at run time. init takes the settings of every \
              branch that it cannot decide, and the drill does not run the script again at a restart. \
              For the exact settings, pass the output of CONFIG GET * and SENTINEL MASTERS instead.",
             self.facts.workload
@@ -115,7 +118,13 @@ impl ContainerSpec {
         notes: &mut ImportNotes,
     ) -> Option<ProcessConfig> {
         let outcome = self.trace(files);
-        let (image, tag) = self.image_and_tag();
+        if outcome.has_several_servers {
+            notes.error(&self.place, "the container starts several servers: pass their configuration files, or the output \
+                 of CONFIG GET * with CLUSTER NODES or SENTINEL MASTERS");
+        }
+        let has_server_name = names_server(&self.name)
+            || names_server(&format!("{}-{}", self.facts.workload, self.name));
+        let (image, _) = self.image_and_tag();
         let has_version = SERVER_IMAGES.contains(&image) || self.is_bitnami();
         let has_no_command = self.entrypoint.is_empty()
             && self
@@ -142,11 +151,11 @@ impl ContainerSpec {
             arguments.extend(own.skip_while(|it| !it.text.starts_with("--")).cloned());
             parse_arguments(&arguments, notes)
         } else if (has_no_command || outcome.image_script.is_some() || outcome.is_cut_short)
-            && (names_server(&self.name) || has_no_command && names_server(image))
+            && (has_server_name || has_no_command && names_server(image))
         {
             facts.missing_file = Some(format!(
                 "{}: the settings of {} come from its image or from a script that init cannot read: \
-                 pass {} as well",
+                 pass {} as well, or pass only the configuration files",
                 self.place,
                 self.name,
                 if is_sentinel {
@@ -157,6 +166,9 @@ impl ContainerSpec {
             ));
             Vec::new()
         } else {
+            if has_version && has_server_name {
+                notes.warn(format!("{}: the command of {} is not seen to start a server, so the drill leaves it out. If it starts one, pass its configuration file instead.", self.place, self.name));
+            }
             return None;
         };
         if outcome.is_conditional {
@@ -167,6 +179,36 @@ impl ContainerSpec {
             .find(|it| it.name == "include")
             .map(ConfigDirective::value);
         let directives = self.read_files(directives, files, &mut facts, notes);
+        facts.version = has_version.then(|| self.version(notes));
+        let directory = directives
+            .iter()
+            .rfind(|it| it.name == "dir")
+            .map(ConfigDirective::value);
+        // A Sentinel keeps its state in its configuration file.
+        let state = config_file
+            .filter(|_| is_sentinel)
+            .or(directory)
+            .unwrap_or_default();
+        let (mount, source) = files.resolve(&state);
+        facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
+        if is_sentinel && source.starts_with("ConfigMap/") {
+            notes.warn(format!(
+                "A Sentinel does not start with a read-only file such as {source}. Copy it to a \
+                 volume first. The drill assumes that it starts."
+            ));
+        }
+        Some(ProcessConfig {
+            place: self.place.clone(),
+            is_sentinel,
+            is_reply: false,
+            directives,
+            container: Some(facts),
+        })
+    }
+
+    /// Returns the product and the version in the image's tag.
+    fn version(&self, notes: &mut ImportNotes) -> String {
+        let (image, tag) = self.image_and_tag();
         let product = if image.starts_with("redis") {
             "redis"
         } else {
@@ -177,33 +219,10 @@ impl ContainerSpec {
             .split('-')
             .next()
             .filter(|it| it.starts_with(|c: char| c.is_ascii_digit()));
-        if has_version && number.is_none() {
-            notes.assume(format!(
-                "The image of {} has no version number, so it is the latest (--from).",
-                facts.workload
-            ));
+        if number.is_none() {
+            notes.assume("An image without a version number has the latest version (--from).");
         }
-        facts.version = has_version.then(|| format!("{product}:{}", number.unwrap_or("latest")));
-        let directory = directives
-            .iter()
-            .rfind(|it| it.name == "dir")
-            .map(ConfigDirective::value);
-        // A Sentinel keeps its state in its configuration file.
-        let state = config_file
-            .filter(|_| is_sentinel)
-            .or(directory)
-            .unwrap_or_default();
-        facts.storage = files
-            .resolve(&state)
-            .0
-            .map_or(facts.storage, |mount| mount.storage);
-        Some(ProcessConfig {
-            place: self.place.clone(),
-            is_sentinel,
-            is_reply: false,
-            directives,
-            container: Some(facts),
-        })
+        format!("{product}:{}", number.unwrap_or("latest"))
     }
 
     /// Inserts the files that the directives name, and notes in `facts` whether one is missing.
@@ -239,9 +258,9 @@ impl ContainerSpec {
 /// Returns whether a name is like `redis-replica-1`, and unlike `redis-exporter`.
 fn names_server(name: &str) -> bool {
     const PRODUCTS: [&str; 3] = ["redis", "valkey", "sentinel"];
-    const ROLES: [&str; 11] = [
-        "", "master", "primary", "slave", "replica", "node", "server", "cluster", "ha", "cache",
-        "db",
+    const ROLES: [&str; 14] = [
+        "", "leader", "follower", "replicas", "master", "primary", "slave", "replica", "node",
+        "server", "cluster", "ha", "cache", "db",
     ];
     let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
     words.clone().any(|it| PRODUCTS.contains(&it))

@@ -48,6 +48,12 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
                 "{file} has the parameters of another engine: expected Valkey or Redis"
             ));
         }
+        if let Some(malformed) = parameters.iter().find(|it| !is_name(&it.name)) {
+            return Err(format!(
+                "{}: expected the name of a parameter",
+                malformed.place
+            ));
+        }
         return Ok(InitInputContent::ParameterGroup(parameters));
     }
     if let Some(nodes) = cluster_nodes::parse(lines, notes) {

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use crate::commands::init::containers::Manifest;
-use crate::commands::init::directive::{ConfigDirective, is_name};
+use crate::commands::init::directive::ConfigDirective;
 use crate::commands::init::source::InputLine;
 
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
@@ -20,8 +20,8 @@ pub fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
         let (name, value) = (&entry["ParameterName"], entry["ParameterValue"].text());
         Some(ConfigDirective::new(
             manifest.place(name),
-            name.text()?,
-            &[value?],
+            name.text()?.trim(),
+            &[value?.trim()],
         ))
     });
     translate(parameters.collect())
@@ -38,7 +38,7 @@ pub fn from_columns(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
         let cells: Vec<&str> = if text.starts_with('|') {
             text.trim_matches('|').split('|').map(str::trim).collect()
         } else {
-            text.split('\t').collect()
+            text.split('\t').map(str::trim).collect()
         };
         let header = cells
             .windows(2)
@@ -63,7 +63,7 @@ pub fn from_columns(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
 
 /// Rewrites the parameters that the service spells differently from `valkey.conf`.
 fn translate(mut parameters: Vec<ConfigDirective>) -> Option<Vec<ConfigDirective>> {
-    parameters.retain(|it| is_name(&it.name) && !["", "None"].contains(&&*it.value()));
+    parameters.retain(|it| !["", "None"].contains(&&*it.value()));
     let mut directives = Vec::new();
     for (class, mut limits) in [
         ("normal", ["0", "0", "0"]),

@@ -77,8 +77,14 @@ impl InitInputs {
 
     /// Parses an entry of a ConfigMap, if it is a configuration file that the containers lack.
     fn read_embedded(&self, text: &InputText, notes: &mut ImportNotes) -> Option<ProcessConfig> {
-        let is_script = text.path.extension().is_some_and(|it| it == "sh");
-        if is_script || !detect::resembles_config_file(&text.lines) {
+        let key = text
+            .path
+            .file_name()?
+            .to_string_lossy()
+            .to_ascii_lowercase();
+        // An entry of one line is usually a variable, and may be a password.
+        let is_file = key.contains("conf") || text.lines.len() > 1;
+        if !is_file || key.ends_with(".sh") || !detect::resembles_config_file(&text.lines) {
             return None;
         }
         let mut errors = Vec::new();

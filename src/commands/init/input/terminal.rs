@@ -84,8 +84,9 @@ fn is_prompt(text: &str) -> bool {
         return false;
     }
     if end == 0 {
-        // `1#` starts an entry of a RESP3 map.
-        return first.trim_end_matches('#').parse::<u32>().is_err();
+        // `1#` starts an entry of a RESP3 map, and `INFO` has percentages.
+        let is_percentage = first.ends_with('%') && first.contains(':') && !first.contains('@');
+        return !is_percentage && first.trim_end_matches('#').parse::<u32>().is_err();
     }
     let is_location = first.contains('@') || first.starts_with(['/', '~']);
     // Containers whose user is not in /etc/passwd have the last of these prompts.

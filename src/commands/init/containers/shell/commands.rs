@@ -75,7 +75,14 @@ impl ScriptTracer<'_, '_> {
                 }
             }
             ("cp" | "mv" | "ln", [sources @ .., target]) => {
-                for source in sources {
+                for (name, lines) in sources
+                    .iter()
+                    .flat_map(|it| self.files.matching(it))
+                    .collect_vec()
+                {
+                    self.write(place, &format!("{target}/{name}"), lines.to_vec(), false);
+                }
+                for source in sources.iter().filter(|it| !it.contains('*')) {
                     // The target may be a directory.
                     for path in [
                         (*target).to_owned(),
@@ -162,7 +169,15 @@ impl ScriptTracer<'_, '_> {
             self.outcome.server_command = Some(command.to_vec());
         }
         self.outcome.is_conditional |= self.is_undecided;
-        self.has_ended = !self.is_undecided;
+        let detaches = self.is_in_background
+            || command
+                .windows(2)
+                .any(|it| it[0].text == "--daemonize" && it[1].text == "yes");
+        // An undecided branch may be the body of a loop.
+        self.outcome.has_several_servers |=
+            self.has_background_server || detaches && self.is_undecided;
+        self.has_background_server |= detaches;
+        self.has_ended = !self.is_undecided && !detaches;
     }
 
     fn print_host_name(&mut self, place: &InputPlace) {
@@ -186,7 +201,7 @@ impl ScriptTracer<'_, '_> {
 
     /// Returns a file. A missing configuration file becomes an `include`, which is reported later.
     pub(super) fn read(&self, place: &InputPlace, path: &str) -> Vec<InputLine> {
-        if !file_name(path).contains("conf") {
+        if !file_name(path).contains("conf") && !path.contains('*') {
             return self
                 .files
                 .read(path)
@@ -292,6 +307,7 @@ impl ScriptTracer<'_, '_> {
                 self.files.read(path).is_some()
                     || self.files.is_external(path) && self.files.project.is_none(),
             ),
+            ["-d", path] => Some(self.files.has_directory(path)),
             [left, "=" | "==" | "-eq", right] => Some(matches_glob(left, right)),
             [left, "!=" | "-ne", right] => Some(!matches_glob(left, right)),
             [left, "-gt", right] => Some(left.parse::<i64>().ok()? > right.parse().ok()?),

@@ -4,6 +4,7 @@
 //! and every undecided branch is followed. A loop's body is followed once.
 
 mod commands;
+mod flow;
 mod sed;
 mod syntax;
 mod variables;
@@ -14,6 +15,7 @@ use std::rc::Rc;
 
 use super::files::ContainerFiles;
 use crate::commands::init::source::{InputLine, join_lines, matches_glob};
+use flow::{CommandSuccess, ShellControlFlow, both, either};
 use syntax::ShellCommand;
 pub use syntax::split_words;
 use variables::is_unknown;
@@ -30,25 +32,6 @@ const MAX_WORK: usize = 16 << 20;
 /// The bytes that a command or a line counts for, besides its text.
 const OVERHEAD: usize = 64;
 
-/// Whether a command succeeds, if that is known.
-type CommandSuccess = Option<bool>;
-
-fn both(left: CommandSuccess, right: CommandSuccess) -> CommandSuccess {
-    if left == Some(false) || right == Some(false) {
-        Some(false)
-    } else {
-        left.and(right)
-    }
-}
-
-fn either(left: CommandSuccess, right: CommandSuccess) -> CommandSuccess {
-    not(both(not(left), not(right)))
-}
-
-fn not(success: CommandSuccess) -> CommandSuccess {
-    success.map(|it| !it)
-}
-
 /// The end of a container's command.
 #[derive(Default)]
 pub struct ScriptOutcome {
@@ -61,6 +44,8 @@ pub struct ScriptOutcome {
     pub is_conditional: bool,
     /// Whether the script exceeded the limit on work.
     pub is_cut_short: bool,
+    /// Whether it may start a further server while one runs in the background.
+    pub has_several_servers: bool,
 }
 
 /// Follows `command`, and applies its writes to `files`.
@@ -79,6 +64,8 @@ pub fn trace(
         output: Vec::new(),
         is_undecided: false,
         has_ended: false,
+        is_in_background: false,
+        has_background_server: false,
         depth: 0,
         work: 0,
     };
@@ -105,81 +92,11 @@ struct ScriptTracer<'f, 't> {
     is_undecided: bool,
     /// Whether the server has started.
     has_ended: bool,
+    /// Whether the current command ends with `&`.
+    is_in_background: bool,
+    has_background_server: bool,
     depth: usize,
     work: usize,
-}
-
-/// An open `if`, `case`, loop or group.
-struct ShellBlock {
-    /// Whether the block is reached.
-    is_reached: CommandSuccess,
-    /// Whether its current branch is taken, once the block is reached.
-    is_taken: CommandSuccess,
-    /// Whether an earlier branch was taken.
-    was_taken: CommandSuccess,
-    /// The word of a `case`.
-    subject: String,
-    /// The length of the output at its start.
-    output_start: usize,
-}
-
-impl ShellBlock {
-    fn enter_branch(&mut self, condition: CommandSuccess) {
-        self.is_taken = both(not(self.was_taken), condition);
-        self.was_taken = either(self.was_taken, condition);
-    }
-}
-
-/// The control flow within a script or a function.
-#[derive(Default)]
-struct ShellControlFlow {
-    blocks: Vec<ShellBlock>,
-    /// The result of the previous command.
-    success: CommandSuccess,
-    /// The operator after the previous command.
-    separator: &'static str,
-    /// Whether the next word is a pattern of `case`.
-    expects_pattern: bool,
-    /// The output of the previous command of a pipeline.
-    piped: Vec<InputLine>,
-}
-
-impl ShellControlFlow {
-    /// Returns whether the next command runs.
-    fn is_reached(&self) -> CommandSuccess {
-        let in_block = self
-            .blocks
-            .last()
-            .map_or(Some(true), |it| both(it.is_reached, it.is_taken));
-        match self.separator {
-            // Commands that prepare a server are expected to succeed.
-            "&&" => both(in_block, self.success.or(Some(true))),
-            "||" => both(in_block, not(self.success)),
-            _ => in_block,
-        }
-    }
-
-    /// Applies a keyword that a command follows, and returns whether `word` is one.
-    fn apply_keyword(&mut self, word: &str, output_start: usize) -> bool {
-        let is_reached = self.is_reached();
-        match (word, self.blocks.last_mut()) {
-            ("if" | "while" | "until" | "for" | "case" | "{", _) => {
-                self.blocks.push(ShellBlock {
-                    is_reached,
-                    is_taken: Some(true),
-                    was_taken: Some(false),
-                    subject: String::new(),
-                    output_start,
-                });
-                self.separator = ";";
-            }
-            ("then", Some(block)) => block.enter_branch(self.success),
-            ("elif" | "else", Some(block)) => block.is_taken = not(block.was_taken),
-            ("do", Some(block)) => block.is_taken = None,
-            _ => return false,
-        }
-        !matches!(word, "for" | "case")
-    }
 }
 
 impl ScriptTracer<'_, '_> {
@@ -413,6 +330,7 @@ impl ScriptTracer<'_, '_> {
             }
         });
         let words: Vec<InputLine> = words.map(|it| place.with_text(it)).collect();
+        self.is_in_background = command.separator == "&";
         self.call(&words, input).map(|it| it != is_negated)
     }
 }

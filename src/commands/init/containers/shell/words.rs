@@ -3,6 +3,7 @@
 use super::ScriptTracer;
 use super::syntax::{split_word, unit_length};
 use super::variables::{split_parameter, unknown_value};
+use crate::commands::init::catalog::is_known;
 use crate::commands::init::source::{InputPlace, join_lines};
 use crate::commands::init::template::leading_identifier;
 
@@ -93,7 +94,11 @@ impl ScriptTracer<'_, '_> {
         self.run_script(&InputPlace::default().with_lines(script));
         self.outcome.variables = saved.0;
         let output = join_lines(&std::mem::replace(&mut self.output, saved.1));
-        if output.contains(super::UNKNOWN_OUTPUT) {
+        // A line of a configuration file keeps its known words.
+        let is_setting = output
+            .split_once(' ')
+            .is_some_and(|(name, _)| name == "sentinel" || is_known(name));
+        if output.contains(super::UNKNOWN_OUTPUT) && !is_setting && !output.starts_with('#') {
             super::UNKNOWN_OUTPUT.to_owned()
         } else {
             output
@@ -128,7 +133,12 @@ impl ScriptTracer<'_, '_> {
         } else {
             items = vec![items.concat() + &self.expand_unsplit(value)];
         }
-        self.outcome.variables.set_array(name, items);
+        let earlier = self.outcome.variables.array(name);
+        self.outcome.is_conditional |= self.is_undecided && earlier != items;
+        // A branch that clears a variable handles a failed lookup, which is not the usual course.
+        if !(self.is_undecided && items == [""] && !earlier.is_empty()) {
+            self.outcome.variables.set_array(name, items);
+        }
         true
     }
 }

@@ -1,7 +1,7 @@
 //! Writes the nodes and the Sentinels of the scenario, each with its own settings.
 
-use itertools::Itertools;
-use rebound_sim::scenario::{quote_config_word, split_config_line};
+mod hidden_access;
+
 use serde_json::{Map, Value, json};
 
 use super::containers::DEFAULT_GRACE;
@@ -10,10 +10,11 @@ use super::input::InfoOutput;
 use super::notes::ImportNotes;
 use super::options::{Arguments, DeploymentMode, FailoverDrill};
 use super::process::DataStorage;
+use super::reachability::is_loopback;
 use super::sentinel::ImportedSentinel;
-use super::settings::{ImportedSettings, is_loopback};
+use super::settings::ImportedSettings;
 use super::topology::{self, ImportedNode};
-use super::{access, versions};
+use super::versions;
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -66,13 +67,11 @@ impl DrillServers {
         }
         servers.add_hidden_accounts(deployment, notes);
         servers.add_hidden_passwords(deployment, notes);
-        if !is_loopback(&servers.nodes[0].name) {
-            for place in servers.settings().flat_map(|it| &it.loopback_bind) {
-                notes.warn(format!(
-                    "{place}: bind has only loopback addresses, so no other machine can connect. Add \
-                     the machine's address. The drill assumes that they can connect."
-                ));
-            }
+        let monitored = deployment.service.address.as_ref().map(|(host, _)| host);
+        if !is_loopback(monitored.unwrap_or(&servers.nodes[0].name)) {
+            notes
+                .warnings
+                .extend(servers.settings().filter_map(|it| it.unreachable.clone()));
         }
         Ok(servers)
     }
@@ -95,93 +94,6 @@ impl DrillServers {
                     .map_or(DEFAULT_GRACE, |it| it.grace)
             })
             .collect()
-    }
-
-    /// Lets others log in to the nodes whose accounts the inputs cannot show.
-    fn add_hidden_accounts(&mut self, deployment: &ImportedDeployment, notes: &mut ImportNotes) {
-        let login = |settings: &ImportedSettings| {
-            let last_word = |keys: [&str; 2]| {
-                split_config_line(
-                    keys.iter()
-                        .find_map(|it| settings.server_config.get(*it))?
-                        .as_str()?,
-                )?
-                .pop()
-            };
-            let user = last_word(["masteruser", "sentinel auth-user"]).filter(|it| it != "default");
-            Some((user, last_word(["masterauth", "sentinel auth-pass"])?))
-        };
-        let logins: Vec<_> = self
-            .settings()
-            .filter_map(login)
-            .unique_by(|it| it.0.clone())
-            .collect();
-        let is_unknown = deployment.servers().next().is_none();
-        let renames = self.sentinels.iter().find_map(|it| {
-            it.settings
-                .server_config
-                .get("sentinel rename-command")?
-                .as_array()
-        });
-        for settings in self.nodes.iter_mut().map(|it| &mut it.settings) {
-            let hides_users = is_unknown
-                || settings.has_hidden_users && !settings.server_config.contains_key("user");
-            let config = &mut settings.server_config;
-            for (user, password) in logins.iter().filter(|_| hides_users) {
-                if let Some(user) = user {
-                    let line = [user, "on", &format!(">{password}"), "~*", "&*", "+@all"]
-                        .map(quote_config_word)
-                        .join(" ");
-                    access::add_line(config, "user", &line);
-                    notes.assume("The ACL users that replicas and Sentinels name exist, with all permissions. Pass the output of ACL LIST for yours.");
-                } else if is_unknown {
-                    config.extend(
-                        ["requirepass", "masterauth"]
-                            .map(|it| (it.to_owned(), quote_config_word(password).into())),
-                    );
-                    notes.assume(
-                        "The servers have the Sentinels' auth-pass as requirepass and masterauth.",
-                    );
-                }
-            }
-            let renames = renames.filter(|_| hides_users).into_iter().flatten();
-            for (_, line) in renames.filter_map(|it| it.as_str()?.split_once(' ')) {
-                access::add_line(config, "rename-command", line);
-                notes.assume("The servers rename the commands that the Sentinels do.");
-            }
-        }
-    }
-
-    /// Gives the primary's password to the processes whose own the inputs cannot show.
-    fn add_hidden_passwords(&mut self, deployment: &ImportedDeployment, notes: &mut ImportNotes) {
-        let Some(Value::String(password)) = self.nodes[0]
-            .settings
-            .server_config
-            .get("requirepass")
-            .cloned()
-        else {
-            return;
-        };
-        for sentinel in self.sentinels.iter_mut().filter(|it| !it.shows_credentials) {
-            let line = format!("{} {password}", quote_config_word(&deployment.service.name));
-            sentinel
-                .settings
-                .server_config
-                .insert("sentinel auth-pass".to_owned(), line.into());
-            notes.assume("The Sentinels have the servers' password as auth-pass. Pass sentinel.conf to check that.");
-        }
-        if deployment.shows_replication() && deployment.servers().count() == 1 {
-            for replica in self.nodes.iter_mut().filter(|it| it.replica_of.is_some()) {
-                replica
-                    .settings
-                    .server_config
-                    .entry("masterauth")
-                    .or_insert_with(|| {
-                        notes.assume("The replicas have masterauth, because they are connected.");
-                        password.as_str().into()
-                    });
-            }
-        }
     }
 
     /// Returns the fields of a scenario that describe the processes in `drill`.
@@ -242,6 +154,12 @@ impl DrillServers {
             // A remedy is not part of a Sentinel's version.
             document["sentinel"]["version"] = json!(own.split('+').next());
             document["sentinel"]["service"] = json!(deployment.service.name);
+            let shared = &document["sentinel"]["server_config"];
+            if shared["sentinel announce-hostnames"] == "yes"
+                && shared["sentinel resolve-hostnames"] == "yes"
+            {
+                document["dns"] = json!({"hostnames": true});
+            }
         }
         Ok(document)
     }

@@ -1,0 +1,68 @@
+//! The drills of `rebound init` end as they do on plain servers with the same files.
+
+use std::process::Command;
+
+use super::{Workspace, server};
+
+const LOAD: &str = "--client go-redis --clients 1 --set pace.closed.think=200ms";
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    // Without a failover, the outage lasts until the primary returns after 22 s.
+    for (files, seconds) in [
+        ("password-both.conf sentinel-fast.conf", 21..100),
+        ("rename-config.conf sentinel-fast.conf", 21..100),
+        (
+            "sentinel-slow.conf sentinel-slow.conf sentinel-fast.conf",
+            29..36,
+        ),
+        ("acl.conf sentinel-fast.conf", 1..8),
+        ("cluster-replica.txt", 4..15),
+    ] {
+        let written = Command::new(env!("CARGO_BIN_EXE_rebound"))
+            .current_dir(concat!(
+                env!("CARGO_MANIFEST_DIR"),
+                "/tests/cli/init/inputs"
+            ))
+            .args(format!("init {files} {LOAD} --drill primary-crash").split(' '))
+            .output();
+        workspace.write(
+            "drill.json",
+            str::from_utf8(&written.unwrap().stdout).unwrap(),
+        );
+        let report = workspace.json("run drill.json", &server);
+        let time = |field| report["outages"][0][field].as_u64().unwrap();
+        let outage = time("until_ns") - time("since_ns");
+        assert!(
+            seconds.contains(&(outage / 1_000_000_000)),
+            "{files}: {outage}"
+        );
+        assert!(!report.to_string().contains("canary"), "{files}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn pods_without_volumes_lose_their_data_when_all_restart() {
+    let workspace = Workspace::new();
+    let chart = include_str!("../init/inputs/chart.yaml");
+    workspace.write(
+        "chart.yaml",
+        &chart
+            .replace("replicas: 4", "replicas: 3")
+            .replace("metadata: {name: data}", "{}"),
+    );
+    let report = workspace.json(
+        &format!("init chart.yaml {LOAD} --drill all"),
+        &server("9.1.0"),
+    );
+    let restart = &report["drills"][6];
+    assert_eq!(restart["drill"], "all-pods-restart");
+    assert!(restart["reason"].is_null(), "{restart}");
+    assert!(
+        restart["figures"]["lost_writes"].as_u64() > Some(0),
+        "{restart}"
+    );
+}
