@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::{Workspace, server};
 
-const LOAD: &str = "--client go-redis --clients 1 --set pace.closed.think=200ms";
+const LOAD: &str = "--clients 1 --set pace.closed.think=200ms";
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
