@@ -159,3 +159,18 @@ fn a_program_follows_a_repointed_record_after_its_ttl() {
     let story = String::from_utf8(command.output().unwrap().stdout).unwrap();
     assert_has(&story, &["0 OK", "2 OK", "4 READONLY"]);
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_switch_to_an_unresolved_name_splits_the_sentinels_but_is_no_unsafe_election() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let example = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/examples/kubernetes/missing-record.json"
+    );
+    std::fs::copy(example, workspace.path().join("s.json")).unwrap();
+    let story = workspace.text("replay s.json --kind log", &server);
+    assert_has(&story, &["+convert-to-slave slave b:6379"]);
+    let report = workspace.json("run s.json", &server);
+    assert!(!findings(&report).contains(&"unsafe-election"), "{report}");
+}

@@ -47,6 +47,11 @@ impl ScriptedConfiguration {
         arguments: &[String],
         read_file: ReadFile<'_>,
     ) -> Result<ScriptedConfiguration, String> {
+        if let [only] = arguments
+            && ["-v", "--version"].contains(&only.as_str())
+        {
+            return Err("asked the server for its version, which Rebound does not support: use valkey-cli --version".to_owned());
+        }
         let mut configuration = ScriptedConfiguration::default();
         for group in arguments.chunk_by(|_, next| !next.starts_with("--")) {
             if let Some(option) = group[0].strip_prefix("--") {
@@ -170,6 +175,7 @@ mod tests {
             ("missing", "\"missing\", which cannot be read"),
             ("cycle", "limit of 32"),
             ("unclosed", "line 2"),
+            ("--version", "valkey-cli --version"),
             ("main more", "other arguments"),
         ] {
             let error = read(arguments).unwrap_err();

@@ -49,6 +49,8 @@ pub(super) struct SentinelRules {
     instances: MonitoredInstanceState,
     election: LeaderElectionState,
     configuration: ConfigurationState,
+    /// True if its last log line was `+switch-master`.
+    is_switching: bool,
     /// True if the rules have lost track of the Sentinel, and judge nothing more.
     pub(super) is_lost: bool,
 }
@@ -70,6 +72,7 @@ impl SentinelRules {
             instances: MonitoredInstanceState::default(),
             election: LeaderElectionState::new(saved.current_epoch),
             configuration: ConfigurationState::default(),
+            is_switching: false,
             is_lost: false,
             saved,
         };
@@ -172,11 +175,15 @@ impl SentinelRules {
     pub(super) fn on_log_line(&mut self, text: &str, context: &mut RuleContext) {
         let words: Vec<&str> = text.split(' ').collect();
         self.judge_election_event(&words, context);
+        let was_switching = std::mem::replace(&mut self.is_switching, words[0] == "+switch-master");
         match words[..] {
             ["+switch-master", _, _, _, ip, port] => {
                 self.judge_switch(self.nodes.parse(ip, port), context);
                 self.reset();
             }
+            // `sentinelResetPrimaryAndChangeAddress` (8.0.1, sentinel.c) gives up after the event has
+            // been logged, so the Sentinel keeps the state that the rules have just reset.
+            ["Failed", "to", "resolve", ..] if was_switching => self.is_lost = true,
             ["+reset-master", ..] => self.reset(),
             ["-monitor", ..] => self.is_lost = true,
             [event, kind, _, ip, port, ..] => {
