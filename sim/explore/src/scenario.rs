@@ -92,6 +92,9 @@ impl UntimedScenario {
         if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
             return refuse("a step on a zone", plain);
         }
+        if plan.describe_known_problems().is_some() {
+            return refuse("\"known_problems\"", plain);
+        }
         if let Some(setting) = plan.unsimulated_setting() {
             return refuse(
                 &format!("a setting that the model lacks ({setting})"),

@@ -74,6 +74,9 @@ impl DrillOutcome {
             }
         };
         let behaviour = servers.together()?.unwrap_or(plan.behaviour);
+        if let Some(problems) = plan.describe_known_problems() {
+            return not_run(Some(Verdict::Inconclusive), &problems);
+        }
         match (behaviour.binaries(), plan.unsimulated_setting()) {
             (Some(binaries), _) if plan.changes_versions() && binaries.builds().len() < 2 => {
                 return not_run(None, "needs --server once for each version");

@@ -16,10 +16,10 @@ mod directive;
 mod drill;
 mod include;
 mod input;
+mod network;
 mod notes;
 mod options;
 mod process;
-mod reachability;
 mod report;
 mod scenario;
 mod sentinel;
@@ -35,6 +35,7 @@ mod warnings;
 use std::path::Path;
 
 use clap::ValueEnum;
+use itertools::Itertools;
 use rebound_batch::files;
 use serde_json::Value;
 
@@ -156,10 +157,18 @@ fn build(
         schema: InitReport::SCHEMA,
         file: (arguments.out.as_ref()).map(|path| path.display().to_string()),
         inputs: notes.inputs,
-        warnings: notes.warnings,
+        warnings: notes
+            .problems
+            .into_iter()
+            .map(|it| it.warning)
+            .unique()
+            .chain(notes.warnings)
+            .collect(),
         assumptions: notes.assumptions,
         scenario: Value::clone(&plan.written),
-        needs_real_servers: plan.unsimulated_setting().filter(|_| drills.is_empty()),
+        needs_real_servers: plan
+            .unsimulated_setting()
+            .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
     })
 }

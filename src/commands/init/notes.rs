@@ -7,6 +7,15 @@ use itertools::Itertools;
 use super::directive::ConfigDirective;
 use super::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
 
+/// A mistake that breaks the deployment, and that no run reproduces.
+#[derive(Clone)]
+pub struct KnownProblem {
+    /// The mistake and its fix, for the scenario.
+    pub text: String,
+    /// The same with its place, for the report.
+    pub warning: String,
+}
+
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
 #[derive(Clone, Default)]
 pub struct ImportNotes {
@@ -14,7 +23,9 @@ pub struct ImportNotes {
     pub errors: Vec<String>,
     /// Advice that follows the errors, if there are any.
     pub error_hint: Option<&'static str>,
-    /// Reasons why a failover will go wrong or the drill may mislead, each with its fix.
+    /// Mistakes that make every drill inconclusive.
+    pub problems: Vec<KnownProblem>,
+    /// Other reasons why a failover will go wrong or the drill may mislead, each with its fix.
     pub warnings: Vec<String>,
     /// Facts that no input gave.
     pub assumptions: Vec<String>,
@@ -24,6 +35,22 @@ pub struct ImportNotes {
 impl ImportNotes {
     pub fn error(&mut self, place: &impl Display, message: impl Display) {
         self.errors.push(format!("{place}: {message}"));
+    }
+
+    pub fn problem(&mut self, text: impl Into<String>) {
+        let text = text.into();
+        self.problems.push(KnownProblem {
+            warning: text.clone(),
+            text,
+        });
+    }
+
+    pub fn problem_at(&mut self, place: &impl Display, text: impl Into<String>) {
+        let text = text.into();
+        self.problems.push(KnownProblem {
+            warning: format!("{place}: {text}"),
+            text,
+        });
     }
 
     pub fn warn(&mut self, text: impl Into<String>) {

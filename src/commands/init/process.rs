@@ -21,6 +21,12 @@ pub struct ContainerFacts {
     pub host: String,
     /// Further names and addresses that lead to it.
     pub aliases: Vec<String>,
+    /// Whether those are Kubernetes Services, which can forward to another port.
+    pub is_pod: bool,
+    /// `host`, or the Compose service whose network namespace it joins.
+    pub shared_network: Option<String>,
+    /// The names that `links` and `extra_hosts` define for it.
+    pub extra_hosts: Vec<String>,
     /// The name of the StatefulSet, Deployment or Compose service.
     pub workload: String,
     /// The product and the image's tag, such as `valkey:8.1`.
@@ -32,6 +38,13 @@ pub struct ContainerFacts {
     pub has_config_file: bool,
     /// The error to report unless another input supplies the configuration file.
     pub missing_file: Option<String>,
+}
+
+impl ContainerFacts {
+    /// Returns a name that is equal for containers with the same loopback interface.
+    pub fn network_namespace(&self) -> &str {
+        self.shared_network.as_ref().unwrap_or(&self.host)
+    }
 }
 
 /// The lifetime of a container's data directory.

@@ -162,6 +162,10 @@ impl InitReport {
         for assumption in &self.assumptions {
             text += &labelled("  -", 4, &escape(assumption));
         }
+        if self.scenario["known_problems"].is_array() && self.drills.is_empty() {
+            text +=
+                "\nEvery run is inconclusive until the scenario's \"known_problems\" are fixed.\n";
+        }
         if let Some(reason) = &self.needs_real_servers {
             text += &format!(
                 "\n{}",

@@ -3,6 +3,7 @@
 //! The servers and clients are loaded as a scenario of their own first. The drill and the phases
 //! then follow from that plan, with all defaults and overrides applied.
 
+use itertools::Itertools;
 use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
 use serde_json::{Value, json};
 
@@ -30,6 +31,15 @@ pub fn build(
     let mode = deployment.mode(arguments, notes)?;
     let servers = DrillServers::new(deployment, mode, arguments, notes)?;
     let mut document = servers.to_json(deployment, drill, arguments, notes)?;
+    servers.check_connectivity(
+        deployment,
+        document["behaviour"].as_str().unwrap_or_default(),
+        notes,
+    );
+    if !notes.problems.is_empty() {
+        let problems = notes.problems.iter().map(|it| &it.text).unique();
+        document["known_problems"] = problems.map(|it| escape(it)).collect();
+    }
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()

@@ -1,7 +1,6 @@
 //! Imports the settings that one Sentinel has for one monitored primary.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, setting_name};
 
@@ -12,7 +11,6 @@ use super::report::SettingTreatment;
 use super::settings::{
     ImportedSettings, node_name, note_placeholder_address, warn_of_missing_file,
 };
-use super::template::find_placeholder;
 use super::{access, catalog};
 
 /// The subcommands whose first argument is not the name of a monitored primary.
@@ -89,21 +87,6 @@ impl ImportedSentinel {
 
     pub fn quorum(&self) -> Option<u64> {
         self.settings.config.get("quorum")?.as_u64()
-    }
-
-    /// Returns whether its file names the primary by a host name that it may not resolve.
-    pub fn lacks_resolve_hostnames(&self) -> bool {
-        let is_host_name =
-            |host: &str| host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none();
-        self.shows_credentials
-            && self
-                .primary
-                .as_ref()
-                .is_some_and(|(host, _)| is_host_name(host))
-            && !self
-                .settings
-                .server_config
-                .contains_key("sentinel resolve-hostnames")
     }
 
     /// `sentinelHandleConfiguration` (8.0.1, sentinel.c:1812)
@@ -218,6 +201,8 @@ impl ImportedSentinel {
     ) -> Result<(), String> {
         let name = setting_name(&directive.name);
         if matches!(&*name, "include" | "aclfile") {
+            self.settings.has_include |= name == "include";
+            self.settings.has_hidden_users = true;
             warn_of_missing_file(directive, notes);
         }
         let treatment = match catalog::classify(&name, &directive.value()) {

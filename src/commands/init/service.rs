@@ -9,7 +9,6 @@ use super::input::{InfoOutput, InitInputs, SentinelReplyEntry};
 use super::notes::ImportNotes;
 use super::options::Arguments;
 use super::process::ProcessConfig;
-use super::reachability::is_loopback;
 use super::sentinel::{ImportedSentinel, services, services_with};
 use super::settings::{ImportedSettings, node_name};
 
@@ -89,34 +88,6 @@ impl MonitoredPrimary {
         if files.iter().any(|it| it.container.is_some()) || self.sentinels.len() < files.len() {
             self.sentinel_count = self.sentinel_count.max(Some(self.sentinels.len()));
         }
-        self.check_addresses(notes);
-    }
-
-    fn check_addresses(&self, notes: &mut ImportNotes) {
-        const FIX: &str = "`sentinel resolve-hostnames yes`";
-        for sentinel in &self.sentinels {
-            match &sentinel.settings.container {
-                _ if !sentinel.lacks_resolve_hostnames() => {}
-                Some(_) => notes.warn(format!(
-                    "From 6.2 on, a Sentinel that monitors a host name does not start. Add {FIX}. The \
-                     drill assumes that it starts."
-                )),
-                None => notes.assume(format!("The Sentinels can resolve the primary's host name, which needs {FIX}.")),
-            }
-        }
-        let files = self
-            .sentinels
-            .iter()
-            .filter(|it| it.settings.container.is_none());
-        let addresses: Vec<_> = files.flat_map(|it| &it.primary).unique().collect();
-        if addresses.len() > 1 {
-            notes.warn(
-                "The Sentinels monitor different addresses, and agree on a failure only for the same \
-                 one. Give `sentinel monitor` the same address in every file, as the drill assumes.",
-            );
-        } else if addresses.iter().any(|(host, _)| is_loopback(host)) {
-            notes.assume("Everything runs on one machine, because `sentinel monitor` has a loopback address. The drill gives each process its own.");
-        }
     }
 
     fn add_replies(&mut self, entries: &[SentinelReplyEntry], notes: &mut ImportNotes) {
@@ -134,8 +105,8 @@ impl MonitoredPrimary {
                 .ok()
                 .or(self.replica_count);
             if entry.has_flag("s_down") || entry.has_flag("disconnected") {
-                notes.warn(
-                    "The Sentinel cannot reach the primary now, but can in the drill. If the primary \
+                notes.problem(
+                    "The Sentinel cannot reach the primary. If the primary \
                      runs, check its address, bind and `sentinel auth-pass`.",
                 );
             }

@@ -4,14 +4,15 @@ use rebound_sim::scenario::{is_access_setting, parse, setting_name};
 use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
 
+use super::access;
 use super::catalog::{self, TOPOLOGY};
 use super::directive::ConfigDirective;
+use super::network::NetworkSettings;
 use super::notes::ImportNotes;
 use super::process::{ContainerFacts, ProcessConfig};
 use super::report::SettingTreatment;
 use super::source::InputPlace;
 use super::template::find_placeholder;
-use super::{access, reachability};
 
 /// The settings of a server.
 #[derive(Clone, Default)]
@@ -26,8 +27,7 @@ pub struct ImportedSettings {
     pub has_include: bool,
     /// Whether it may have ACL users that the inputs do not show.
     pub has_hidden_users: bool,
-    /// The warning that only its own machine can reach it.
-    pub unreachable: Option<String>,
+    pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
 }
@@ -76,7 +76,7 @@ impl ImportedSettings {
     pub fn empty(process: &ProcessConfig) -> ImportedSettings {
         ImportedSettings {
             has_hidden_users: process.is_reply,
-            unreachable: reachability::warning(process),
+            network: NetworkSettings::of(process),
             place: process.place.clone(),
             container: process.container.clone(),
             ..ImportedSettings::default()
@@ -104,7 +104,8 @@ impl ImportedSettings {
         }
         self.topology.extend(later.topology.clone());
         self.has_hidden_users |= later.has_hidden_users;
-        self.unreachable = later.unreachable.clone().or(self.unreachable.take());
+        self.has_include |= later.has_include;
+        self.network.overlay(&later.network);
         self.place = later.place.clone();
         self.container.clone_from(&later.container);
         changed
@@ -143,9 +144,14 @@ impl ImportedSettings {
         let port = self
             .topology_setting("replica-announce-port")
             .or(self.topology_setting("port"));
+        let tls_port = self
+            .network
+            .get("tls-port")
+            .map(ConfigDirective::value)
+            .filter(|it| it != "0");
         node_name(
             self.topology_setting("replica-announce-ip")?,
-            port.unwrap_or("6379"),
+            port.or(tls_port.as_deref()).unwrap_or("6379"),
         )
     }
 

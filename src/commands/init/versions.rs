@@ -70,3 +70,13 @@ pub fn upgrade_target(running: &str, arguments: &Arguments) -> Result<String, St
     }
     Ok(to)
 }
+
+/// Returns whether `version`, such as `6.2.14` or `redis:6`, is older than a `release` of Redis up
+/// to 7.2. A major version alone stands for its last release.
+pub fn is_before(version: &str, release: (u32, u32)) -> bool {
+    let parts = version.trim_start_matches("redis:").split(['.', '+']);
+    let mut numbers = parts.map_while(|it| it.parse::<u32>().ok());
+    numbers
+        .next()
+        .is_some_and(|major| (major, numbers.next().unwrap_or(u32::MAX)) < release)
+}

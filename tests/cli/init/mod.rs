@@ -1,5 +1,6 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
+mod connectivity;
 mod containers;
 mod formats;
 mod mistakes;
@@ -34,6 +35,7 @@ const VALKEY: &str = "# production\r\n\
     include /etc/valkey/more.conf\n";
 
 const SENTINEL: &str = "port 26379\n\
+    sentinel resolve-hostnames yes\n\
     sentinel monitor prod db-0.headless 6379 2\n\
     SENTINEL down-after-milliseconds prod 2000\n\
     sentinel auth-pass prod hunter2\n\
@@ -172,7 +174,10 @@ fn sentinel_conf_gives_the_names_and_the_preset() {
     assert_eq!(first["clients"][0]["policy"], "lettuce-sentinel");
     let sentinel = json!({
         "service": "prod", "count": 3, "quorum": 2, "down_after": "2000ms", "version": "8.1",
-        "server_config": {"sentinel auth-pass": "prod password-1", "sentinel sentinel-pass": "password-1"},
+        "server_config": {
+            "sentinel auth-pass": "prod password-1", "sentinel sentinel-pass": "password-1",
+            "sentinel resolve-hostnames": "yes",
+        },
     });
     assert_eq!(first["sentinel"], sentinel);
     let second = &init(&lab, "sentinel --service cache")["scenario"];

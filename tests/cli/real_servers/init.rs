@@ -66,3 +66,16 @@ fn pods_without_volumes_lose_their_data_when_all_restart() {
         "{restart}"
     );
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_known_problem_makes_a_real_run_inconclusive() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "drill.json",
+        r#"{"name": "a", "nodes": [{"name": "a"}], "known_problems": ["Fix bind."]}"#,
+    );
+    let report = workspace.json("run drill.json", &server("9.1.0"));
+    assert_eq!(report["verdict"], "inconclusive");
+    assert_eq!(report["findings"][0]["cause"], "known-problem");
+}

@@ -9,10 +9,11 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 16] = [
+const ORDER: [&str; 17] = [
     "name",
     "description",
     "source",
+    "known_problems",
     "behaviour",
     "nodes",
     "names",

@@ -563,6 +563,11 @@ impl Checks {
         let why = format!(
             "{what}, which the model does not simulate. Run the scenario with --server PATH."
         );
+        self.replace_findings(cause, why);
+    }
+
+    /// Replaces all findings with one that says `why` the run cannot be judged.
+    pub(crate) fn replace_findings(&mut self, cause: Cause, why: String) {
         let found = RawFinding::of_nodes(cause, Time::ZERO, why);
         self.findings = Findings::default();
         self.findings.add(found.cause, || found);

@@ -420,7 +420,12 @@ impl ScenarioRunner {
             state.recorder.counters.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
-        if state.real.is_none()
+        if let Some(problems) = self.plan.describe_known_problems() {
+            state
+                .recorder
+                .checks
+                .replace_findings(Cause::KnownProblem, problems);
+        } else if state.real.is_none()
             && let Some(setting) = self.plan.unsimulated_setting()
         {
             state

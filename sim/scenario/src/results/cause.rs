@@ -299,6 +299,9 @@ pub enum Cause {
     FatalSignal,
     /// A start script did not start the server, or a script outlasted the grace period.
     UnfinishedScript,
+
+    /// The deployment has a mistake that no run reproduces.
+    KnownProblem,
 }
 
 impl Cause {
@@ -409,7 +412,9 @@ impl Cause {
             | Cause::UnsyncedRename
             | Cause::MissingAfterRestart
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
-            Cause::UnsimulatedSetting | Cause::UnsimulatedCommand => CheckId::NotSimulated,
+            Cause::UnsimulatedSetting | Cause::UnsimulatedCommand | Cause::KnownProblem => {
+                CheckId::NotSimulated
+            }
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::ExitCode | Cause::FatalSignal | Cause::UnfinishedScript => {
                 CheckId::ProgramFailed

@@ -66,6 +66,10 @@ pub struct ScenarioFile {
     /// ignores them, and is inconclusive if passwords, ACL users or renamed commands can matter.
     #[serde(default)]
     pub server_config: ServerConfig,
+    /// Mistakes in the deployment that no run reproduces, such as a wrong address, each with its
+    /// fix. Any entry makes the verdict inconclusive, also on real servers.
+    #[serde(default)]
+    pub known_problems: Vec<String>,
     /// The password that nodes with `requirepass` require from real clients in `rebound serve`.
     /// Default: they accept any.
     pub password: Option<String>,

@@ -55,6 +55,9 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
             &format!("{setting}, which the model does not simulate"),
         );
     }
+    if !plan.real.known_problems.is_empty() {
+        refuse("known_problems".to_owned(), "no run reproduces them");
+    }
     if plan.sentinel_service() != MONITORED {
         refuse(
             "sentinel.service".to_owned(),

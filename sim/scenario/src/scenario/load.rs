@@ -198,6 +198,7 @@ const LISTS: &[&str] = &[
     "from",
     "ignore",
     "instances",
+    "known_problems",
     "lasts",
     "leads_to",
     "may",

@@ -45,6 +45,8 @@ pub struct RealServerPlan {
     pub(super) has_access_settings: bool,
     /// See [`Plan::access_restriction`].
     pub(super) access_restriction: Option<String>,
+    /// See [`Plan::describe_known_problems`].
+    pub(super) known_problems: Vec<String>,
 }
 
 impl RealServerPlan {
@@ -233,6 +235,18 @@ impl Plan {
             .then_some("dns.hostnames")
             .or(announced)?;
         can_change().then(|| (place.to_owned(), why.to_owned()))
+    }
+
+    /// Describes the scenario's `known_problems`, which keep every run from being judged.
+    pub fn describe_known_problems(&self) -> Option<String> {
+        let problems = &self.real.known_problems;
+        (!problems.is_empty()).then(|| {
+            format!(
+                "{} No run reproduces this. Once it is fixed or ruled out, run `rebound init` again \
+                 or remove \"known_problems\" from the scenario.",
+                problems.join(" ")
+            )
+        })
     }
 
     /// Describes a Sentinel that cannot resolve the name that a node announces, if there is one.

@@ -151,6 +151,13 @@ impl ComposeService<'_> {
                     .chain(names)
                     .filter_map(|it| self.text(it))
                     .collect(),
+                shared_network: scalar("network_mode").and_then(|mode| {
+                    match mode.split_once(':') {
+                        Some((_, service)) => Some(service.to_owned()),
+                        None => (mode == "host").then_some(mode),
+                    }
+                }),
+                extra_hosts: self.extra_hosts(),
                 workload: self.name.to_owned(),
                 grace: grace.map_or(DEFAULT_GRACE, |it| it.as_nanos().div_ceil(1_000_000_000)),
                 ..ContainerFacts::default()
@@ -159,6 +166,13 @@ impl ComposeService<'_> {
         let Some(process) = spec.read_process(&mut files, notes) else {
             return Vec::new();
         };
+        if !self.items("profiles").is_empty() {
+            notes.warn(format!(
+                "{} starts only with a profile, which the drill takes to be active. To leave it out, \
+                 run `docker compose config | rebound init -`.",
+                self.name
+            ));
+        }
         let count = self
             .text(&self.field("deploy").1["replicas"])
             .or(scalar("scale"));
@@ -173,6 +187,17 @@ impl ComposeService<'_> {
             copy
         };
         (1..=count).map(copy).collect()
+    }
+
+    fn extra_hosts(&self) -> Vec<String> {
+        let fields = self.field("extra_hosts").1.fields().iter();
+        let mut names = fields.map(|(name, _)| name.clone()).collect_vec();
+        for key in ["links", "external_links", "extra_hosts"] {
+            for entry in self.items(key).into_iter().filter_map(|it| self.text(it)) {
+                names.extend(entry.split([':', '=']).map(str::to_owned));
+            }
+        }
+        names
     }
 
     fn variables(&self, files: &ContainerFiles<'_>) -> ShellVariables {

@@ -169,6 +169,7 @@ impl KubernetesWorkload<'_> {
             } else {
                 format!("{name}-{ordinal}")
             },
+            is_pod: true,
             aliases: self.services.clone(),
             workload: name.to_owned(),
             storage: DataStorage::Container,

@@ -192,9 +192,9 @@ impl ContainerSpec {
         let (mount, source) = files.resolve(&state);
         facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
         if is_sentinel && source.starts_with("ConfigMap/") {
-            notes.warn(format!(
+            notes.problem(format!(
                 "A Sentinel does not start with a read-only file such as {source}. Copy it to a \
-                 volume first. The drill assumes that it starts."
+                 volume first."
             ));
         }
         Some(ProcessConfig {

@@ -38,7 +38,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     let manifest = resembles_yaml(lines).then(|| Manifest::parse(lines));
     let parameters = match &manifest {
         Some(Ok(manifest)) => elasticache::from_manifest(manifest),
-        Some(Err(_)) | None => elasticache::from_columns(lines),
+        Some(Err(_)) | None => elasticache::from_columns(lines, &mut notes.errors),
     };
     if let Some(parameters) = parameters {
         // RDS prints its parameter groups in the same way.

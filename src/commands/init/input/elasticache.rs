@@ -3,9 +3,11 @@
 use itertools::Itertools;
 
 use crate::commands::init::containers::Manifest;
-use crate::commands::init::directive::ConfigDirective;
+use crate::commands::init::directive::{ConfigDirective, is_name};
 use crate::commands::init::source::InputLine;
 
+/// The values of the column `Source`.
+const SOURCES: [&str; 3] = ["user", "system", "engine-default"];
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 
 /// Returns the parameters of `--output json` or `yaml`, if the manifest has any.
@@ -27,8 +29,9 @@ pub fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
     translate(parameters.collect())
 }
 
-/// Returns the parameters of `--output text` or `table`, if the lines have any.
-pub fn from_columns(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
+/// Returns the parameters of `--output text` or `table`, if the lines have any. Adds an error for
+/// each damaged row.
+pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec<ConfigDirective>> {
     let mut parameters: Vec<ConfigDirective> = Vec::new();
     // The position of the names from the right, because a description may contain `|`.
     let mut name_column = None;
@@ -46,7 +49,14 @@ pub fn from_columns(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
             .position(|it| it == ["ParameterName", "ParameterValue"]);
         match cells[..] {
             _ if header.is_some() => name_column = header,
-            ["PARAMETERS", .., name, value, _source] => parameters.push(parameter(name, value)),
+            ["PARAMETERS", .., name, value, source] if is_name(name) && SOURCES.contains(&source) && !matches!(name, "True" | "False") => parameters.push(parameter(name, value)),
+            // If no parameter of a page has a value, the page lacks that column.
+            ["PARAMETERS", .., "True" | "False", _version, name, "system"] if is_name(name) => {}
+            _ if text.split_whitespace().next() == Some("PARAMETERS") => errors.push(format!(
+                "{}: expected a row that ends with a name, a value and a source, separated by tabs: \
+                 pass the unchanged output, or use --output json",
+                line.place
+            )),
             // In a narrow terminal, each field has a row.
             ["ParameterName", name] => parameters.push(parameter(name, "")),
             ["ParameterValue", value] => parameters.last_mut()?.arguments = vec![value.to_owned()],

@@ -277,7 +277,16 @@ fn expand_includes(
         (!found.is_empty()).then(|| found.iter().flat_map(|it| it.lines.clone()).collect())
     };
     file.directives = include::expand(std::mem::take(&mut file.directives), &mut read, notes);
-    file.is_sentinel = file.sets("sentinel");
+    // All `sentinel` lines may be in an included file that is missing.
+    let includes_sentinel = |it: &ConfigDirective| {
+        it.is("include")
+            && it
+                .value()
+                .rsplit('/')
+                .take(1)
+                .any(|name| name.contains("sentinel"))
+    };
+    file.is_sentinel = file.sets("sentinel") || file.directives.iter().any(includes_sentinel);
 }
 
 /// Joins consecutive replies of one session, unless they repeat a setting.

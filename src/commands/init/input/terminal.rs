@@ -12,6 +12,19 @@ const NOTICES: [&str; 5] = [
     "```",
 ];
 
+/// The programs with which a pasted session usually starts.
+const PROGRAMS: [&str; 9] = [
+    "aws",
+    "docker",
+    "helm",
+    "kubectl",
+    "podman",
+    "redis-cli",
+    "ssh",
+    "sudo",
+    "valkey-cli",
+];
+
 /// Returns the output of each command in a pasted session. An ordinary file is one such output.
 pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
     let margin = margin_of(lines);
@@ -24,7 +37,10 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
                 .iter()
                 .all(|at| is_known(lines[*at].text.trim()));
         let is_outermost = index == 0 || indentation(line) <= margin;
-        if is_outermost && is_prompt(line.text.trim()) && !is_value {
+        // A selection often begins after the first prompt.
+        let program = line.text.trim().split_once(' ').map(|(first, _)| first);
+        let is_command = index == 0 && program.is_some_and(|it| PROGRAMS.contains(&it));
+        if is_outermost && (is_command || is_prompt(line.text.trim())) && !is_value {
             outputs.push(&lines[start.min(index)..index]);
             let continued = lines[index..]
                 .iter()

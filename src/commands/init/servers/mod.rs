@@ -1,5 +1,6 @@
 //! Writes the nodes and the Sentinels of the scenario, each with its own settings.
 
+mod connectivity;
 mod hidden_access;
 
 use serde_json::{Map, Value, json};
@@ -10,7 +11,6 @@ use super::input::InfoOutput;
 use super::notes::ImportNotes;
 use super::options::{Arguments, DeploymentMode, FailoverDrill};
 use super::process::DataStorage;
-use super::reachability::is_loopback;
 use super::sentinel::ImportedSentinel;
 use super::settings::ImportedSettings;
 use super::topology::{self, ImportedNode};
@@ -67,12 +67,6 @@ impl DrillServers {
         }
         servers.add_hidden_accounts(deployment, notes);
         servers.add_hidden_passwords(deployment, notes);
-        let monitored = deployment.service.address.as_ref().map(|(host, _)| host);
-        if !is_loopback(monitored.unwrap_or(&servers.nodes[0].name)) {
-            notes
-                .warnings
-                .extend(servers.settings().filter_map(|it| it.unreachable.clone()));
-        }
         Ok(servers)
     }
 

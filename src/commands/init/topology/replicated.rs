@@ -45,7 +45,7 @@ pub fn nodes(
                 let mut settings = deployment
                     .primary
                     .clone()
-                    .filter(|_| own.has_include)
+                    .filter(|shared| own.has_include && !shared.has_include)
                     .unwrap_or_default();
                 settings.overlay(own);
                 settings

@@ -5,6 +5,7 @@ use rebound_sim::scenario::{AccessSettings, Plan, quoted, setting_name, split_co
 use rebound_sim::sentinel::InstanceId;
 
 use super::acl::{AclUser, CategorisedCommand, REPLICA_COMMANDS, SENTINEL_COMMANDS};
+use crate::commands::init::versions::is_before;
 
 /// A kind of connection between two processes.
 struct PeerLogin {
@@ -59,6 +60,15 @@ impl ConfiguredProcess {
         let mut lines = Vec::from_iter(
             shared.map(|it| (it.to_owned(), vec![plan.shared_password().to_owned()])),
         );
+        if plan.written["behaviour"]
+            .as_str()
+            .is_some_and(|it| is_before(it, (7, 0)))
+        {
+            lines.push((
+                "acl-pubsub-default".to_owned(),
+                vec!["allchannels".to_owned()],
+            ));
+        }
         lines.extend(plan.real.settings_of(id).map(|(name, value)| {
             (
                 setting_name(name),

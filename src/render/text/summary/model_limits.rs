@@ -109,6 +109,9 @@ fn changes_primary(plan: &Plan) -> bool {
 
 /// Returns the warning for runs of `plan` under `behaviours`, if they need one.
 pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String> {
+    if let Some(problems) = plan.describe_known_problems() {
+        return Some(format!("The figures do not apply. {problems}"));
+    }
     if behaviours.iter().all(|it| it.binaries().is_some()) {
         return None;
     }

@@ -80,7 +80,12 @@ impl SummaryOpening {
         let never_ended = example.is_some_and(|outage| !outage.ended);
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
-        if report.findings.contains_key(CheckId::NotSimulated.name()) {
+        let unsimulated = report.causes.get(CheckId::NotSimulated.name());
+        if unsimulated.is_some_and(|it| it.contains_key(Cause::KnownProblem.name())) {
+            caveats.push(
+                "The result is unknown, because the scenario has \"known_problems\".".to_owned(),
+            );
+        } else if report.findings.contains_key(CheckId::NotSimulated.name()) {
             caveats.push("The result is unknown, and the figures do not apply: the runs depend on something that the model does not simulate. Use --server PATH.".to_owned());
         }
         if let Some(stop) = &report.stopped {

@@ -215,6 +215,15 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         plan.sentinel_settings =
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
+    for (index, problem) in scenario.known_problems.iter().enumerate() {
+        if problem.trim().is_empty() || problem.contains(char::is_control) {
+            bail!(
+                format!("known_problems[{index}]"),
+                "expected one line of text"
+            );
+        }
+        plan.known_problems.push(problem.clone());
+    }
     plan.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
 }
