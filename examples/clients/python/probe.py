@@ -6,6 +6,7 @@ Usage: probe.py redis|valkey
 import importlib
 import itertools
 import os
+import socket
 import sys
 import threading
 import time
@@ -33,7 +34,13 @@ def finish(code: int, message: str) -> NoReturn:
 
 
 def connect() -> Any:
-    timeouts = {"socket_timeout": 1, "socket_connect_timeout": 1}
+    timeouts = {
+        "socket_timeout": 1,
+        "socket_connect_timeout": 1,
+        # Only keepalive tells an idle subscriber that its server's host has rebooted.
+        "socket_keepalive": True,
+        "socket_keepalive_options": {socket.TCP_KEEPIDLE: 1, socket.TCP_KEEPINTVL: 1},
+    }
     if MODE == "cluster":
         cluster = getattr(LIBRARY, f"{sys.argv[1].title()}Cluster")
         return cluster(host=HOST, port=PORT, **timeouts)
