@@ -92,6 +92,13 @@ impl ModelledSentinel {
         });
     }
 
+    /// Returns whether the connection that the Sentinel knows as `peer` has closed in the meantime.
+    fn has_unread_close(&self, peer: IncomingConnSlot) -> bool {
+        self.inbox
+            .iter()
+            .any(|input| matches!(*input, Input::Left(left) if left == peer))
+    }
+
     /// Returns the connections on which data has arrived that the Sentinel has not read.
     fn connections_with_unread_input(&self) -> Vec<ConnId> {
         let unread = self.inbox.iter().filter_map(|input| match *input {
@@ -414,6 +421,11 @@ impl ActiveRun<'_> {
                             .close(sched, end, conn, ConnectionSide::Initiator);
                     }
                 }
+                // An external client pairs replies with requests by their order alone, so it must not
+                // get one that was meant for the previous connection in its slot.
+                Effect::Answer(peer, ..)
+                    if self.external.is_some()
+                        && self.modelled_sentinel(id).has_unread_close(peer) => {}
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self
                         .modelled_sentinel(id)

@@ -157,3 +157,15 @@ fn a_node_that_is_full_says_so() {
         .map(|on| script.heard(on));
     assert_eq!(heard, ["+PONG", "-ERR max number of clients reached"]);
 }
+
+#[test]
+fn a_paused_sentinel_answers_only_the_connection_that_asked() {
+    let mut script = Script::of(json!({
+        "sentinel": {"count": 1},
+        "timeline": [{"at": "1s", "do": {"pause": {"node": "sentinel/0", "lasts": "1s"}}}],
+    }));
+    let on = script.at(1_100).open(2, "PING first");
+    script.act(rebound_serve::ClientAction::Close { on });
+    let next = script.at(1_500).open(2, "PING second");
+    assert_eq!(script.at(2_500).heard(next), "second");
+}
