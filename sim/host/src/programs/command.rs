@@ -1,5 +1,6 @@
 //! The command line of a program, with the parts of the caller's environment that it inherits.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
@@ -11,20 +12,16 @@ use crate::program::{binary_hash, find};
 
 /// The variables through which runtimes find their code. Any other variable could change a run
 /// without the user's knowledge, so the program does not inherit it.
-const SEARCH_PATH_VARIABLES: [&str; 13] = [
+const SEARCH_PATH_VARIABLES: [&str; 9] = [
     "CLASSPATH",
-    "GEM_HOME",
-    "GEM_PATH",
     "JAVA_HOME",
     "LD_LIBRARY_PATH",
     "NODE_PATH",
     "PATH",
-    "PERL5LIB",
     "PYENV_VERSION",
     "PYTHONHOME",
     "PYTHONPATH",
     "PYTHONUSERBASE",
-    "RUBYLIB",
 ];
 
 /// A program with its arguments, environment and working directory.
@@ -92,6 +89,23 @@ impl ProgramCommand {
     /// Returns a hash of the executable and of the files that the arguments name.
     pub fn hash(&self) -> String {
         self.hash.clone()
+    }
+
+    /// Replaces the value of each passed variable by its name, in a line of the program's output.
+    pub(super) fn mask_secrets(&self, mut line: String) -> String {
+        /// Shorter values, such as `1` and `debug`, would match unrelated text.
+        const MIN_SECRET_BYTES: usize = 6;
+        let mut variables: Vec<_> = self.variables.iter().collect();
+        // One value may contain another.
+        variables.sort_by_key(|(_, value)| Reverse(value.len()));
+        for (name, value) in variables {
+            for secret in value.to_string_lossy().lines().map(str::trim) {
+                if secret.len() >= MIN_SECRET_BYTES {
+                    line = line.replace(secret, &format!("${{{}}}", name.display()));
+                }
+            }
+        }
+        line
     }
 
     /// Returns the names of the variables that the user has passed, in order.

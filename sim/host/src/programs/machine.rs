@@ -29,6 +29,13 @@ impl From<TracedKernelError> for ProgramError {
     }
 }
 
+/// Appends a directory that does not exist, so that the length of `PATH` moves no object in memory.
+/// The order of a Python set of connections depends on their addresses.
+fn pad_search_path(path: &mut OsString) {
+    path.push(":/_none");
+    path.push("/".repeat(path.len().next_multiple_of(2_048) - path.len()));
+}
+
 /// Returns the program's environment as `NAME=value`, sorted by name.
 fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> Vec<OsString> {
     let fixed = [
@@ -52,6 +59,9 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
         (fixed.into_iter().chain(simulated)).map(|(name, value)| (name.into(), value.into())),
     );
     variables.extend(command.variables.clone());
+    if let Some(path) = variables.get_mut(OsStr::new("PATH")) {
+        pad_search_path(path);
+    }
     (variables.into_iter())
         .map(|(name, value)| [name, value].join(OsStr::new("=")))
         .collect()
@@ -63,6 +73,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
 /// or drop it.
 pub struct ProgramMachine {
     kernel: TracedKernel,
+    command: ProgramCommand,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`].
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
@@ -78,9 +89,12 @@ impl ProgramMachine {
         command: &ProgramCommand,
         options: ProgramMachineOptions,
     ) -> Result<ProgramMachine, ProgramError> {
+        // With its path as the first argument, an interpreter does not search `PATH` for itself.
+        let mut arguments = command.arguments().to_vec();
+        arguments[0] = command.executable.clone().into();
         let kernel = TracedKernel::boot(&TracedKernelOptions {
             program: &command.executable,
-            arguments: command.arguments(),
+            arguments: &arguments,
             environment: &environment_of(command, &options),
             directories: RealDirectories {
                 working: &command.directory,
@@ -99,6 +113,7 @@ impl ProgramMachine {
         })?;
         Ok(ProgramMachine {
             kernel,
+            command: command.clone(),
             connections: BTreeSet::new(),
             resetting: None,
         })
@@ -120,7 +135,9 @@ impl ProgramMachine {
                 TracedOutput::Socket { process, output } => {
                     self.translate(process, output, &mut outputs)
                 }
-                TracedOutput::Line(line) => outputs.push(ProgramOutput::Line(line)),
+                TracedOutput::Line(line) => {
+                    outputs.push(ProgramOutput::Line(self.command.mask_secrets(line)))
+                }
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments })
                 }

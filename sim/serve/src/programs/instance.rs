@@ -27,6 +27,13 @@ const QUOTED_CHARS: usize = 300;
 /// A report keeps this many warnings about a program.
 const MAX_WARNINGS: usize = 10;
 
+/// Returns false for the lines with which runtimes follow an uncaught error: stack frames, the
+/// error's fields and a closing note. A finding quotes the error itself.
+fn is_quotable(line: &str) -> bool {
+    const TRAILERS: [&str; 5] = [" ", "\t", "}", "Node.js v", "note: run with"];
+    !line.is_empty() && !TRAILERS.iter().any(|start| line.starts_with(start))
+}
+
 /// The state of a program after a turn.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum ProgramStatus {
@@ -162,9 +169,9 @@ impl<'a> ProgramInstance<'a> {
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
                 ProgramOutput::Line(line) => {
                     self.log(format!("prints: {line}"), table);
-                    if !line.trim().is_empty() {
-                        self.last_line = Some(line);
-                    }
+                    self.last_line = Some(line)
+                        .filter(|line| is_quotable(line))
+                        .or(self.last_line.take());
                 }
                 ProgramOutput::Exited(exit) => return Ok(self.judge_exit(now, exit, table)),
                 ProgramOutput::Read { .. } | ProgramOutput::ServerExec { .. } => {}
@@ -221,15 +228,15 @@ impl<'a> ProgramInstance<'a> {
         }
         if exit != ProgramExit::Code(0) {
             let name = self.config.plan.program_name(self.index);
-            let output = self
-                .last_line
-                .as_ref()
-                .map_or("It printed nothing.".to_owned(), |line| {
-                    format!(
-                        "Its last line was: {}",
-                        escape(&truncate(line, QUOTED_CHARS))
-                    )
-                });
+            let output =
+                self.last_line
+                    .as_ref()
+                    .map_or("It printed no message.".to_owned(), |line| {
+                        format!(
+                            "Its last message was: {}",
+                            escape(&truncate(line, QUOTED_CHARS))
+                        )
+                    });
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
                 why: format!("The program {name} exited {how}. {output}"),

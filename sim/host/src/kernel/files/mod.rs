@@ -180,6 +180,8 @@ pub(super) struct File {
     pub(super) kind: EmulatedFileKind,
     /// The descriptors, over all processes, that refer to it.
     pub(super) references: u32,
+    /// A socket's `AF_` constant.
+    pub(super) family: i32,
     pub(super) local: SocketAddrV4,
     pub(super) nonblocking: bool,
     pub(super) nodelay: bool,
@@ -250,6 +252,7 @@ impl OpenFileTable {
         let file = File {
             kind,
             references: 1,
+            family: libc::AF_INET,
             local: SocketAddrV4::new(self.address, ephemeral_port(id)),
             nonblocking: false,
             nodelay: false,

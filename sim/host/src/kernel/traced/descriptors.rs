@@ -11,8 +11,8 @@ use super::calls::{CallDisposition, PASS_TO_LINUX, SUCCESS, TracedCallResult, un
 use super::filesystem::OpenRealFile;
 use super::timers::KernelTimerId;
 use crate::kernel::FileId;
-use crate::kernel::files::{EmulatedCounter, EmulatedEpoll, EmulatedFileKind, READABLE, WRITABLE};
-use crate::kernel::socket_calls::{self, CallerSocket};
+use crate::kernel::files::{EmulatedCounter, EmulatedEpoll, EmulatedFileKind};
+use crate::kernel::socket_calls;
 
 /// The file that a descriptor refers to.
 #[derive(Clone, Debug)]
@@ -62,8 +62,8 @@ impl TracedKernel {
             Sysno::socketpair => self.open_pair(fourth, second, |kernel| {
                 kernel.loopback.create_socket_pair(&mut kernel.files)
             }),
-            Sysno::socket => self.socket(first as i32, second),
-            Sysno::connect => self.connect(first, second),
+            Sysno::socket => self.socket(arguments),
+            Sysno::connect => self.connect(arguments),
             Sysno::accept => self.accept(first, [second, third], 0),
             Sysno::accept4 => self.accept(first, [second, third], fourth),
             _ => self.immediate_socket_call(number, socket_calls::handler_of(number)?, arguments),
@@ -97,20 +97,6 @@ impl TracedKernel {
             ) => libc::S_IFSOCK,
             Some(EmulatedFileKind::Random) => libc::S_IFCHR,
             Some(EmulatedFileKind::Epoll(_) | EmulatedFileKind::Counter(_)) | None => 0,
-        }
-    }
-
-    pub(super) fn socket_id(&self, fd: u64) -> Result<FileId, Errno> {
-        let file = self.emulated_file(fd)?;
-        file.filter(|id| self.file_type(*id) == libc::S_IFSOCK)
-            .ok_or(Errno::NOTSOCK)
-    }
-
-    pub(super) fn socket_of(&mut self, id: FileId) -> CallerSocket<'_> {
-        CallerSocket {
-            files: &mut self.files,
-            memory: &self.processes[&self.current_pid].memory,
-            id,
         }
     }
 
@@ -255,75 +241,9 @@ impl TracedKernel {
             (libc::FIONBIO | libc::FIONREAD | libc::FIOCLEX | libc::FIONCLEX, _) => {
                 return PASS_TO_LINUX;
             }
-            // The list of network interfaces is empty.
-            (_, Some(_)) if request == libc::SIOCGIFCONF => self.memory().write(value, &[0; 4])?,
+            (_, Some(_)) => return self.interface_ioctl((request as u32).into(), value),
             _ => return Err(Errno::NOTTY.into()),
         }
         SUCCESS
-    }
-
-    fn socket(&mut self, family: i32, kind_and_flags: u64) -> TracedCallResult {
-        let kind = match (family, kind_and_flags as i32 & 0xf) {
-            (libc::AF_INET, libc::SOCK_STREAM) | (libc::AF_UNIX, _) => EmulatedFileKind::Socket,
-            (libc::AF_INET, libc::SOCK_DGRAM) => EmulatedFileKind::Datagram(Default::default()),
-            _ => return Err(Errno::AFNOSUPPORT.into()),
-        };
-        self.open_emulated(kind, kind_and_flags)
-    }
-
-    fn is_unix_address(&self, address: u64) -> bool {
-        (self.memory().read_u32(address)).is_ok_and(|family| family as u16 == libc::AF_UNIX as u16)
-    }
-
-    fn connect(&mut self, fd: u64, address: u64) -> TracedCallResult {
-        let id = self.socket_id(fd)?;
-        // The machine has no daemons, such as the nscd that glibc looks for.
-        if self.is_unix_address(address) {
-            return Err(Errno::NOENT.into());
-        }
-        if self.socket_of(id).connect(address)? {
-            return SUCCESS;
-        }
-        self.block_on_file(id, WRITABLE, 0)
-    }
-
-    fn accept(&mut self, fd: u64, [address, size]: [u64; 2], flags: u64) -> TracedCallResult {
-        let id = self.socket_id(fd)?;
-        match self.socket_of(id).accept(address, size)? {
-            Some(socket) => self.install_emulated(socket, flags),
-            None => self.block_on_file(id, READABLE, 0),
-        }
-    }
-
-    fn immediate_socket_call(
-        &mut self,
-        number: Sysno,
-        handler: socket_calls::ImmediateSocketCall,
-        arguments @ [fd, address, size, ..]: [u64; 6],
-    ) -> TracedCallResult {
-        let id = self.socket_id(fd)?;
-        if number == Sysno::bind && self.is_unix_address(address) {
-            return unsupported("bind of a Unix domain socket");
-        }
-        // A library may fail if it cannot set this option, which changes the length of an outage.
-        let [_, level, name, ..] = arguments.map(|argument| argument as i32);
-        if (number, level, name) == (Sysno::setsockopt, libc::SOL_TCP, libc::TCP_USER_TIMEOUT) {
-            self.unsupported_calls
-                .insert("setsockopt with TCP_USER_TIMEOUT (ignored)".to_owned());
-        }
-        let is_of_pair = self
-            .files
-            .stream(id)
-            .is_some_and(|stream| stream.peer.is_none());
-        if is_of_pair && matches!(number, Sysno::getsockname | Sysno::getpeername) {
-            let unnamed = (libc::AF_UNIX as u16).to_le_bytes();
-            self.socket_of(id)
-                .write_encoded_address(&unnamed, address, size)?;
-            return SUCCESS;
-        }
-        Ok(CallDisposition::Return(handler(
-            &mut self.socket_of(id),
-            arguments,
-        )?))
     }
 }

@@ -5,13 +5,16 @@ use std::net::Ipv4Addr;
 
 use rustix::io::Errno;
 
+use super::sockets::UnixSocketName;
 use super::{TracedKernel, TracedKernelError, TracedOutput};
 use crate::kernel::files::{EmulatedFileKind, EmulatedStreamEnd};
 use crate::kernel::{FileId, KernelOutput, OpenFileTable};
 
 /// The socket pairs of a machine, and its connections to its own ports. They have no delay.
 pub(super) struct LoopbackConnections {
-    own_address: Ipv4Addr,
+    pub(super) own_address: Ipv4Addr,
+    /// The socket that was last bound to each name, with its `struct sockaddr_un`.
+    pub(super) unix_names: BTreeMap<UnixSocketName, (FileId, Vec<u8>)>,
     /// The other end of each local socket that has not been closed.
     peers: BTreeMap<FileId, FileId>,
 }
@@ -20,6 +23,7 @@ impl LoopbackConnections {
     pub(super) fn new(own_address: Ipv4Addr) -> LoopbackConnections {
         LoopbackConnections {
             own_address,
+            unix_names: BTreeMap::new(),
             peers: BTreeMap::new(),
         }
     }
@@ -27,6 +31,9 @@ impl LoopbackConnections {
     pub(super) fn create_socket_pair(&mut self, files: &mut OpenFileTable) -> [FileId; 2] {
         let [one, other] =
             [(); 2].map(|()| files.create(EmulatedFileKind::Stream(EmulatedStreamEnd::default())));
+        for end in [one, other] {
+            files.get(end).family = libc::AF_UNIX;
+        }
         self.peers.extend([(one, other), (other, one)]);
         [one, other]
     }

@@ -11,11 +11,13 @@ mod exec;
 mod filesystem;
 mod futex;
 mod instructions;
+mod interfaces;
 mod loopback;
 mod polling;
 mod processes;
 mod scheduler;
 mod signals;
+mod sockets;
 mod standard_output;
 mod timers;
 mod tracer;
@@ -91,6 +93,7 @@ pub(crate) struct TracedKernel {
     /// The thread that runs or ran last, and its process.
     current_tid: u32,
     current_pid: u32,
+    /// The process whose end is the end of the program.
     first_pid: u32,
     /// The latest ID of a process or thread.
     last_id: u32,

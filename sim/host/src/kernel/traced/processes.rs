@@ -12,6 +12,7 @@ use super::calls::{CallDisposition, SUCCESS, TracedCallResult, unsupported};
 use super::descriptors::DescriptorTarget;
 use super::scheduler::{AwaitedKernelEvent, TracedThread, TracedThreadState};
 use super::signals::{QueuedSignal, SignalActions};
+use super::timers::KernelTimerId;
 use super::{TracedKernel, TracedKernelError, TracedOutput, WORKING_DIRECTORY};
 use crate::kernel::memory::ProcessMemory;
 
@@ -28,7 +29,7 @@ pub(super) struct TracedProcess {
     /// Its first thread, which Linux keeps until the process ends.
     pub(super) leader: Tracee,
     pub(super) memory: ProcessMemory,
-    parent: u32,
+    pub(super) parent: u32,
     pub(super) group: u32,
     pub(super) descriptors: BTreeMap<i32, DescriptorTarget>,
     pub(super) signal_actions: SignalActions,
@@ -288,7 +289,16 @@ impl TracedKernel {
         let Some(TracedProcess { parent, group, .. }) = self.remove_process(pid) else {
             return Ok(());
         };
-        if pid == self.first_pid {
+        let is_terminated =
+            wait_status == libc::SIGTERM && self.timers.contains_key(&KernelTimerId::Termination);
+        if pid == self.first_pid
+            && is_terminated
+            && let Some(oldest) = self.processes.keys().next()
+        {
+            // A launcher such as `sh -c` or `npm start` has died without passing the signal on.
+            self.first_pid = *oldest;
+            self.terminate();
+        } else if pid == self.first_pid {
             while let Some(other) = self.processes.keys().next() {
                 self.remove_process(*other);
             }

@@ -144,8 +144,11 @@ impl TracedKernel {
             result => result?,
         };
         self.memory().scatter(&request.buffers, done, &bytes)?;
-        self.socket_of(id)
-            .write_source(request.peer[0], request.peer[1])?;
+        let [source, size] = request.peer;
+        match self.files.get(id).family {
+            libc::AF_NETLINK => self.write_non_ip_address(id, source, size)?,
+            _ => self.socket_of(id).write_source(source, size)?,
+        }
         if number == Sysno::recvmsg {
             // Clears `msg_controllen` and `msg_flags`.
             let control_length = arguments[1] + offset_of!(libc::msghdr, msg_controllen) as u64;
@@ -180,6 +183,11 @@ impl TracedKernel {
             let amount = bytes.first_chunk().ok_or(Errno::INVAL)?;
             self.files.add_to_counter(id, u64::from_le_bytes(*amount));
             return Ok(CallDisposition::Return(8));
+        }
+        if self.files.get(id).family == libc::AF_NETLINK {
+            let answer = self.answer_netlink(&bytes)?;
+            self.files.receive_datagram(id, &answer);
+            return Ok(CallDisposition::Return(bytes.len() as i64));
         }
         self.socket_of(id).set_destination(request.peer[0])?;
         let output_before = self.files.output.len();

@@ -135,7 +135,7 @@ fn the_environment_has_only_search_paths_and_given_variables() {
     let variables = lines(&mut ProgramMachine::start(&command, options).unwrap());
     let has = |start| variables.iter().any(|line| line.starts_with(start));
     assert!(
-        has("TOKEN=secret") && has("PATH=") && !has("CARGO"),
+        has("TOKEN=${TOKEN}") && has("PATH=") && !has("CARGO"),
         "{variables:?}"
     );
     assert!(!format!("{command:?}").contains("secret"));
@@ -173,6 +173,27 @@ fn sigterm_interrupts_a_program_that_waits_forever() {
     assert_eq!(lines(&mut machine), [""; 0]);
     machine.terminate();
     assert_eq!(lines(&mut machine), ["was killed by signal 15"]);
+}
+
+#[test]
+fn sigterm_reaches_a_program_behind_a_shell() {
+    let mut machine = start(&[
+        "bash",
+        "-c",
+        "(trap 'exit 7' TERM; sleep infinity & wait); true",
+    ]);
+    assert_eq!(lines(&mut machine), [""; 0]);
+    machine.terminate();
+    assert_eq!(lines(&mut machine), ["exited with code 7"]);
+}
+
+#[test]
+fn the_machine_has_two_network_interfaces() {
+    let script = "import socket; print(socket.if_nameindex(), socket.if_nametoindex('eth0'))";
+    assert_eq!(
+        lines(&mut start(&["python3", "-c", script]))[0],
+        "[(1, 'lo'), (2, 'eth0')] 2"
+    );
 }
 
 #[test]

@@ -97,7 +97,10 @@ def processes():
         print(result.returncode, result.stdout, flush=True)
     with multiprocessing.get_context("fork").Pool(2) as pool:
         show(pool.map, abs, range(-5, 0))
+    with multiprocessing.get_context("fork").Manager() as manager:
+        show(list, manager.list("through a Unix domain socket".partition(" ")))
     show(os.wait)
+    print(Path(f"/proc/{os.getpid()}/stat").read_text().startswith(str(os.getpid())))
 
 
 async def event_loop():

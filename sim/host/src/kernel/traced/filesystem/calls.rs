@@ -189,6 +189,11 @@ impl TracedKernel {
     /// Reads a path that is relative to a directory descriptor, and makes it absolute.
     fn read_path_at(&self, directory: u64, address: u64) -> io::Result<PathBuf> {
         let path = self.read_path(address)?;
+        if path.starts_with("/proc")
+            && let Ok(entry) = path.strip_prefix(format!("/proc/{}", self.current_pid))
+        {
+            return Ok(Path::new("/proc/self").join(entry));
+        }
         Ok(if path.is_absolute() {
             path
         } else {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
 
-use super::{OverlayFileSystem, ResolvedPath};
+use super::{LastSymlink, OverlayFileSystem, ResolvedPath};
 
 impl OverlayFileSystem {
     /// Returns the private path for `host_path`, after creating its parent.
@@ -23,6 +23,12 @@ impl OverlayFileSystem {
             return Err(Errno::EXIST.into());
         }
         self.prepare_private_path(&file.host_path)
+    }
+
+    /// Creates an empty file for a Unix domain socket, so that its owner can remove the name.
+    pub(in crate::kernel::traced) fn create_socket_file(&self, path: &Path) -> io::Result<()> {
+        let file = self.resolve(path, LastSymlink::Keep)?;
+        fs::write(self.prepare_new(&file).or(Err(Errno::ADDRINUSE))?, "")
     }
 
     /// Returns the real path of a private copy of an existing file.

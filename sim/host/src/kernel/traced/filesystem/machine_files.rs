@@ -30,7 +30,7 @@ const VISIBLE_DEVICES: [&str; 6] = [
 ];
 
 /// These agree with the results of `sysinfo` and `sched_getaffinity`.
-const FIXED_FILES: [(&str, &str); 10] = [
+const FIXED_FILES: [(&str, &str); 9] = [
     ("/etc/resolv.conf", "nameserver 127.0.0.53\n"),
     (
         "/etc/nsswitch.conf",
@@ -50,10 +50,6 @@ const FIXED_FILES: [(&str, &str); 10] = [
         "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n",
     ),
     ("/proc/self/statm", "16384 16384 0 0 0 0 0\n"),
-    (
-        "/proc/self/stat",
-        "1 (program) R 1 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384 0\n",
-    ),
     ("/sys/devices/system/cpu/online", "0\n"),
     ("/sys/devices/system/cpu/possible", "0\n"),
 ];
@@ -67,6 +63,14 @@ pub(super) fn is_hidden(host_path: &Path) -> bool {
         && !VISIBLE_DEVICES
             .iter()
             .any(|device| host_path.starts_with(device))
+}
+
+/// Returns whether a directory exists only because Rebound has written to `reports/out`. Python lists
+/// a script's directory, so writing the report of a seed would otherwise move that seed's heap.
+pub(super) fn holds_only_reports(path: &Path) -> bool {
+    path.ends_with("reports")
+        && path.join("out").is_dir()
+        && fs::read_dir(path).is_ok_and(|entries| entries.count() == 1)
 }
 
 /// Returns the descriptor that a path such as `/dev/stderr` or `/dev/fd/63` stands for.
@@ -145,10 +149,24 @@ impl TracedKernel {
     /// Writes the file at `path` anew if it describes the calling process.
     pub(super) fn refresh_process_file(&self, path: &Path) -> io::Result<()> {
         let real = |entry| fs::read(self.process().real_proc_path(entry));
+        let (pid, parent) = (self.current_pid, self.process().parent);
         let contents = match path.to_str() {
             // Runtimes find the bounds of the main thread's stack here.
             Some("/proc/self/maps") => {
                 anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)).into_bytes()
+            }
+            Some("/proc/self/stat") => {
+                const UP_TO_MEMORY: &str = "1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384";
+                format!(
+                    "{pid} (program) R {parent} {UP_TO_MEMORY}{}\n",
+                    " 0".repeat(28)
+                )
+                .into()
+            }
+            Some("/proc/self/status") => {
+                const USAGE: &str = "VmRSS:\t65536 kB\nThreads:\t1\n";
+                format!("Name:\tprogram\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n{USAGE}")
+                    .into()
             }
             Some("/proc/self/cmdline") => real("cmdline")?,
             Some("/proc/self/auxv") => self.process().auxiliary_vector.clone(),

@@ -224,6 +224,7 @@ impl OverlayFileSystem {
     fn list(&self, host_path: &Path) -> BTreeMap<OsString, FileType> {
         let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
         (entries(host_path).filter(|entry| self.shows_original(&entry.path())))
+            .filter(|entry| !machine_files::holds_only_reports(&entry.path()))
             .chain(entries(&self.private_path(host_path)))
             .filter_map(|entry| Some((entry.file_name(), entry.file_type().ok()?)))
             .collect()
