@@ -98,7 +98,7 @@ runs:
             echo "exit-code=2" >> "$GITHUB_OUTPUT"
             exit 2
         }
-        # These inputs do not change what is tested, so workflows that pass them keep working.
+        # Releases have accepted these inputs, so workflows that pass them must keep working.
         unused() { # INPUT VALUE DEFAULT
             if [ -n "$2" ] && [ "$2" != "$3" ]; then
                 echo "::warning title=Rebound::The input $1 has no effect on $COMMAND: remove it."
@@ -120,9 +120,6 @@ runs:
             if [ -n "$SCENARIO$SEEDS" ]; then
                 refuse "The inputs scenario and seeds are for a sweep: expected command: sweep."
             fi
-            if [ -n "$BEHAVIOUR" ]; then
-                refuse "The input behaviour is for a sweep: check tests the behaviours that each scenario expects."
-            fi
             ;;
         sweep)
             if [ -z "$SCENARIO" ]; then
@@ -143,6 +140,7 @@ runs:
         *) refuse "The input command is not check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
+            unused behaviour "$BEHAVIOUR" ""
             unused max-time "$MAX_TIME" ""
         else
             unused scenarios "$SCENARIOS" scenarios

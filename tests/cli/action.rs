@@ -263,7 +263,6 @@ fn the_action_names_what_is_missing() {
         (&[("scenario", CLEAN)], "expected command: sweep"),
         (&[("command", "run")], "not check, sweep or audit"),
         (&[("command", "audit")], "The input server is missing"),
-        (&[("behaviour", "8.1")], "behaviour is for a sweep"),
         (&[("baseline", "old")], "are for an audit"),
         (
             &[("annotations", "yes")],
@@ -288,6 +287,7 @@ fn the_action_warns_of_inputs_without_effect() {
     let sweep = [("command", "sweep"), ("scenario", CLEAN), ("seeds", "0..2")];
     for (needed, unused) in [
         (&[][..], "max-time"),
+        (&[], "behaviour"),
         (&sweep, "seeds-per-scenario"),
         (&sweep, "scenarios"),
     ] {

@@ -304,6 +304,8 @@ impl RealServerDeployment {
             Input::Closed(socket, how) => {
                 Relay::notify_closed(&mut self.servers, FileId(socket.0), how)
             }
+            // Only a pre-stop script reacts to this.
+            Input::GraceOver => {}
             // `Input` is non-exhaustive.
             _ => {
                 return Err(ServerError::new(format!(
