@@ -23,11 +23,13 @@ def increments(name):
     while True:
         for host, port in NODES:
             try:
-                with socket.create_connection((host, int(port)), timeout=0.3) as connection:
-                    with connection.makefile("rwb") as stream:
-                        call(stream, f"CLIENT SETNAME {name}")
-                        while (reply := call(stream, "INCR visits")).startswith(":"):
-                            yield int(reply[1:])
+                with (
+                    socket.create_connection((host, int(port)), timeout=0.3) as connection,
+                    connection.makefile("rwb") as stream,
+                ):
+                    call(stream, f"CLIENT SETNAME {name}")
+                    while (reply := call(stream, "INCR visits")).startswith(":"):
+                        yield int(reply[1:])
             except OSError as error:
                 print(type(error).__name__, flush=True)
             yield None
