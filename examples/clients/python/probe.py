@@ -14,7 +14,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, NoReturn
 
-from application import HOST, MODE, PORT, SERVICE, sentinels
+from application import HOST, MODE, PORT, SERVICE
 
 LIBRARY = importlib.import_module(sys.argv[1])
 # These hash tags belong to three different shards.
@@ -44,7 +44,8 @@ def connect() -> Any:
     if MODE == "cluster":
         cluster = getattr(LIBRARY, f"{sys.argv[1].title()}Cluster")
         return cluster(host=HOST, port=PORT, **timeouts)
-    sentinel = LIBRARY.Sentinel(sentinels(), **timeouts)
+    addresses = (text.rsplit(":", 1) for text in os.environ["REBOUND_SENTINELS"].split(","))
+    sentinel = LIBRARY.Sentinel([(host, int(port)) for host, port in addresses], **timeouts)
     return sentinel.master_for(SERVICE, max_connections=POOL_SIZE, health_check_interval=2)
 
 
