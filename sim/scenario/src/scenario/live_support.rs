@@ -50,10 +50,8 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
     }
     check_sentinels(plan, &mut refuse);
     if let Some(setting) = plan.unsimulated_setting() {
-        refuse(
-            "nodes".to_owned(),
-            &format!("{setting}, which the model does not simulate"),
-        );
+        let why = format!("{setting}, which the model does not simulate");
+        refuse("nodes".to_owned(), &why);
     }
     if !plan.real.known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
