@@ -111,10 +111,10 @@ impl StuckClientCheck {
     fn judge_stalls(&self, state: &CheckState, findings: &mut Findings) {
         let stalls = self.plan.visit.iter().flat_map(|it| it.stalls());
         for stall in stalls.filter(|it| it.is_stuck(&self.plan)) {
-            findings.mark_affected(stall.cause, stall.command.0);
-            findings.add(stall.cause, || {
+            findings.mark_affected(stall.cause.into(), stall.command.0);
+            findings.add(stall.cause.into(), || {
                 let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
-                RawFinding::of_command(stall.cause, stall.since, stall.command, why)
+                RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
                     .during(stall.since, stall.until)
             });
         }

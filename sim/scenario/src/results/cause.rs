@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use super::{CheckId, FindingSignature, RunReport};
+use crate::scenario::wire_evidence::StallReason;
 
 /// The cause of a finding, as far as the run's records determine it. Each cause belongs to one
 /// check, whose page in `docs/checks` lists it.
@@ -302,6 +303,15 @@ pub enum Cause {
 
     /// The deployment has a mistake that no run reproduces.
     KnownProblem,
+}
+
+impl From<StallReason> for Cause {
+    fn from(reason: StallReason) -> Cause {
+        match reason {
+            StallReason::NeverResumed => Cause::NeverResumed,
+            StallReason::NoConnection => Cause::NoConnection,
+        }
+    }
 }
 
 impl Cause {

@@ -4,7 +4,6 @@ use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_server::valkey::{CommandKind, HashSlot};
 
-use crate::results::Cause;
 use crate::scenario::Plan;
 
 /// The evidence in a real server's reply that the request changed data.
@@ -63,12 +62,22 @@ impl PossibleWrite {
     }
 }
 
-/// An outage in which a client had no open command: it had stopped consuming, or could not connect.
+/// The reason that a client had no open command.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StallReason {
+    /// It had stopped consuming.
+    NeverResumed,
+    /// It could not connect.
+    NoConnection,
+}
+
+/// An outage in which a client had no open command.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ClientStall {
     /// The cause of its `stuck-client` finding, if it lasts long enough for one.
-    pub cause: Cause,
+    pub cause: StallReason,
     /// The client, number and kind of the last command before it.
     pub command: (ClientId, u32, CommandKind),
     /// The time of the failure with which it began.
@@ -86,7 +95,7 @@ pub struct ClientStall {
 impl ClientStall {
     /// Describes a stall from which the client did not recover.
     pub fn new(
-        cause: Cause,
+        cause: StallReason,
         command: (ClientId, u32, CommandKind),
         [since, until]: [Time; 2],
         description: String,

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientId, CommandOutcome};
-use rebound_sim::results::Cause;
-use rebound_sim::scenario::wire_evidence::ClientStall;
+use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
 use rebound_sim::valkey::CommandKind;
 
 use super::attempts::{NumberedAttempt, RequestAttempt, RequestAttemptOutcome, is_subscription};
@@ -111,7 +110,12 @@ impl ConsumerTraffic<'_> {
             self.key,
             until.since(since)
         );
-        let mut stall = ClientStall::new(Cause::NeverResumed, command, [since, until], description);
+        let mut stall = ClientStall::new(
+            StallReason::NeverResumed,
+            command,
+            [since, until],
+            description,
+        );
         stall.writable_at = writable_at;
         Some(stall)
     }

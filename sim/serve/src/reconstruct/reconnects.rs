@@ -3,8 +3,8 @@
 //! Only programs in virtual time have them: `serve` does not see the connections that it refuses.
 
 use rebound_engine::Time;
-use rebound_sim::results::{Cause, ReadOrWrite};
-use rebound_sim::scenario::wire_evidence::ClientStall;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
 
 use super::attempts::NumberedAttempt;
 use crate::commands::ServerKind;
@@ -72,8 +72,12 @@ pub(super) fn find_outages(
         // Both kinds of command are unavailable, and reports lead with writes.
         let shown = last_write.unwrap_or(before);
         let command = (shown.client, shown.number, shown.attempt.kind);
-        let mut outage =
-            ClientStall::new(Cause::NoConnection, command, [since, until], description);
+        let mut outage = ClientStall::new(
+            StallReason::NoConnection,
+            command,
+            [since, until],
+            description,
+        );
         outage.has_ended = recovery.is_some();
         outages.push(outage);
     }
