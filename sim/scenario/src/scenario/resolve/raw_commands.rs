@@ -8,6 +8,9 @@ use crate::scenario::action::TimelineAction;
 use crate::scenario::format::RawCommandSpec;
 use crate::scenario::real::{RawArgument, RawCommand, RealServerPlan};
 
+/// These affect only what a Sentinel sends, and hold no password.
+const ALLOWED_ACCESS_SETTINGS: [&str; 2] = ["sentinel rename-command", "sentinel sentinel-user"];
+
 /// The commands that a scenario may not send, with the reason.
 const REFUSED: [(&[&str], &str); 3] = [
     (&["module", "debug"], "can load or run code"),
@@ -121,7 +124,7 @@ fn check_allowed(words: &[&str]) -> std::result::Result<(), String> {
     let step = if prefix.is_empty() { 2 } else { 1 };
     for pair in settings.windows(2).step_by(step) {
         let name = format!("{prefix}{}", pair[0]);
-        if is_access_setting(&name) {
+        if is_access_setting(&name) && !ALLOWED_ACCESS_SETTINGS.contains(&name.as_str()) {
             return Err(format!(
                 "{name:?} could lock out the clients: set it in \"server_config\""
             ));
