@@ -10,27 +10,32 @@ import os
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
-CLIENT = Path(__file__).parent.parent / "examples/clients/python/redis_py.py"
+ROOT = Path(__file__).resolve().parent.parent
+CLIENT = ROOT / "examples/clients/python/redis_py.py"
 SHORT_SECONDS, LONG_SECONDS = 20, 140
 REPEATS = 3
 
 
-def measure(rebound: str, server: str, seconds: int) -> tuple[float, float]:
+def write_scenario(path: Path, seconds: int) -> None:
+    scenario = json.loads((ROOT / "scenarios/sentinel-classic-crash.json").read_text())
+    scenario["phases"]["load_until"] = f"{seconds}s"
+    # A flagged seed would run twice.
+    scenario["checks"]["connection-storm"] = {"enabled": False}
+    path.write_text(json.dumps(scenario))
+
+
+def measure(rebound: str, server: str, scenario: Path) -> tuple[float, float]:
     """Returns the wall-clock seconds of a run, and the peak memory of its largest process in MB."""
-    command = [
-        *(rebound, "sweep", "sentinel-classic-crash", "--server", server, "--seeds", "1..2"),
-        *("--set", f"phases.load_until={seconds}s", "--format", "json"),
-        # A flagged seed would run twice.
-        *("--set", "checks.connection-storm.enabled=false"),
-        *("--", sys.executable, str(CLIENT)),
-    ]
+    command = [rebound, "sweep", str(scenario), "--server", server, "--seeds", "1..2"]
+    command += ["--", sys.executable, str(CLIENT)]
     started = time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         assert process.stdout
-        report = json.load(process.stdout)
+        report = process.stdout.read().decode()
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         sys.exit(f"the run was not clean: {report}")
@@ -42,7 +47,10 @@ def main() -> None:
         sys.exit(__doc__)
     medians = []
     for seconds in (SHORT_SECONDS, LONG_SECONDS):
-        runs = [measure(sys.argv[1], sys.argv[2], seconds) for _ in range(REPEATS)]
+        with tempfile.TemporaryDirectory() as folder:
+            scenario = Path(folder, "scenario.json")
+            write_scenario(scenario, seconds)
+            runs = [measure(sys.argv[1], sys.argv[2], scenario) for _ in range(REPEATS)]
         medians.append(statistics.median(elapsed for elapsed, _ in runs))
         memory = max(megabytes for _, megabytes in runs)
         print(f"{seconds} virtual seconds: {medians[-1]:.2f} s, largest process {memory:.0f} MB")
