@@ -48,7 +48,7 @@ pub struct DrillFigures {
 }
 
 impl DrillOutcome {
-    /// Runs `plan`, which is the scenario of `drill` or the reason why there is none.
+    /// Runs the scenario of `drill`. If `plan` is an error, reports it as the reason for skipping.
     pub fn measure(
         drill: FailoverDrill,
         plan: Result<Plan, String>,

@@ -172,10 +172,6 @@ impl ProgramMachine {
                 let socket = public(socket);
                 outputs.push(ProgramOutput::Wrote { socket, bytes });
             }
-            KernelOutput::Read { socket, count } if self.connections.contains(&socket) => {
-                let socket = public(socket);
-                outputs.push(ProgramOutput::Read { socket, count });
-            }
             KernelOutput::DnsQuery { socket, bytes } => {
                 let socket = public(socket);
                 outputs.push(ProgramOutput::DnsQuery { socket, bytes });

@@ -80,13 +80,6 @@ pub enum ProgramOutput {
         /// The data.
         bytes: Vec<u8>,
     },
-    /// It has read from a connection.
-    Read {
-        /// The connection.
-        socket: ProgramSocket,
-        /// The number of bytes.
-        count: usize,
-    },
     /// It has set the keepalive options of a connection or an attempt.
     Keepalive(ProgramSocket, Option<TcpKeepalive>),
     /// It has ended its own direction of a connection, and can still read.

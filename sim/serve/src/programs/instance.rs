@@ -174,7 +174,7 @@ impl<'a> ProgramInstance<'a> {
                         .or(self.last_line.take());
                 }
                 ProgramOutput::Exited(exit) => return Ok(self.judge_exit(now, exit, table)),
-                ProgramOutput::Read { .. } | ProgramOutput::ServerExec { .. } => {}
+                ProgramOutput::ServerExec { .. } => {}
             }
         }
         Ok(ProgramStatus::Running)

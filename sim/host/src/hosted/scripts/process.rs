@@ -186,7 +186,6 @@ impl ScriptProcess {
                     effects,
                 );
             }
-            ProgramOutput::Read { .. } => {}
             ProgramOutput::Keepalive(socket, options) => {
                 effects.push(Effect::Keepalive(
                     self.sockets.get(&socket)?.0.into(),

@@ -9,7 +9,7 @@ use super::tracer::unexpected_stop;
 use super::{TracedKernel, TracedKernelError};
 use crate::kernel::system::describe_machine;
 
-/// What happens to a thread after an attempt at its call.
+/// The outcome of one attempt at a system call.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum CallDisposition {
     Return(i64),

@@ -17,14 +17,14 @@ const LIMIT_SECONDS: u64 = 10;
 const BUSY_LIMIT_SECONDS: u64 = 60;
 const CHECKS_PER_SECOND: u64 = 4;
 
-/// What the checks have seen of a machine.
+/// The processor and sleep times that the watchdog has sampled.
 #[derive(Default)]
 struct WatchdogState {
     /// The thread that the simulator waits for.
     awaited: Option<Tracee>,
     /// Its process's processor time at the first check of this wait.
     seconds_at_resume: Option<u64>,
-    /// The same for each thread's first check since the machine was idle.
+    /// For each thread, its process's processor time at the first check since the machine was idle.
     seconds_at_wake_up: BTreeMap<Tracee, u64>,
     checks_asleep: u64,
     verdict: Option<TracedKernelError>,

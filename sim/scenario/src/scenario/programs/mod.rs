@@ -202,7 +202,7 @@ impl Plan {
         own.filter(|own| own.len() > 1).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the name of a group that a step or fault treats as a program, although it is none.
+    /// Returns the name of a client group that a process fault targets, but that runs no program.
     pub fn group_without_program(&self) -> Option<&str> {
         self.actions().find_map(|action| {
             let TimelineAction::Program(group, _) = action else {

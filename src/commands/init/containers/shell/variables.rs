@@ -6,7 +6,7 @@ use super::syntax::unit_length;
 use crate::commands::init::source::{InputLine, MAX_BYTES, matches_glob};
 use crate::commands::init::template::leading_identifier;
 
-/// A longer value becomes unknown, so that a script cannot double it for ever.
+/// A longer value becomes unknown, which bounds the memory that a script can use.
 const MAX_VALUE_BYTES: usize = 16 << 10;
 /// A longer `${…}` is unknown, which bounds its nesting.
 const MAX_EXPRESSION_BYTES: usize = 300;

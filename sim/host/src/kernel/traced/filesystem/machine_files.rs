@@ -146,7 +146,7 @@ impl TracedKernel {
         }
     }
 
-    /// Writes the file at `path` anew if it describes the calling process.
+    /// Regenerates the file at `path` if it describes the calling process.
     pub(super) fn refresh_process_file(&self, path: &Path) -> io::Result<()> {
         let real = |entry| fs::read(self.process().real_proc_path(entry));
         let (pid, parent) = (self.current_pid, self.process().parent);

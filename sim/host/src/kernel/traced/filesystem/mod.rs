@@ -54,7 +54,7 @@ pub(super) struct ResolvedPath {
     /// The canonical virtual path.
     pub(super) path: PathBuf,
     host_path: PathBuf,
-    /// Where the file is, or where it would be created.
+    /// The path on the real disk at which the file exists or would be created.
     pub(super) real_path: PathBuf,
     /// True if the program may change `real_path`.
     is_private: bool,
