@@ -16,4 +16,3 @@ mod paths;
 mod repository;
 #[cfg(unix)]
 mod steps;
-mod word_budget;
