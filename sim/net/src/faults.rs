@@ -356,7 +356,7 @@ impl<M: Copy> Network<M> {
 
     /// Lets the next SYN through, once neither direction is cut.
     fn resume_syn<E: Copy + From<NetEvent>>(&mut self, sched: &mut Scheduler<E>, index: usize) {
-        let id = self.id(index);
+        let (id, timers) = (self.id(index), self.syn_timers(index));
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
         if connection.phase != TcpState::Connecting || handshake.wait != HandshakeWait::Cut {
@@ -364,7 +364,7 @@ impl<M: Copy> Network<M> {
         }
         if handshake.transmitted_at < sched.now() {
             let elapsed = sched.now().since(handshake.opened_at);
-            let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
+            let Some(after) = timers.syn_retransmission_after(elapsed) else {
                 handshake.wait = HandshakeWait::Nothing;
                 return;
             };
@@ -382,11 +382,11 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         index: usize,
     ) {
-        let id = self.id(index);
+        let (id, timers) = (self.id(index), self.syn_timers(index));
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
         let elapsed = sched.now().since(handshake.opened_at);
-        let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
+        let Some(after) = timers.syn_retransmission_after(elapsed) else {
             return;
         };
         let next_at = handshake.opened_at + after;
@@ -419,6 +419,17 @@ impl<M: Copy> Network<M> {
         if host.0 < self.paths.servers() {
             for from in (0..self.paths.hosts()).filter(|from| *from != host.0) {
                 act(self, HostId(from), host);
+            }
+        } else if self.paths.peers.contains(&host) {
+            for peer in self
+                .paths
+                .peers
+                .clone()
+                .into_iter()
+                .filter(|peer| *peer != host)
+            {
+                act(self, host, peer);
+                act(self, peer, host);
             }
         }
     }

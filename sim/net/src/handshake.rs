@@ -7,6 +7,7 @@ use crate::connection::{
     Connection, HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState,
 };
 use crate::network::Network;
+use crate::time_limits::TcpTimeLimits;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
 };
@@ -94,11 +95,12 @@ impl<M: Copy> Network<M> {
         let Some(index) = self.due_syn(conn, sched.now()) else {
             return;
         };
+        let timers = self.syn_timers(index);
         let Connection {
             handshake, pipes, ..
         } = &mut self.connections[index];
         let elapsed = sched.now().since(handshake.opened_at) + Duration(1);
-        let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
+        let Some(after) = timers.syn_retransmission_after(elapsed) else {
             return self.await_syn(sched, conn.index, HandshakeWait::Nothing);
         };
         handshake.transmitted_at = handshake.opened_at + after;
@@ -170,8 +172,9 @@ impl<M: Copy> Network<M> {
         }
         let answered_at = sched.now() + handshake.latencies[Direction::Backward.index()];
         sched.schedule(answered_at, NetEvent::SynAnswered(conn).into());
-        let listening = !handshake.is_refused
-            && self.listening[connection.hosts[ConnectionSide::Acceptor.index()].0 as usize];
+        let acceptor = connection.hosts[ConnectionSide::Acceptor.index()];
+        let listening =
+            !handshake.is_refused && self.listening.get(acceptor.0 as usize) != Some(&false);
         connection.phase = if listening {
             TcpState::Accepted
         } else {
@@ -217,10 +220,13 @@ impl<M: Copy> Network<M> {
         conn: ConnId,
     ) -> Option<NetworkNotification> {
         let index = self.live_slot(conn)?;
-        let connection = &mut self.connections[index];
-        if connection.handshake.wait == HandshakeWait::Arrival {
+        // Only the socket's own limit can come before a SYN that gets through.
+        let gets_through = self.connections[index].handshake.wait == HandshakeWait::Arrival
+            && self.time_limits_of(index, ConnectionSide::Initiator) == TcpTimeLimits::default();
+        if gets_through || sched.now() < self.connect_deadline(index) {
             return None;
         }
+        let connection = &mut self.connections[index];
         match connection.phase {
             TcpState::Free | TcpState::Established => return None,
             TcpState::Connecting | TcpState::Refusing => self.free_slot(index),

@@ -138,6 +138,7 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
     ) -> Option<NetworkNotification> {
         let (now, out) = (sched.now(), side.sends().index());
+        let user_timeout = self.time_limits_of(index, side).user_timeout;
         let connection = &mut self.connections[index];
         connection.keepalive[side.index()].fires_at = Time::NEVER;
         let options = connection.keepalive_of(side)?;
@@ -145,19 +146,23 @@ impl<M: Copy> Network<M> {
         let (is_cut, answered) = (connection.is_cut(), connection.answers_probes_of(side));
         let retransmits = connection.pipes[out].oldest_unacknowledged(&self.items) != Time::NEVER;
         let timer = &mut connection.keepalive[side.index()];
+        let gives_up = match user_timeout {
+            Some(timeout) => timer.unanswered_probes > 0 && now >= timer.heard_at + timeout,
+            None => timer.unanswered_probes >= options.count(),
+        };
         let next = if retransmits {
             // Unacknowledged data is a matter for the retransmission timer.
             now + options.idle()
         } else if now < timer.heard_at + options.idle() {
             timer.heard_at + options.idle()
-        } else if timer.unanswered_probes >= options.count() {
+        } else if gives_up {
             // Linux sends one reset, and does not repeat it.
             if !connection.pipes[out].cut {
                 self.transmit(sched, now, index, side, TcpItemPayload::Rst);
             }
             return self.time_out(sched, index, side);
         } else if is_cut {
-            timer.unanswered_probes += 1;
+            timer.unanswered_probes = timer.unanswered_probes.saturating_add(1);
             now + options.interval()
         } else if answered {
             (timer.heard_at, timer.unanswered_probes) = (now, 0);

@@ -27,6 +27,7 @@ mod retries;
 mod sending;
 #[cfg(test)]
 mod tests;
+mod time_limits;
 mod timers;
 mod trace;
 mod types;
@@ -34,6 +35,8 @@ mod types;
 #[doc(hidden)]
 pub use compat::*;
 pub use network::Network;
+#[doc(hidden)]
+pub use time_limits::TcpTimeLimits;
 pub use trace::{OutgoingMessage, TcpEvent};
 pub use types::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, LatencyLossProfile,

@@ -13,8 +13,11 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - ACKs matter only when a cut loses them, because retries can then run out.
 
+use std::collections::BTreeMap;
+
 use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState};
 use crate::path::{NONE, PathTable};
+use crate::time_limits::TimeLimitedEnd;
 use crate::types::{
     CloseReason, ConnId, ConnectionSide, Direction, HostId, LatencyLossProfile, MoreArrivalsHint,
     NetEvent, NetworkNotification, Received, TcpTimers,
@@ -43,6 +46,8 @@ pub struct Network<M> {
     pub(super) in_flight: u64,
     /// The number of [`Parcel`](crate::Parcel)s handed out, over all runs.
     pub(super) parcels: u64,
+    /// The ends that have limits of their own, by slot and side.
+    pub(super) time_limits: BTreeMap<(usize, usize), TimeLimitedEnd>,
 }
 
 impl<M: Copy> Network<M> {
@@ -72,6 +77,7 @@ impl<M: Copy> Network<M> {
             open_count: 0,
             in_flight: 0,
             parcels: 0,
+            time_limits: BTreeMap::new(),
         }
     }
 
@@ -101,6 +107,13 @@ impl<M: Copy> Network<M> {
         self.paths.mesh = (hosts, name.to_owned());
     }
 
+    /// Lets these hosts, which are not servers, accept connections from each other. They always
+    /// listen; [`miss_host`](Self::miss_host) refuses a connection. Call this at most once.
+    #[doc(hidden)]
+    pub fn set_peers(&mut self, hosts: Vec<HostId>) {
+        self.paths.set_peers(hosts);
+    }
+
     /// Starts a new run without connections or faults, in which every server listens.
     ///
     /// Allocations, profiles and streams are kept. The scheduler must be reset too.
@@ -117,6 +130,7 @@ impl<M: Copy> Network<M> {
             open_count,
             in_flight,
             parcels: _,
+            time_limits,
         } = self;
         for connection in &mut connections[..*used_slots as usize] {
             if connection.phase != TcpState::Free {
@@ -128,6 +142,7 @@ impl<M: Copy> Network<M> {
             connection.generation = 0;
         }
         items.clear();
+        time_limits.clear();
         *used_slots = 0;
         free.clear();
         paths.heal();
@@ -236,6 +251,15 @@ impl<M: Copy> Network<M> {
         self.live_slot(conn).map_or(0, |index| {
             let pipe = &self.connections[index].pipes[side.sends().index()];
             pipe.iter(&self.items).count() as u64
+        })
+    }
+
+    /// Returns the time of the oldest write of `side` that has no ACK yet, or [`Time::NEVER`]. An ACK
+    /// takes no time, but a cut loses it.
+    #[doc(hidden)]
+    pub fn oldest_unacknowledged(&self, conn: ConnId, side: ConnectionSide) -> Time {
+        self.live_slot(conn).map_or(Time::NEVER, |index| {
+            self.connections[index].pipes[side.sends().index()].oldest_unacknowledged(&self.items)
         })
     }
 
@@ -571,6 +595,11 @@ impl<M: Copy> Network<M> {
             self.paths.path_mut(path).oldest_conn = next;
         } else {
             self.connections[previous as usize].next_on_path = next;
+        }
+        if !self.time_limits.is_empty() {
+            for side in 0..2 {
+                self.time_limits.remove(&(index, side));
+            }
         }
         self.open_count -= 1;
         self.free.push(index as u32);

@@ -46,6 +46,16 @@ pub(super) struct HostPairPath {
     pub newest_conn: u32,
 }
 
+impl HostPairPath {
+    const UNUSED: HostPairPath = HostPairPath {
+        streams: NONE,
+        profiles: [0; 2],
+        faults: 0,
+        oldest_conn: NONE,
+        newest_conn: NONE,
+    };
+}
+
 /// The active faults of a path.
 #[derive(Copy, Clone)]
 pub(super) struct PathFaults {
@@ -118,6 +128,8 @@ pub(super) struct PathTable {
     streams: Vec<PathRandomStreams>,
     /// The servers that form a full mesh, and their common name.
     pub mesh: (Range<u32>, String),
+    /// The other hosts that accept connections, but only from each other. Their paths come last.
+    pub peers: Vec<HostId>,
 }
 
 impl PathTable {
@@ -131,21 +143,15 @@ impl PathTable {
     ) -> PathTable {
         assert!(!profiles.is_empty(), "a network needs a profile");
         assert!(servers as usize <= names.len(), "servers are hosts");
-        let path = HostPairPath {
-            streams: NONE,
-            profiles: [0; 2],
-            faults: 0,
-            oldest_conn: NONE,
-            newest_conn: NONE,
-        };
         let mut paths = PathTable {
-            paths: vec![path; names.len() * servers as usize],
+            paths: vec![HostPairPath::UNUSED; names.len() * servers as usize],
             names: names.to_vec(),
             servers,
             profiles,
             faults: vec![PathFaults::none(NONE)],
             streams: Vec::new(),
             mesh: (0..0, String::new()),
+            peers: Vec::new(),
         };
         let eager = if servers <= MAX_EAGER_SERVERS {
             servers
@@ -171,13 +177,29 @@ impl PathTable {
 
     /// Returns the index of the path between two hosts.
     pub fn index(&self, from: HostId, to: HostId) -> u32 {
-        assert!(
-            to.0 < self.servers && from.0 < self.hosts(),
-            "no path from host {} to host {}",
-            from.0,
-            to.0
-        );
-        from.0 * self.servers + to.0
+        if to.0 < self.servers && from.0 < self.hosts() {
+            return from.0 * self.servers + to.0;
+        }
+        let places = [from, to].map(|host| self.peers.iter().position(|peer| *peer == host));
+        let [Some(row), Some(column)] = places else {
+            panic!("no path from host {} to host {}", from.0, to.0);
+        };
+        self.hosts() * self.servers + (row * self.peers.len() + column) as u32
+    }
+
+    /// Returns the hosts that open and accept the connections of a path.
+    fn ends(&self, path: u32) -> [u32; 2] {
+        let count = self.peers.len() as u32;
+        match path.checked_sub(self.hosts() * self.servers) {
+            None => [path / self.servers, path % self.servers],
+            Some(rest) => [rest / count, rest % count].map(|place| self.peers[place as usize].0),
+        }
+    }
+
+    pub fn set_peers(&mut self, hosts: Vec<HostId>) {
+        let length = self.paths.len() + hosts.len().pow(2);
+        self.paths.resize(length, HostPairPath::UNUSED);
+        self.peers = hosts;
     }
 
     #[inline]
@@ -326,17 +348,17 @@ impl PathTable {
     }
 
     fn is_in_mesh(&self, path: u32) -> bool {
-        let ends = [path / self.servers, path % self.servers];
+        let ends = self.ends(path);
         ends.iter().all(|host| self.mesh.0.contains(host))
     }
 
     /// Returns the names of a direction's delay and loss streams.
     fn stream_names(&self, path: u32, direction: Direction) -> [RandomStreamName; 2] {
-        let from = &self.names[(path / self.servers) as usize];
+        let [from, to] = self.ends(path).map(|host| &self.names[host as usize]);
         let to = if self.is_in_mesh(path) {
             &self.mesh.1
         } else {
-            &self.names[(path % self.servers) as usize]
+            to
         };
         let way = match direction {
             Direction::Forward => "forward",

@@ -58,7 +58,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Handles the keepalive timer or the retransmission timeout of `side`, whichever is due.
+    /// Handles the keepalive timer, user timeout or retransmission timeout of `side`, whichever is due.
     #[cold]
     pub(super) fn retries_over<E: Copy + From<NetEvent>>(
         &mut self,
@@ -69,6 +69,12 @@ impl<M: Copy> Network<M> {
         let index = self.live_slot(conn)?;
         if self.connections[index].keepalive[side.index()].fires_at == sched.now() {
             return self.keepalive_fires(sched, index, side);
+        }
+        if self.is_user_timer_due(index, side, sched.now()) {
+            return self.check_user_timeout(sched, index, side);
+        }
+        if self.time_limits_of(index, side).user_timeout.is_some() {
+            return None;
         }
         let limit = self.timers.retries_limit;
         let connection = &mut self.connections[index];
@@ -84,6 +90,17 @@ impl<M: Copy> Network<M> {
             }
             return None;
         }
+        self.stop_retransmitting(sched, index, side)
+    }
+
+    /// Discards the unacknowledged data of `side`, and times that end out.
+    pub(super) fn stop_retransmitting<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+    ) -> Option<NetworkNotification> {
+        let connection = &mut self.connections[index];
         connection.record_traffic(&self.items, side.other(), sched.now());
         let pipe = &mut connection.pipes[side.sends().index()];
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;

@@ -6,6 +6,7 @@ mod nagle;
 mod parcel;
 mod properties;
 mod recovery;
+mod time_limits;
 
 use super::*;
 use rebound_engine::{
