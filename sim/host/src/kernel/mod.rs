@@ -19,6 +19,7 @@ mod memory;
 mod process;
 mod scheduler;
 mod socket_calls;
+mod socket_options;
 mod sockets;
 mod system;
 pub(crate) mod traced;

@@ -7,11 +7,10 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 
 use super::calls::SyscallError;
-use super::files::{EmulatedFileKind, EmulatedStreamEnd, SOCKET_WINDOW};
+use super::files::{EmulatedFileKind, EmulatedStreamEnd, TCP_CLOSE};
 use super::guest_cache::{AF_INET, encode_address};
-use super::keepalive::{SO_KEEPALIVE, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL};
 use super::memory::ProcessMemory;
-use super::{EmulatedKernelError, FileId, KernelOutput, OpenFileTable};
+use super::{FileId, OpenFileTable};
 
 /// A socket, with the memory of the process that makes a call on it.
 pub(super) struct CallerSocket<'a> {
@@ -32,9 +31,13 @@ pub(super) type ImmediateSocketCall =
 pub(super) fn handler_of(number: Sysno) -> Option<ImmediateSocketCall> {
     Some(match number {
         Sysno::bind => |socket, [_, address, ..]| {
-            let port = socket.read_address(address)?.port();
-            if port != 0 {
-                socket.files.get(socket.id).local.set_port(port);
+            let address = socket.read_address(address)?;
+            let local = &mut socket.files.get(socket.id).local;
+            if address.port() != 0 {
+                local.set_port(address.port());
+            }
+            if address.ip().is_loopback() {
+                local.set_ip(*address.ip());
             }
             Ok(0)
         },
@@ -45,8 +48,13 @@ pub(super) fn handler_of(number: Sysno) -> Option<ImmediateSocketCall> {
         Sysno::shutdown => |socket, [_, how, ..]| match how as i32 {
             how @ (libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR) => {
                 let (input, output) = (how != libc::SHUT_WR, how != libc::SHUT_RD);
+                let is_unconnected = socket.is_unconnected();
                 socket.files.shut_down(socket.id, input, output);
-                Ok(0)
+                if is_unconnected {
+                    Err(Errno::NOTCONN.into())
+                } else {
+                    Ok(0)
+                }
             }
             _ => Err(Errno::INVAL.into()),
         },
@@ -68,6 +76,13 @@ pub(super) fn handler_of(number: Sysno) -> Option<ImmediateSocketCall> {
 }
 
 impl CallerSocket<'_> {
+    /// Returns whether this is a TCP socket whose connection has not begun, or is over.
+    fn is_unconnected(&mut self) -> bool {
+        let file = self.files.get(self.id);
+        let is_over = matches!(&file.kind, EmulatedFileKind::Stream(stream) if stream.tcp_state() == TCP_CLOSE);
+        file.family == libc::AF_INET && (is_over || matches!(file.kind, EmulatedFileKind::Socket))
+    }
+
     fn read_address(&self, address: u64) -> Result<SocketAddrV4, SyscallError> {
         let [word] = self.memory.read_words(address)?;
         if word as u16 != AF_INET {
@@ -137,7 +152,7 @@ impl CallerSocket<'_> {
 
     /// Starts or polls a connection attempt. Returns false if the caller must wait for its outcome.
     pub(super) fn connect(&mut self, address: u64) -> Result<bool, SyscallError> {
-        let pending = match self.files.stream(self.id) {
+        let pending = match self.files.take_connect_result(self.id) {
             None => {
                 let to = self.read_address(address)?;
                 if let Some(socket) = self.files.datagram_socket(self.id) {
@@ -147,13 +162,9 @@ impl CallerSocket<'_> {
                 self.files.connect(self.id, to);
                 Errno::INPROGRESS
             }
-            Some(stream) if stream.connecting => Errno::ALREADY,
-            // Linux reports the outcome of the attempt to the next `connect`.
-            Some(stream) if stream.failed => {
-                let error = self.files.take_error(self.id);
-                return Err(error.unwrap_or(Errno::CONNABORTED).into());
-            }
-            Some(_) => return Ok(true),
+            Some(Err(Errno::ALREADY)) => Errno::ALREADY,
+            Some(Err(error)) => return Err(error.into()),
+            Some(Ok(())) => return Ok(true),
         };
         if self.files.get(self.id).nonblocking {
             return Err(pending.into());
@@ -183,56 +194,5 @@ impl CallerSocket<'_> {
             self.memory.write(length_field, &sent.to_le_bytes())?;
         }
         Ok(count as i64)
-    }
-
-    fn set_option(&mut self, [_, level, name, value, ..]: [u64; 6]) -> Result<i64, SyscallError> {
-        let file = self.files.get(self.id);
-        match (level as i32, name as i32) {
-            (libc::SOL_TCP, libc::TCP_NODELAY) => file.nodelay = self.memory.read_u32(value)? != 0,
-            (libc::SOL_SOCKET, name @ (libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) => {
-                let [seconds, micros] = self.memory.read_words(value)?;
-                let timeout = seconds.saturating_mul(1_000_000).saturating_add(micros);
-                file.timeouts[usize::from(name == libc::SO_SNDTIMEO)] =
-                    timeout.saturating_mul(1_000);
-            }
-            option @ (SO_KEEPALIVE | TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT) => {
-                file.keepalive.set(option, self.memory.read_u32(value)?)?;
-                let changed = KernelOutput::Keepalive(self.id, self.files.keepalive(self.id));
-                self.files.output.push(changed);
-            }
-            // The other options change nothing in the simulated network.
-            _ => {}
-        }
-        Ok(0)
-    }
-
-    fn get_option(
-        &mut self,
-        [_, level, name, value, size, _]: [u64; 6],
-    ) -> Result<i64, SyscallError> {
-        let (files, id) = (&mut *self.files, self.id);
-        let answer = match (level as i32, name as i32) {
-            (libc::SOL_SOCKET, libc::SO_ERROR) => {
-                files.take_error(id).map_or(0, Errno::raw_os_error)
-            }
-            (libc::SOL_SOCKET, libc::SO_TYPE) => files
-                .datagram_socket(id)
-                .map_or(libc::SOCK_STREAM, |_| libc::SOCK_DGRAM),
-            (libc::SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => SOCKET_WINDOW as i32,
-            (
-                libc::SOL_SOCKET,
-                libc::SO_LINGER | libc::SO_REUSEADDR | libc::SO_REUSEPORT | libc::SO_PROTOCOL,
-            )
-            | (libc::SOL_TCP, libc::TCP_QUICKACK) => 0,
-            (libc::SOL_TCP, libc::TCP_NODELAY) => files.get(id).nodelay.into(),
-            option @ (level, name) => files.get(id).keepalive.get(option).ok_or_else(|| {
-                EmulatedKernelError::Unsupported(format!("getsockopt({level}, {name})"))
-            })? as i32,
-        };
-        let length = self.memory.read_u32(size)?.min(4);
-        self.memory
-            .write(value, &answer.to_le_bytes()[..length as usize])?;
-        self.memory.write(size, &length.to_le_bytes())?;
-        Ok(0)
     }
 }

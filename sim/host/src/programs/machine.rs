@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::net::Ipv4Addr;
 
 use rebound_engine::Time;
-use rebound_net::{CloseReason, ConnectFailure};
+use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 
 use super::{
-    ProgramCommand, ProgramError, ProgramExit, ProgramMachineOptions, ProgramOutput, ProgramSocket,
+    ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramMachineOptions,
+    ProgramOutput, ProgramSocket,
 };
 use crate::kernel::traced::{
     HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelError,
@@ -74,7 +76,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
 pub struct ProgramMachine {
     kernel: TracedKernel,
     command: ProgramCommand,
-    /// The sockets that the caller knows from [`ProgramOutput::Connect`].
+    /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
     resetting: Option<FileId>,
@@ -129,63 +131,115 @@ impl ProgramMachine {
     /// # Errors
     /// If the program exceeds a limit, such as that on its output. The machine cannot continue.
     pub fn run(&mut self, now: Time) -> Result<Vec<ProgramOutput>, ProgramError> {
-        let mut outputs = Vec::new();
+        let activities = self.run_observed(now)?.into_iter();
+        let outputs = activities.filter_map(|activity| {
+            let ProgramActivity::Output(output) = activity else {
+                return None;
+            };
+            Some(output)
+        });
+        Ok(outputs.collect())
+    }
+
+    /// Like [`run`](Self::run), with every detail.
+    #[doc(hidden)]
+    pub fn run_observed(&mut self, now: Time) -> Result<Vec<ProgramActivity>, ProgramError> {
+        let (mut outputs, mut last_thread) = (Vec::new(), None);
         for output in self.kernel.run(now)? {
             match output {
-                TracedOutput::Socket { process, output } => {
+                TracedOutput::Socket {
+                    process,
+                    thread,
+                    output,
+                } => {
+                    if last_thread.replace(thread) != Some(thread) {
+                        outputs.push(ProgramActivity::Thread { process, thread });
+                    }
                     self.translate(process, output, &mut outputs)
                 }
+                TracedOutput::TimeLimits(socket, limits) => {
+                    if self.connections.contains(&socket) {
+                        outputs.push(ProgramActivity::TimeLimits(ProgramSocket(socket.0), limits));
+                    }
+                }
                 TracedOutput::Line(line) => {
-                    outputs.push(ProgramOutput::Line(self.command.mask_secrets(line)))
+                    outputs.push(ProgramOutput::Line(self.command.mask_secrets(line)).into())
                 }
                 TracedOutput::InterceptedExec(arguments) => {
-                    outputs.push(ProgramOutput::ServerExec { arguments })
+                    outputs.push(ProgramOutput::ServerExec { arguments }.into())
                 }
                 TracedOutput::Exited(status) => {
-                    outputs.push(ProgramOutput::Exited(if libc::WIFEXITED(status) {
+                    let exit = if libc::WIFEXITED(status) {
                         ProgramExit::Code(libc::WEXITSTATUS(status))
                     } else {
                         ProgramExit::Signal(libc::WTERMSIG(status))
-                    }));
+                    };
+                    outputs.push(ProgramOutput::Exited(exit).into());
                 }
             }
         }
         Ok(outputs)
     }
 
-    fn translate(&mut self, process: u32, output: KernelOutput, outputs: &mut Vec<ProgramOutput>) {
+    /// Returns the options that a socket had before its connection, which have not been reported.
+    #[doc(hidden)]
+    pub fn initial_options(&self, socket: ProgramSocket) -> Vec<ProgramActivity> {
+        let (files, id) = (&self.kernel.files, FileId(socket.0));
+        let (keepalive, limits) = (files.keepalive(id), files.time_limits(id));
+        let mut options =
+            Vec::from_iter(keepalive.map(|_| ProgramOutput::Keepalive(socket, keepalive).into()));
+        if limits != TcpTimeLimits::default() {
+            options.push(ProgramActivity::TimeLimits(socket, limits));
+        }
+        options
+    }
+
+    fn translate(
+        &mut self,
+        process: u32,
+        output: KernelOutput,
+        outputs: &mut Vec<ProgramActivity>,
+    ) {
         let public = |socket: FileId| ProgramSocket(socket.0);
         match output {
             KernelOutput::Connect { socket, to } => {
                 self.connections.insert(socket);
-                // Options that were set before `connect` have not been reported.
-                let (keepalive, socket) = (self.kernel.files.keepalive(socket), public(socket));
-                outputs.push(ProgramOutput::Connect {
-                    socket,
-                    to,
-                    process,
-                });
-                outputs.extend(keepalive.map(|_| ProgramOutput::Keepalive(socket, keepalive)));
+                let socket = public(socket);
+                outputs.push(
+                    ProgramOutput::Connect {
+                        socket,
+                        to,
+                        process,
+                    }
+                    .into(),
+                );
+                outputs.extend(self.initial_options(socket));
             }
             KernelOutput::Wrote { socket, bytes, .. } => {
-                self.kernel.files.acknowledge(socket, bytes.len());
+                if self.kernel.files.send_buffer(socket).is_none() {
+                    self.kernel.files.acknowledge(socket, bytes.len());
+                }
                 let socket = public(socket);
-                outputs.push(ProgramOutput::Wrote { socket, bytes });
+                outputs.push(ProgramOutput::Wrote { socket, bytes }.into());
+            }
+            KernelOutput::Read { socket, count } if self.connections.contains(&socket) => {
+                let socket = public(socket);
+                outputs.push(ProgramActivity::Read { socket, count });
             }
             KernelOutput::DnsQuery { socket, bytes } => {
                 let socket = public(socket);
-                outputs.push(ProgramOutput::DnsQuery { socket, bytes });
+                outputs.push(ProgramOutput::DnsQuery { socket, bytes }.into());
             }
             KernelOutput::Keepalive(socket, timers) if self.connections.contains(&socket) => {
-                outputs.push(ProgramOutput::Keepalive(public(socket), timers));
+                outputs.push(ProgramOutput::Keepalive(public(socket), timers).into());
             }
             KernelOutput::HalfClosed(socket) => {
-                outputs.push(ProgramOutput::HalfClosed(public(socket)))
+                outputs.push(ProgramOutput::HalfClosed(public(socket)).into())
             }
             KernelOutput::Reset(socket) => self.resetting = Some(socket),
             KernelOutput::Closed(socket) if self.connections.remove(&socket) => {
                 let (reset, socket) = (self.resetting.take() == Some(socket), public(socket));
-                outputs.push(ProgramOutput::Closed { socket, reset });
+                outputs.push(ProgramOutput::Closed { socket, reset }.into());
             }
             KernelOutput::Keepalive(..)
             | KernelOutput::Closed(_)
@@ -217,6 +271,56 @@ impl ProgramMachine {
     /// Reports that the peer or the network has ended a connection.
     pub fn close(&mut self, socket: ProgramSocket, how: CloseReason) {
         self.kernel.files.close_remotely(FileId(socket.0), how);
+    }
+
+    /// Reports that the peer has ended its direction of a connection, and still reads.
+    #[doc(hidden)]
+    pub fn end_input(&mut self, socket: ProgramSocket) {
+        self.kernel.files.end_input(FileId(socket.0));
+    }
+
+    /// Makes writes to a connection fill its send buffer, which only `acknowledge` drains.
+    #[doc(hidden)]
+    pub fn limit_send_buffer(&mut self, socket: ProgramSocket) {
+        self.kernel.files.limit_send_buffer(FileId(socket.0));
+    }
+
+    /// Reports that the peer has acknowledged `count` more bytes. A half-close counts as one.
+    #[doc(hidden)]
+    pub fn acknowledge(&mut self, socket: ProgramSocket, count: usize) {
+        self.kernel.files.acknowledge_sent(FileId(socket.0), count);
+    }
+
+    /// Returns whether an acknowledgement could wake the program.
+    #[doc(hidden)]
+    pub fn awaits_acknowledgement(&self, socket: ProgramSocket) -> bool {
+        self.kernel.files.awaits_acknowledgement(FileId(socket.0))
+    }
+
+    /// Returns whether the program's death would reset a connection, and not close it with a FIN.
+    #[doc(hidden)]
+    pub fn resets_on_close(&self, socket: ProgramSocket) -> bool {
+        self.kernel.files.resets_on_close(FileId(socket.0))
+    }
+
+    /// Returns whether another machine can connect to `port`.
+    #[doc(hidden)]
+    pub fn listens_on(&self, port: u16) -> bool {
+        self.kernel.files.listens_on_network(port)
+    }
+
+    /// Returns whether `port` drops SYNs, because too many connections wait to be accepted.
+    #[doc(hidden)]
+    pub fn is_backlog_full(&self, port: u16) -> bool {
+        self.kernel.files.is_backlog_full(port)
+    }
+
+    /// Queues a connection from another machine. Returns `None` if nothing listens on `port`.
+    #[doc(hidden)]
+    pub fn accept(&mut self, port: u16, peer: Ipv4Addr) -> Option<ProgramSocket> {
+        let socket = self.kernel.files.queue_incoming(port, peer)?;
+        self.connections.insert(socket);
+        Some(ProgramSocket(socket.0))
     }
 
     /// Delivers the response to a [`ProgramOutput::DnsQuery`].

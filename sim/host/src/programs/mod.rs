@@ -17,7 +17,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 
 use rebound_engine::Duration;
-use rebound_net::TcpKeepalive;
+use rebound_net::{TcpKeepalive, TcpTimeLimits};
 
 pub use command::ProgramCommand;
 pub use machine::ProgramMachine;
@@ -88,7 +88,7 @@ pub enum ProgramOutput {
     Closed {
         /// The connection.
         socket: ProgramSocket,
-        /// True if input was unread, so that Linux would send a reset.
+        /// True if Linux would send a reset: input was unread, or the linger time is zero.
         reset: bool,
     },
     /// It has sent a UDP datagram to port 53.
@@ -107,6 +107,31 @@ pub enum ProgramOutput {
     },
     /// Its first process has ended, and the others have been killed.
     Exited(ProgramExit),
+}
+
+/// Something that a program has done, in more detail than [`ProgramOutput`] can hold.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProgramActivity {
+    Output(ProgramOutput),
+    /// The outputs of sockets that follow come from this thread. The IDs are virtual.
+    Thread {
+        process: u32,
+        thread: u32,
+    },
+    /// It has read this many bytes from a connection.
+    Read {
+        socket: ProgramSocket,
+        count: usize,
+    },
+    /// It has set `TCP_USER_TIMEOUT` or `TCP_SYNCNT` for a connection or an attempt.
+    TimeLimits(ProgramSocket, TcpTimeLimits),
+}
+
+impl From<ProgramOutput> for ProgramActivity {
+    fn from(output: ProgramOutput) -> ProgramActivity {
+        ProgramActivity::Output(output)
+    }
 }
 
 /// The exit status of a program.

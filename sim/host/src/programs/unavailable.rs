@@ -3,7 +3,10 @@
 use rebound_engine::Time;
 use rebound_net::{CloseReason, ConnectFailure};
 
-use super::{ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput, ProgramSocket};
+use super::{
+    ProgramActivity, ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput,
+    ProgramSocket,
+};
 
 /// A machine that cannot be started on this platform.
 pub enum ProgramMachine {}
@@ -24,6 +27,16 @@ impl ProgramMachine {
     unreachable_methods! {
         next_turn() -> Time;
         run(Time) -> Result<Vec<ProgramOutput>, ProgramError>;
+        run_observed(Time) -> Result<Vec<ProgramActivity>, ProgramError>;
+        initial_options(ProgramSocket) -> Vec<ProgramActivity>;
+        end_input(ProgramSocket) -> ();
+        limit_send_buffer(ProgramSocket) -> ();
+        acknowledge(ProgramSocket, usize) -> ();
+        awaits_acknowledgement(ProgramSocket) -> bool;
+        resets_on_close(ProgramSocket) -> bool;
+        listens_on(u16) -> bool;
+        is_backlog_full(u16) -> bool;
+        accept(u16, std::net::Ipv4Addr) -> Option<ProgramSocket>;
         complete_connect(ProgramSocket) -> ();
         fail_connect(ProgramSocket, ConnectFailure) -> ();
         receive(ProgramSocket, &[u8]) -> ();

@@ -3,17 +3,20 @@
 mod counters;
 mod datagrams;
 mod epoll;
+mod options;
+mod send_buffer;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use rebound_net::{CloseReason, ConnectFailure, TcpKeepalive};
+use rebound_net::{CloseReason, ConnectFailure, TcpKeepalive, TcpTimeLimits};
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
 pub(super) use self::counters::EmulatedCounter;
 use self::datagrams::EmulatedDatagramSocket;
 pub(super) use self::epoll::{EmulatedEpoll, EpollInterest};
+use self::options::StoredSocketOptions;
 use super::keepalive::KeepaliveSocketOptions;
 use super::{DiskEvent, ProcessExit};
 
@@ -22,12 +25,19 @@ pub(super) const WRITABLE: u32 = 0x04;
 const ERROR: u32 = 0x08;
 const HANG_UP: u32 = 0x10;
 const PEER_HANG_UP: u32 = 0x2000;
+/// `POLLRDNORM` and `POLLWRNORM` are `READABLE` and `WRITABLE`, shifted by this.
+const NORMAL_DATA_SHIFT: u32 = 6;
+/// The send buffer is empty. Linux has no such event; a lingering `close` waits for it.
+pub(super) const DRAINED: u32 = 1 << 20;
 
 /// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
 /// Linux's send buffer (`tcp_wmem`).
 pub(super) const SOCKET_WINDOW: usize = 4 << 20;
 /// The default capacity of a Linux pipe.
 const PIPE_WINDOW: usize = 1 << 16;
+
+/// The state of a TCP socket that has no connection.
+pub(super) const TCP_CLOSE: u8 = 7;
 
 /// An open file description. An ID is never reused within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,6 +95,15 @@ pub(crate) enum KernelOutput {
     },
 }
 
+/// The outcome of a connection attempt, as far as `connect` has returned it.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+enum ReportedConnectOutcome {
+    Pending,
+    #[default]
+    Connected,
+    Failed,
+}
+
 /// One end of a TCP connection or of a pipe.
 #[derive(Debug, Default)]
 pub(super) struct EmulatedStreamEnd {
@@ -93,11 +112,14 @@ pub(super) struct EmulatedStreamEnd {
     pub(super) pipe: Option<FileId>,
     pub(super) is_read_end_of_pipe: bool,
     pub(super) connecting: bool,
+    reported: ReportedConnectOutcome,
     inbox: VecDeque<u8>,
     /// The length at which the next read stops, to split a message over two reads.
     split: Option<usize>,
     /// Bytes that this end has written and the other end has not read.
     unread_bytes: usize,
+    /// The capacity of the send buffer, if `unread_bytes` counts unacknowledged bytes instead.
+    send_buffer: Option<usize>,
     /// The other end has closed.
     peer_closed: bool,
     /// No more bytes will arrive.
@@ -115,7 +137,30 @@ pub(super) struct EmulatedStreamEnd {
 impl EmulatedStreamEnd {
     fn free_capacity(&self) -> usize {
         let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
-        window.saturating_sub(self.unread_bytes)
+        self.send_buffer
+            .unwrap_or(window)
+            .saturating_sub(self.unread_bytes)
+    }
+
+    /// A third of a send buffer must be free (`sk_stream_is_writeable`).
+    fn is_writable(&self) -> bool {
+        self.free_capacity() > self.send_buffer.unwrap_or(0) / 3
+    }
+
+    /// Returns the state of the connection as `TCP_INFO` numbers it.
+    pub(super) fn tcp_state(&self) -> u8 {
+        const ESTABLISHED: u8 = 1;
+        const SYN_SENT: u8 = 2;
+        const FIN_WAIT2: u8 = 5;
+        const CLOSE_WAIT: u8 = 8;
+        match (self.peer_closed, self.output_ended) {
+            _ if self.connecting => SYN_SENT,
+            _ if self.failed => TCP_CLOSE,
+            (true, true) => TCP_CLOSE,
+            (true, false) => CLOSE_WAIT,
+            (false, true) => FIN_WAIT2,
+            (false, false) => ESTABLISHED,
+        }
     }
 
     fn is_over(&self) -> bool {
@@ -145,7 +190,7 @@ impl EmulatedStreamEnd {
     fn readiness(&self) -> u32 {
         let when = |condition: bool, events: u32| if condition { events } else { 0 };
         let has_data = when(!self.inbox.is_empty(), READABLE);
-        let has_room = when(!self.connecting && self.free_capacity() > 0, WRITABLE);
+        let has_room = when(!self.connecting && self.is_writable(), WRITABLE);
         match self.pipe {
             Some(_) if self.is_read_end_of_pipe => has_data | when(self.peer_closed, HANG_UP),
             Some(_) => has_room | when(self.peer_closed, ERROR),
@@ -156,6 +201,7 @@ impl EmulatedStreamEnd {
                     | when(self.peer_closed || self.output_ended, WRITABLE)
                     | when(self.input_ended && self.output_ended, HANG_UP)
                     | when(self.error.is_some(), ERROR)
+                    | when(self.unread_bytes == 0, DRAINED)
             }
         }
     }
@@ -186,6 +232,7 @@ pub(super) struct File {
     pub(super) nonblocking: bool,
     pub(super) nodelay: bool,
     pub(super) keepalive: KeepaliveSocketOptions,
+    pub(super) options: StoredSocketOptions,
     /// The second argument of `listen`.
     backlog: usize,
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds; 0 means no timeout.
@@ -257,6 +304,7 @@ impl OpenFileTable {
             nonblocking: false,
             nodelay: false,
             keepalive: KeepaliveSocketOptions::default(),
+            options: StoredSocketOptions::default(),
             backlog: 0,
             timeouts: [0; 2],
             server_fd: None,
@@ -274,6 +322,17 @@ impl OpenFileTable {
     /// Returns the keepalive of a socket, if it is open and has any.
     pub(crate) fn keepalive(&self, id: FileId) -> Option<TcpKeepalive> {
         self.open(id)?.keepalive.timers_if_enabled()
+    }
+
+    pub(crate) fn time_limits(&self, id: FileId) -> TcpTimeLimits {
+        let limits = self.open(id).map(|file| file.options.time_limits);
+        limits.unwrap_or_default()
+    }
+
+    /// Returns the linger time of a TCP socket, if `SO_LINGER` is on.
+    pub(super) fn linger_seconds(&self, id: FileId) -> Option<u32> {
+        let file = self.open(id).filter(|file| file.family == libc::AF_INET)?;
+        file.options.linger_seconds
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&EmulatedStreamEnd> {
@@ -316,7 +375,8 @@ impl OpenFileTable {
             // Another thread has closed it.
             None => HANG_UP,
         };
-        ready & (events | ERROR | HANG_UP)
+        let normal_data = (ready & (READABLE | WRITABLE)) << NORMAL_DATA_SHIFT;
+        (ready | normal_data) & (events | ERROR | HANG_UP)
     }
 
     /// Returns the server's descriptor for a file, and whether writes to it may be journaled.
@@ -374,9 +434,31 @@ impl OpenFileTable {
         self.get(id).kind = EmulatedFileKind::Stream(EmulatedStreamEnd {
             peer: Some(to),
             connecting: true,
+            reported: ReportedConnectOutcome::Pending,
             ..EmulatedStreamEnd::default()
         });
         self.output.push(KernelOutput::Connect { socket: id, to });
+    }
+
+    /// Returns the result of another `connect` on a socket, or `None` if that starts an attempt. The
+    /// outcome of an attempt is reported once (`__inet_stream_connect`).
+    pub(super) fn take_connect_result(&mut self, id: FileId) -> Option<Result<(), Errno>> {
+        let EmulatedFileKind::Stream(stream) = &mut self.get(id).kind else {
+            return None;
+        };
+        Some(match stream.reported {
+            ReportedConnectOutcome::Failed => return None,
+            ReportedConnectOutcome::Connected => Err(Errno::ISCONN),
+            ReportedConnectOutcome::Pending if stream.connecting => Err(Errno::ALREADY),
+            ReportedConnectOutcome::Pending if stream.failed => {
+                stream.reported = ReportedConnectOutcome::Failed;
+                Err(self.take_error(id).unwrap_or(Errno::CONNABORTED))
+            }
+            ReportedConnectOutcome::Pending => {
+                stream.reported = ReportedConnectOutcome::Connected;
+                Ok(())
+            }
+        })
     }
 
     /// Removes `count` bytes that the server has read from a stream.
@@ -483,11 +565,14 @@ impl OpenFileTable {
 
     /// Ends one or both directions of a connection, even if a forked child still has it open.
     pub(super) fn shut_down(&mut self, id: FileId, input: bool, output: bool) {
+        // With `SO_LINGER`, `close` has yet to decide what becomes of unsent data.
+        let closes = input && output && self.linger_seconds(id).is_none();
         let announced = self.update(id, |stream| {
             let is_first_fin = output && !stream.output_ended;
             stream.input_ended |= input;
             stream.output_ended |= output;
-            if input && output {
+            stream.unread_bytes += usize::from(is_first_fin && stream.send_buffer.is_some());
+            if closes {
                 (!std::mem::replace(&mut stream.shut_down, true))
                     .then_some(KernelOutput::Closed(id))
             } else {
@@ -507,7 +592,7 @@ impl OpenFileTable {
         for (epoll, fd) in file.watchers.clone() {
             self.watch(epoll, fd, id, None);
         }
-        let index = self.index(id);
+        let (index, aborts) = (self.index(id), self.linger_seconds(id) == Some(0));
         let file = self.files[index].take().expect("it was open");
         match file.kind {
             EmulatedFileKind::Stream(stream) => match stream.pipe {
@@ -515,7 +600,8 @@ impl OpenFileTable {
                 None if stream.shut_down => {}
                 None => {
                     // Linux resets a connection that is closed with unread input.
-                    let reset = (!stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
+                    let reset =
+                        (aborts || !stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
                     self.output.extend(reset);
                     self.output.push(KernelOutput::Closed(id));
                 }
@@ -547,6 +633,12 @@ impl OpenFileTable {
         })
     }
 
+    /// Returns whether another machine can connect to `port`.
+    pub(crate) fn listens_on_network(&self, port: u16) -> bool {
+        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
+        listener.is_some_and(|file| file.family == libc::AF_INET && !file.local.ip().is_loopback())
+    }
+
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
     pub(crate) fn queue_incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let listener = *self.listeners.get(&port)?;
@@ -554,7 +646,17 @@ impl OpenFileTable {
             peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
             ..EmulatedStreamEnd::default()
         }));
-        let local = &mut self.get(id).local;
+        let inherited = (
+            self.get(listener).keepalive,
+            self.get(listener).options.clone(),
+        );
+        let File {
+            local,
+            keepalive,
+            options,
+            ..
+        } = self.get(id);
+        (*keepalive, *options) = inherited;
         local.set_port(port);
         if peer.is_loopback() {
             local.set_ip(peer);
@@ -572,11 +674,12 @@ impl OpenFileTable {
             .is_some_and(|stream| stream.readable_bytes() > 0)
     }
 
-    /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input, or
-    /// still waits to be accepted.
+    /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input or a
+    /// linger time of zero, or still waits to be accepted.
     pub(crate) fn resets_on_close(&self, id: FileId) -> bool {
         let mut listeners = self.listeners.values().filter_map(|id| self.open(*id));
         self.has_input(id)
+|| self.linger_seconds(id) == Some(0)
             || listeners.any(|listener| {
                 matches!(&listener.kind, EmulatedFileKind::Listener(queue) if queue.contains(&id))
             })

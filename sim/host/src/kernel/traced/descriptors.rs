@@ -45,10 +45,7 @@ impl TracedKernel {
             })
         };
         Some(match number {
-            Sysno::close => {
-                self.forget_descriptor(first as i32);
-                PASS_TO_LINUX
-            }
+            Sysno::close => self.close(first),
             Sysno::close_range => self.close_range(first, second, third),
             Sysno::dup | Sysno::dup2 | Sysno::dup3 => self.duplicate(number, arguments),
             Sysno::fcntl => self.fcntl(arguments),
@@ -136,6 +133,14 @@ impl TracedKernel {
         for fd in closed {
             self.forget_descriptor(fd);
         }
+    }
+
+    fn close(&mut self, fd: u64) -> TracedCallResult {
+        if let Some(event) = self.linger(fd)? {
+            return self.block(event);
+        }
+        self.forget_descriptor(fd as i32);
+        PASS_TO_LINUX
     }
 
     fn close_range(&mut self, first: u64, last: u64, flags: u64) -> TracedCallResult {

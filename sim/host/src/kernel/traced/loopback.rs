@@ -78,8 +78,12 @@ impl TracedKernel {
     pub(super) fn route_output(&mut self) -> Result<(), TracedKernelError> {
         for output in std::mem::take(&mut self.files.output) {
             if self.loopback.deliver(&mut self.files, &output).is_none() {
-                let process = self.current_pid;
-                self.output.push(TracedOutput::Socket { process, output });
+                let (process, thread) = (self.current_pid, self.current_tid);
+                self.output.push(TracedOutput::Socket {
+                    process,
+                    thread,
+                    output,
+                });
             }
         }
         // Only a server's guest caches the state of files.

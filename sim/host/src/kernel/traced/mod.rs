@@ -30,6 +30,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use rebound_engine::Duration;
+use rebound_net::TcpTimeLimits;
 
 pub(crate) use self::error::TracedKernelError;
 use self::exec::SharedProgramMemory;
@@ -69,8 +70,10 @@ pub(crate) struct TracedKernelOptions<'a> {
 pub(crate) enum TracedOutput {
     Socket {
         process: u32,
+        thread: u32,
         output: KernelOutput,
     },
+    TimeLimits(FileId, TcpTimeLimits),
     Line(String),
     InterceptedExec(Vec<String>),
     /// The first process has ended with this wait status.

@@ -267,10 +267,7 @@ impl TracedKernel {
             Ok(CallDisposition::Reschedule) => return Ok(false),
             Err(TracedCallError::Errno(errno)) => (errno_result(errno), false),
             Err(TracedCallError::Unsupported(call)) => {
-                const MAX_LISTED: usize = 100;
-                if self.unsupported_calls.len() < MAX_LISTED {
-                    self.unsupported_calls.insert(call);
-                }
+                self.list_unsupported(call);
                 (errno_result(Errno::NOSYS), false)
             }
             Err(TracedCallError::Fatal(error)) => return Err(error),
@@ -281,6 +278,14 @@ impl TracedKernel {
         };
         thread.finish_call(result)?;
         Ok(!yields && self.clock() < end)
+    }
+
+    /// Adds a call or an option that is not simulated to the report.
+    pub(super) fn list_unsupported(&mut self, call: String) {
+        const MAX_LISTED: usize = 100;
+        if self.unsupported_calls.len() < MAX_LISTED {
+            self.unsupported_calls.insert(call);
+        }
     }
 
     /// Returns whether the current call has timed out. The deadline of its first attempt counts.

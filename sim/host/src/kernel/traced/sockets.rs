@@ -12,12 +12,15 @@ use std::path::PathBuf;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::TracedKernel;
 use super::calls::{CallDisposition, SUCCESS, TracedCallResult};
+use super::error::TracedCallError;
 use super::interfaces::NETLINK_ADDRESS;
+use super::scheduler::AwaitedKernelEvent;
+use super::{TracedKernel, TracedOutput};
 use crate::kernel::FileId;
-use crate::kernel::files::{EmulatedFileKind, READABLE, WRITABLE};
+use crate::kernel::files::{DRAINED, EmulatedFileKind, READABLE, WRITABLE};
 use crate::kernel::socket_calls::{CallerSocket, ImmediateSocketCall};
+use crate::kernel::socket_options::ignored_option_name;
 
 /// The address of a Unix domain socket.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,7 +107,11 @@ impl TracedKernel {
             self.files
                 .connect(id, SocketAddrV4::new(Ipv4Addr::LOCALHOST, port));
         } else if !self.socket_of(id).connect(address)? {
-            return self.block_on_file(id, WRITABLE, 0);
+            return match self.block_on_file(id, WRITABLE, 0) {
+                // The attempt goes on after `SO_SNDTIMEO`.
+                Err(TracedCallError::Errno(Errno::AGAIN)) => Err(Errno::INPROGRESS.into()),
+                result => result,
+            };
         }
         SUCCESS
     }
@@ -144,6 +151,54 @@ impl TracedKernel {
         self.socket_of(id).write_encoded_address(&encoded, to, size)
     }
 
+    /// Sets an option, and tells the network or the report of it.
+    fn set_ip_option(
+        &mut self,
+        id: FileId,
+        arguments @ [_, level, name, ..]: [u64; 6],
+    ) -> TracedCallResult {
+        let (option, old_limits) = ((level as i32, name as i32), self.files.time_limits(id));
+        self.socket_of(id).set_option(arguments)?;
+        let limits = self.files.time_limits(id);
+        if limits != old_limits {
+            self.output.push(TracedOutput::TimeLimits(id, limits));
+        }
+        // A port can always be reused, and UDP carries only the resolver's queries.
+        let could_matter = option != (libc::SOL_SOCKET, libc::SO_REUSEADDR)
+            && self.files.datagram_socket(id).is_none();
+        if could_matter && self.files.get(id).options.ignored.contains_key(&option) {
+            self.list_unsupported(format!(
+                "setsockopt with {} (ignored)",
+                ignored_option_name(option)
+            ));
+        }
+        SUCCESS
+    }
+
+    /// Sends the FIN of a socket that is being closed with a linger time. Returns the event for which
+    /// `close` must wait, even on a non-blocking socket, unless that time is over.
+    pub(super) fn linger(
+        &mut self,
+        fd: u64,
+    ) -> Result<Option<AwaitedKernelEvent>, TracedCallError> {
+        let Ok(Some(id)) = self.emulated_file(fd) else {
+            return Ok(None);
+        };
+        let Some(seconds @ 1..) = self.files.linger_seconds(id) else {
+            return Ok(None);
+        };
+        let is_on_network = self.files.send_buffer(id).is_some() && self.files.peer(id).is_some();
+        if !is_on_network || self.files.get(id).references > 1 || self.files.has_input(id) {
+            return Ok(None);
+        }
+        self.files.shut_down(id, false, true);
+        let deadline = self.deadline_after(u64::from(seconds) * 1_000_000_000);
+        let is_over = self.files.poll(id, DRAINED) != 0
+            || self.has_timed_out(deadline)
+            || self.interrupting_signal()?.is_some();
+        Ok((!is_over).then(|| AwaitedKernelEvent::Files(vec![(id, DRAINED)])))
+    }
+
     pub(super) fn immediate_socket_call(
         &mut self,
         number: Sysno,
@@ -157,13 +212,7 @@ impl TracedKernel {
             (Sysno::getsockname | Sysno::getpeername, libc::AF_UNIX | libc::AF_NETLINK) => {
                 self.write_non_ip_address(id, second, third)?
             }
-            // A library may fail if it cannot set this option, which changes the length of an outage.
-            (Sysno::setsockopt, _)
-                if (second as i32, third as i32) == (libc::SOL_TCP, libc::TCP_USER_TIMEOUT) =>
-            {
-                self.unsupported_calls
-                    .insert("setsockopt with TCP_USER_TIMEOUT (ignored)".to_owned());
-            }
+            (Sysno::setsockopt, libc::AF_INET) => return self.set_ip_option(id, arguments),
             _ => {
                 return Ok(CallDisposition::Return(handler(
                     &mut self.socket_of(id),

@@ -85,6 +85,17 @@ fn a_program_gets_the_answers_of_linux_and_changes_no_real_file() {
 }
 
 #[test]
+fn socket_options_and_states_are_those_of_linux() {
+    let arguments = ["python3", "-c", include_str!("sockets.py")];
+    let on_linux = Command::new(arguments[0]).args(&arguments[1..]).output();
+    let expected = String::from_utf8(on_linux.unwrap().stdout).unwrap() + "exited with code 0";
+    assert_eq!(
+        lines(&mut start(&arguments)),
+        Vec::from_iter(expected.lines())
+    );
+}
+
+#[test]
 fn the_seed_decides_entropy_and_thread_order_and_the_directory_does_not() {
     const SCRIPT: &str = "
 import os, threading, time
@@ -201,6 +212,7 @@ fn unsupported_calls_and_ignored_options_are_listed() {
     const SCRIPT: &str = "
 import os, socket
 socket.socket().setsockopt(socket.SOL_TCP, socket.TCP_USER_TIMEOUT, 1000)
+socket.socket().setsockopt(socket.SOL_TCP, socket.TCP_CORK, 1)
 os.chroot('/')";
     let mut machine = start(&["python3", "-c", SCRIPT]);
     assert!(
@@ -210,7 +222,7 @@ os.chroot('/')";
     );
     assert_eq!(
         machine.unsupported_calls(),
-        ["chroot", "setsockopt with TCP_USER_TIMEOUT (ignored)"]
+        ["chroot", "setsockopt with TCP_CORK (ignored)"]
     );
 }
 
