@@ -228,6 +228,7 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
             let whole: rebound_batch::explain::ExplainedRunReport = deserialize(bytes, kind)?;
             ReportDocument::Run(Box::new(RunPageData {
                 report,
+                extensions: whole.extensions,
                 explanation: whole.explanation,
                 details: Err("only the run's report is known.".to_owned()),
                 cause: None,

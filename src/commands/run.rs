@@ -7,7 +7,9 @@ use itertools::Itertools;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{Cause, Finding, FindingsOfCause, RunReport, StepReport, Verdict};
+use rebound_sim::results::{
+    Cause, Finding, FindingsOfCause, RunExtensions, RunReport, StepReport, Verdict,
+};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
@@ -59,6 +61,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             next: next_command(&case, report),
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.behaviour]),
+            extensions: explained.extensions.clone(),
             explanation: explained.explanation.clone(),
             names: Abbreviations::of(&case.plan),
             verified: arguments.verify,
@@ -86,7 +89,7 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
     }
     let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
     let mut worst = WorstOutages::new(&case.plan, history.as_mut().map(|it| it as &mut dyn Sink));
-    let report = run_and_record(arguments, case, &mut worst)?;
+    let (report, extensions) = run_and_record(arguments, case, &mut worst)?;
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
     let is_repeated = !worst.is_empty() && case.plan.programs().is_none();
@@ -97,7 +100,11 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
     if let Some((path, history)) = arguments.history.as_ref().zip(history) {
         files::write(path, history.edn().as_bytes())?;
     }
-    Ok(ExplainedRunReport::new(report, explanation))
+    Ok(ExplainedRunReport::extended(
+        report,
+        extensions,
+        explanation,
+    ))
 }
 
 /// Executes the run, and saves its schedule for `--record`.
@@ -105,14 +112,14 @@ fn run_and_record(
     arguments: &Arguments,
     case: &RunSpec,
     sink: &mut dyn Sink,
-) -> Result<RunReport, Failure> {
+) -> Result<(RunReport, RunExtensions), Failure> {
     let Some(path) = &arguments.record else {
-        return Ok(case.run(sink)?);
+        return Ok(case.run_extended(sink)?);
     };
     session::reject(case, "--record")?;
-    let (report, schedule) = case.record(sink)?;
+    let (report, extensions, schedule) = case.record_extended(sink)?;
     files::write_json(path, &schedule)?;
-    Ok(report)
+    Ok((report, extensions))
 }
 
 fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
@@ -154,6 +161,7 @@ pub struct RunOutputExtras<'a> {
     pub warnings: &'a [String],
     /// One of `warnings`, which belongs in the first lines because it limits the verdict.
     pub first_warning: Option<String>,
+    pub extensions: RunExtensions,
     pub explanation: RunExplanation,
     pub names: Abbreviations,
     /// True if the run was repeated with the same result.
@@ -233,7 +241,7 @@ fn add_body(
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));
-    layout.required(programs::rows(&context.explanation.programs));
+    layout.required(programs::rows(&context.extensions.programs));
     layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
         layout.required(verbose_details(report));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule};
-use rebound_sim::results::{CheckId, RecordedRandomChoices, RunReport};
+use rebound_sim::results::{CheckId, RecordedRandomChoices, RunExtensions, RunReport};
 use rebound_sim::scenario::programs::RunChoices;
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
@@ -110,9 +110,21 @@ impl RunSpec {
     /// # Errors
     /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
-        let report = self.with_runner(|runner| match &self.schedule {
-            Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
-            None => runner.run(self.seed, sink),
+        Ok(self.run_extended(sink)?.0)
+    }
+
+    /// Like [`run`](Self::run), with the results that the report has no field for.
+    ///
+    /// # Errors
+    /// As for `run`.
+    #[doc(hidden)]
+    pub fn run_extended(&self, sink: &mut dyn Sink) -> Result<(RunReport, RunExtensions), Error> {
+        let (report, extensions) = self.with_runner(|runner| {
+            let report = match &self.schedule {
+                Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
+                None => runner.run(self.seed, sink),
+            };
+            (report, runner.extensions())
         })?;
         match &self.schedule {
             Some(schedule) if schedule.all_unused(&report) => Err(Error::Input(format!(
@@ -122,7 +134,7 @@ impl RunSpec {
                 schedule.scenario,
                 schedule.behaviour
             ))),
-            Some(_) | None => Ok(report),
+            Some(_) | None => Ok((report, extensions)),
         }
     }
 
@@ -137,15 +149,28 @@ impl RunSpec {
     /// # Errors
     /// If the model panics.
     pub fn record(&self, sink: &mut dyn Sink) -> Result<(RunReport, RecordedRandomChoices), Error> {
-        let (report, choices) = match self.given_choices() {
-            Some(given) => (self.run(sink)?, given.clone()),
-            None => {
-                let (report, decided) = self.run_recording_choices(sink)?;
-                (report, decided.into_iter().collect())
-            }
+        let (report, _, choices) = self.record_extended(sink)?;
+        Ok((report, choices))
+    }
+
+    /// Like [`record`](Self::record), with the results that the report has no field for.
+    ///
+    /// # Errors
+    /// As for `record`.
+    #[doc(hidden)]
+    pub fn record_extended(
+        &self,
+        sink: &mut dyn Sink,
+    ) -> Result<(RunReport, RunExtensions, RecordedRandomChoices), Error> {
+        let ((report, extensions), choices) = match self.given_choices() {
+            Some(given) => (self.run_extended(sink)?, given.clone()),
+            None => self.with_runner(|runner| {
+                let (report, decided) = runner.record(self.seed, sink);
+                ((report, runner.extensions()), decided.into_iter().collect())
+            })?,
         };
         let choices = RecordedRandomChoices::of(&report, choices);
-        Ok((report, choices))
+        Ok((report, extensions, choices))
     }
 
     /// Executes the seed, ignoring any schedule, and returns its choices in order of time.

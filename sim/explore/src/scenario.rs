@@ -180,7 +180,7 @@ impl UntimedScenario {
 
     /// Returns the supported checks that the scenario enables.
     pub(crate) fn enabled_checks(&self) -> impl Iterator<Item = CheckId> {
-        let on = |check: &CheckId| self.plan.checks.enabled(*check);
+        let on = |check: &CheckId| self.plan.is_check_enabled(*check);
         CHECKS.into_iter().filter(on)
     }
 }

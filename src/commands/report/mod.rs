@@ -267,15 +267,7 @@ fn add_diagram(
         let named = arguments.scenario.as_deref();
         let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
         let overrides = &arguments.behaviour.overrides;
-        let redraw = || {
-            redraw::redraw(
-                (run.report, run.explanation),
-                path,
-                named,
-                overrides,
-                window,
-            )
-        };
+        let redraw = || redraw::redraw(*run, path, named, overrides, window);
         let drawn = out.with_spinner(&title, redraw)?;
         return Ok(ReportDocument::Run(Box::new(drawn)));
     }

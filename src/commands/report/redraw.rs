@@ -3,9 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_batch::explain::RunExplanation;
 use rebound_batch::verify::RunSpec;
-use rebound_sim::results::RunReport;
 use rebound_sim::scenario::SCENARIO_EXTENSIONS;
 use rebound_view::TimeWindow;
 
@@ -14,18 +12,19 @@ use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::render::report::run::{RunPageData, capture};
 
-/// Repeats the run of `report` to draw it. Unless a scenario is `named`, one with the same name and
+/// Repeats a `stored` run to draw it. Unless a scenario is `named`, one with the same name and
 /// hash is looked for next to `source`, in `scenarios/` and in the built-in library.
 ///
 /// # Errors
 /// If the named scenario has another hash, or the model panics.
 pub fn redraw(
-    (report, mut explanation): (RunReport, RunExplanation),
+    mut stored: RunPageData,
     source: &Path,
     named: Option<&Path>,
     overrides: &OverrideArguments,
     window: TimeWindow,
 ) -> Result<RunPageData, Failure> {
+    let report = &stored.report;
     let built_in =
         BuiltInScenario::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
@@ -51,7 +50,7 @@ pub fn redraw(
     };
     let behaviour = behaviour_named(&report.behaviour);
     let details = match (plan, behaviour, report.seed.parse::<u64>()) {
-        _ if !explanation.programs.is_empty() => Err(
+        _ if !stored.extensions.programs.is_empty() => Err(
             "The run had programs, which a stored result never starts: give `rebound report` the \
              scenario, the seed and the programs to draw it."
                 .to_owned(),
@@ -65,7 +64,7 @@ pub fn redraw(
             let case = RunSpec::new(plan, behaviour, seed);
             let again = capture(&case, window)?;
             if again.report.trace_hash == report.trace_hash {
-                explanation = again.explanation;
+                stored.explanation = again.explanation;
                 again.details
             } else {
                 Err(format!(
@@ -80,12 +79,7 @@ pub fn redraw(
             report.behaviour, report.seed
         )),
     };
-    Ok(RunPageData {
-        report,
-        explanation,
-        details,
-        cause: None,
-    })
+    Ok(RunPageData { details, ..stored })
 }
 
 /// Returns the paths at which to look for the scenario `name`.

@@ -34,7 +34,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         ci_report.cases.push(CiCase { reproducer, ..case });
     };
     let checks = judged_checks(report.real_servers.as_ref(), false);
-    for check in checks.filter(|check| run.plan.checks.enabled(*check)) {
+    for check in checks.filter(|check| run.plan.is_check_enabled(*check)) {
         let findings = report.findings_total.get(check.name());
         let found = findings.map(|total| count(*total, "finding"));
         push(base.for_check(check, found), &[check]);

@@ -31,8 +31,11 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         finished.report.real_servers.as_ref(),
         finished.has_programs(),
     );
-    let checks =
-        checks.filter(|check| finished.plan.is_none_or(|plan| plan.checks.enabled(*check)));
+    let checks = checks.filter(|check| {
+        finished
+            .plan
+            .is_none_or(|plan| plan.is_check_enabled(*check))
+    });
     ci_report
         .cases
         .extend(checks.map(|check| finished.check_case(check)));

@@ -163,6 +163,8 @@ pub(crate) struct Findings {
     by_cause: Vec<CauseFindings>,
     /// The number of findings that are kept in full for each cause.
     max_kept: u64,
+    /// The checks whose findings are dropped, because the plan has them off.
+    disabled: Vec<CheckId>,
     /// The times of all `lost-write` findings.
     pub(crate) lost_writes: LostWritesByTime,
 }
@@ -172,6 +174,7 @@ impl Default for Findings {
         Findings {
             by_cause: Vec::new(),
             max_kept: Finding::KEPT_PER_CAUSE,
+            disabled: Vec::new(),
             lost_writes: LostWritesByTime::default(),
         }
     }
@@ -188,8 +191,30 @@ struct CauseFindings {
 }
 
 impl Findings {
+    fn new(plan: &Plan) -> Findings {
+        let is_disabled = |check: &CheckId| !plan.is_check_enabled(*check);
+        Findings {
+            disabled: CheckId::ALL.into_iter().filter(is_disabled).collect(),
+            ..Findings::default()
+        }
+    }
+
+    fn clear(&mut self) {
+        *self = Findings {
+            disabled: std::mem::take(&mut self.disabled),
+            ..Findings::default()
+        };
+    }
+
+    fn is_disabled(&self, cause: Cause) -> bool {
+        self.disabled.contains(&cause.check())
+    }
+
     /// Counts a finding. Calls `found`, which formats it, only if it is kept.
     pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> RawFinding) {
+        if self.is_disabled(cause) {
+            return;
+        }
         let kept = self.max_kept;
         let by_cause = self.by_cause(cause);
         by_cause.total += 1;
@@ -200,6 +225,9 @@ impl Findings {
 
     /// Marks `client` as affected by `cause`.
     pub(crate) fn mark_affected(&mut self, cause: Cause, client: ClientId) {
+        if self.is_disabled(cause) {
+            return;
+        }
         let all = &mut self.by_cause(cause).affected_clients;
         let (word, bit) = (client.0 as usize / 64, client.0 % 64);
         if all.len() <= word {
@@ -428,7 +456,7 @@ macro_rules! checks {
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
                 let mut wanted = CheckState::SUBSCRIPTIONS;
                 $(
-                    let enabled = plan.checks.enabled(CheckId::$Id)
+                    let enabled = plan.is_check_enabled(CheckId::$Id)
                         && judged(CheckId::$Id)
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));
@@ -440,7 +468,7 @@ macro_rules! checks {
                     $($field,)*
                     state: CheckState::new(plan),
                     wanted,
-                    findings: Findings::default(),
+                    findings: Findings::new(plan),
                 }
             }
 
@@ -480,7 +508,7 @@ macro_rules! checks {
                     check.reset(plan);
                 })*
                 self.state.reset(plan);
-                self.findings = Findings::default();
+                self.findings.clear();
             }
         }
 
@@ -568,8 +596,11 @@ impl Checks {
 
     /// Replaces all findings with one that says `why` the run cannot be judged.
     pub(crate) fn replace_findings(&mut self, cause: Cause, why: String) {
+        if self.findings.is_disabled(cause) {
+            return;
+        }
         let found = RawFinding::of_nodes(cause, Time::ZERO, why);
-        self.findings = Findings::default();
+        self.findings.clear();
         self.findings.add(found.cause, || found);
     }
 

@@ -12,7 +12,7 @@ use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 
 /// Returns the address that a client is configured with: a node's host name under `dns.hostnames`.
 pub(super) fn configured_address(plan: &Plan, address: Addr) -> Addr {
-    let dns = &plan.real.dns;
+    let dns = plan.dns();
     let node = plan.addresses.node(address).filter(|_| dns.uses_hostnames);
     node.and_then(|node| dns.host_record(InstanceId::Node(node)).address)
         .unwrap_or(address)
@@ -60,7 +60,7 @@ impl ActiveRun<'_> {
         mut at: Time,
         sched: &mut Scheduler,
     ) -> Option<(ConnId, HostId)> {
-        let (dns, resolver) = (&self.state.plan.real.dns, &mut self.state.resolver);
+        let (dns, resolver) = (self.state.plan.dns(), &mut self.state.resolver);
         let (mut is_answered, mut is_resolved) = (true, true);
         if let Some(record) = dns.record_at(address) {
             let name = &dns.records[record].name;

@@ -305,10 +305,8 @@ impl ActiveRun<'_> {
     }
 
     fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
-        if self.state.plan.checks.enabled(cause.check()) {
-            let found = || RawFinding::of_nodes(cause, now, why);
-            self.state.recorder.checks.findings.add(cause, found);
-        }
+        let found = || RawFinding::of_nodes(cause, now, why);
+        self.state.recorder.checks.findings.add(cause, found);
     }
 
     /// Hands a process an input and schedules its turn.

@@ -16,8 +16,8 @@ use rebound_engine::{
 use rebound_net::{ConnectionSide, HostId};
 use rebound_scenario::results::{
     BudgetExhaustion, Cause, CheckId, ClientCounts, ClientGroupTally, Finding,
-    FindingCauseAndSubjects, MODEL, ReadOrWrite, ResyncCounts, RunReport, StepReport, Verdict,
-    WriteCounts,
+    FindingCauseAndSubjects, MODEL, ReadOrWrite, ResyncCounts, RunExtensions, RunReport,
+    StepReport, Verdict, WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::{ExternalClients, RecordedClients};
 use rebound_scenario::scenario::programs::RunChoices;
@@ -480,6 +480,14 @@ impl ScenarioRunner {
         Some(stopped)
     }
 
+    /// Returns the results of the last run that its [`RunReport`] has no field for.
+    #[doc(hidden)]
+    pub fn extensions(&self) -> RunExtensions {
+        RunExtensions {
+            programs: self.plan.program_reports(),
+        }
+    }
+
     fn report(&mut self, seed: u64, stop: StopReason) -> RunReport {
         let stopped = self.budget_stop(stop);
         let state = &mut self.state;
@@ -528,7 +536,7 @@ impl ScenarioRunner {
             verdict,
             steps,
             stopped,
-            checks_off: self.plan.checks.turned_off(),
+            checks_off: self.plan.checks_turned_off(),
             trace_hash: format!("{:032x}", state.recorder.hash.finish()),
             events: self.sched.events(),
             virtual_ns: self.sched.now().nanos(),

@@ -4,6 +4,7 @@ mod cause;
 mod check;
 mod choices;
 mod detail;
+mod extensions;
 mod finding_data;
 mod latencies;
 mod real_servers;
@@ -36,6 +37,7 @@ pub use detail::{
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
     SweepDetailTally, TimeBins,
 };
+pub use extensions::RunExtensions;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use latencies::{LatencyHistogram, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};

@@ -129,14 +129,14 @@ impl Plan {
     /// Describes the first access setting that may keep a process from working with another, such as
     /// `sentinel/0 has no auth-pass, but a requires a password`.
     pub fn access_restriction(&self) -> Option<&str> {
-        self.real.access_restriction.as_deref()
+        self.extensions().access_restriction.as_deref()
     }
 
     /// Describes a setting that can decide the outcome and that the model does not simulate.
     pub fn unsimulated_setting(&self) -> Option<String> {
         let access = self
             .access_restriction()
-            .filter(|_| self.real.has_access_settings);
+            .filter(|_| self.extensions().has_access_settings);
         access
             .map(str::to_owned)
             .or_else(|| self.unresolved_announcement())

@@ -76,7 +76,7 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
         let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
         vec![format!("to {}", nodes.join(", "))]
     } else if let TimelineAction::Dns(DnsFault::Removed(record), _) = *action {
-        vec![plan.real.dns.records[record].short_name().to_owned()]
+        vec![plan.dns().records[record].short_name().to_owned()]
     } else if let TimelineAction::RestartWith(_, changes) = action {
         let version = changes.version.as_ref().map(|it| format!("as {}", it.name));
         let host = changes

@@ -60,55 +60,6 @@ pub struct AllChecksConfig {
     pub missing_redirect: CheckToggle,
 }
 
-/// Connects each check that has settings to its field. The list is closed, because
-/// [`AllChecksConfig`] has been released and gains no fields.
-macro_rules! configurable_checks {
-    ($($Id:ident: $field:ident,)*) => {
-        impl AllChecksConfig {
-            /// Returns `true` if `check` is on.
-            pub const fn enabled(&self, check: CheckId) -> bool {
-                $(if let CheckId::$Id = check {
-                    return self.$field.enabled;
-                })*
-                true
-            }
-        }
-
-        impl CheckId {
-            /// Returns `true` if the check has no settings and cannot be turned off.
-            pub const fn is_always_on(self) -> bool {
-                !matches!(self, $(CheckId::$Id)|*)
-            }
-        }
-    };
-}
-
-configurable_checks! {
-    Bounce: bounce,
-    LostWrite: lost_write,
-    DuplicateWrite: duplicate_write,
-    TwoPrimaries: two_primaries,
-    NoPrimary: no_primary,
-    StuckClient: stuck_client,
-    LostMessage: lost_message,
-    UndoneMigration: undone_migration,
-    TwoInOneEpoch: two_in_one_epoch,
-    UnvotedElection: unvoted_election,
-    ErrorSurfaced: error_surfaced,
-    ConnectionStorm: connection_storm,
-    StaleRedirect: stale_redirect,
-    ThunderingHerd: thundering_herd,
-    EarlyUnblock: early_unblock,
-    StaleRead: stale_read,
-    Linearizability: linearizability,
-    OrphanedReplica: orphaned_replica,
-    FalseQuorum: false_quorum,
-    DivergedReplica: diverged_replica,
-    OverstatedWait: overstated_wait,
-    InconsistentSlots: inconsistent_slots,
-    MissingRedirect: missing_redirect,
-}
-
 impl AllChecksConfig {
     /// Returns the checks that are on by default and off here.
     pub fn turned_off(&self) -> Vec<CheckId> {
@@ -292,6 +243,29 @@ pub struct LinearizabilityCheckConfig {
     pub readonly_clients: bool,
 }
 
+/// The settings of `still-blocked`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "StillBlocked", expecting = "an object")]
+pub struct StillBlockedCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that a node has to release a client once it no longer serves the client's key.
+    pub within: Duration,
+}
+
+/// The settings of `broken-durability`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "BrokenDurability", expecting = "an object")]
+pub struct DurabilityCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that a server on a healthy disk has to sync a rename, or an append under
+    /// `appendfsync everysec`.
+    pub within: Duration,
+}
+
 /// Implements `Default` for each struct, with the given value.
 macro_rules! defaults {
     ($($config:ident $fields:tt,)*) => {
@@ -315,5 +289,10 @@ defaults! {
     LostMessageCheckConfig { enabled: true, within: Duration::secs(1) },
     ErrorSurfacedCheckConfig { enabled: true, ignore: Vec::new() },
     ConnectionStormCheckConfig { enabled: true, max_opened: 50, within: Duration::secs(1) },
+    // A cluster node releases clients in `clientsCron`, which visits each about once a second
+    // (`clientsCronHandleTimeout`, 9.1.2, timeout.c:70).
+    StillBlockedCheckConfig { enabled: true, within: Duration::secs(2) },
+    // `flushAppendOnlyFile` (9.1.2, aof.c:1385) begins an `fsync` every second under `everysec`.
+    DurabilityCheckConfig { enabled: true, within: Duration::secs(2) },
     ThunderingHerdCheckConfig { enabled: false, max_requests: 1000, within: Duration::millis(10) },
 }

@@ -124,7 +124,7 @@ impl Plan {
     /// Returns the host name of whatever listens at `address`, if the scenario uses DNS.
     #[doc(hidden)]
     pub fn host_name_of(&self, address: Addr) -> Option<&str> {
-        let dns = Some(&self.real.dns).filter(|dns| dns.is_configured)?;
+        let dns = Some(self.dns()).filter(|dns| dns.is_configured)?;
         if let Some(index) = dns.record_at(address) {
             return Some(&dns.records[index].name);
         }

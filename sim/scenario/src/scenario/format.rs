@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::action::ActionKind;
-use super::check_config::AllChecksConfig;
 use super::check_id::CheckId;
+use super::check_settings::ChecksSection;
 use super::dns_format::DnsSection;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
@@ -101,7 +101,7 @@ pub struct ScenarioFile {
     pub choices: Option<Schedule>,
     /// The checks. Most are on unless turned off.
     #[serde(default)]
-    pub checks: AllChecksConfig,
+    pub checks: ChecksSection,
     /// The expected results of a sweep.
     #[serde(default)]
     pub expect: Vec<ExpectationSpec>,

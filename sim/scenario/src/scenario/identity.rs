@@ -24,7 +24,7 @@ impl Plan {
     pub fn sentinel_plan(&self, sentinel: SentinelId) -> Option<SentinelPlan> {
         let mut plan = self.sentinel.clone()?;
         if let Some(own) = self
-            .real
+            .extensions()
             .sentinel_instance(sentinel)
             .and_then(|it| it.config.as_ref())
         {
@@ -47,9 +47,12 @@ impl Plan {
     /// Returns whether a process restarts without any of its files, and so with a new ID.
     pub fn loses_volume(&self, process: InstanceId, changes_address: bool) -> bool {
         match process {
-            InstanceId::Node(node) => self.real.nodes_without_volume.contains(&node),
+            InstanceId::Node(node) => self.extensions().nodes_without_volume.contains(&node),
             InstanceId::Sentinel(id) => {
-                let has_volume = self.real.sentinel_instance(id).and_then(|it| it.has_volume);
+                let has_volume = self
+                    .extensions()
+                    .sentinel_instance(id)
+                    .and_then(|it| it.has_volume);
                 !has_volume.unwrap_or(!changes_address)
             }
         }

@@ -53,7 +53,7 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         let why = format!("{setting}, which the model does not simulate");
         refuse("nodes".to_owned(), &why);
     }
-    if !plan.real.known_problems.is_empty() {
+    if !plan.extensions().known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
     }
     if plan.sentinel_service() != MONITORED {
@@ -62,7 +62,7 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
             "live runs use the name mymaster",
         );
     }
-    if plan.real.dns.is_configured {
+    if plan.dns().is_configured {
         refuse("dns".to_owned(), "live runs do not support DNS");
     }
     if !plan.names.is_empty() {

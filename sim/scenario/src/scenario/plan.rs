@@ -471,7 +471,7 @@ impl Plan {
         if index < u16::from(count) {
             return Some(SentinelId(index as u8));
         }
-        let mut later = self.real.sentinel_addresses.iter();
+        let mut later = self.extensions().sentinel_addresses.iter();
         later
             .find(|(own, _)| *own == address)
             .map(|(_, sentinel)| *sentinel)

@@ -1,16 +1,12 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
-use std::collections::BTreeSet;
-
-use super::identity::SentinelInstancePlan;
-use super::programs::ProgramPlan;
 use super::{
-    DnsPlan, ExercisePlan, Plan, ServerExpectation, StepTiming, TimelineAction, TimelineStep,
-    Trigger,
+    ExercisePlan, Plan, PlanExtensions, ServerExpectation, StepTiming, TimelineAction,
+    TimelineStep, Trigger,
 };
 use rebound_engine::Duration;
 use rebound_server::sentinel::{InstanceId, SentinelId};
-use rebound_server::valkey::{Addr, NodeId};
+use rebound_server::valkey::NodeId;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
 pub type ServerSetting = (String, String);
@@ -29,24 +25,10 @@ pub struct RealServerPlan {
     pub commands: Vec<RawCommand>,
     /// The expectations that name real servers, in the order of the file.
     pub expectations: Vec<ServerExpectation>,
-    /// The programs that the command line has added.
-    pub(super) programs: Option<ProgramPlan>,
     /// The workloads that [`TimelineAction::Exercise`] refers to.
     pub exercises: Vec<ExercisePlan>,
-    /// The names that resolve.
-    #[doc(hidden)]
-    pub dns: DnsPlan,
-    /// By Sentinel.
-    pub(super) sentinel_instances: Vec<SentinelInstancePlan>,
-    /// The addresses to which restarts move Sentinels.
-    pub(super) sentinel_addresses: Vec<(Addr, SentinelId)>,
-    pub(super) nodes_without_volume: BTreeSet<NodeId>,
-    /// True if a `server_config` has passwords, ACL users or renamed commands.
-    pub(super) has_access_settings: bool,
-    /// See [`Plan::access_restriction`].
-    pub(super) access_restriction: Option<String>,
-    /// See [`Plan::describe_known_problems`].
-    pub(super) known_problems: Vec<String>,
+    /// Stored here only because [`Plan`] cannot gain a field. Use [`Plan::extensions`].
+    pub(super) extensions: PlanExtensions,
 }
 
 impl RealServerPlan {
@@ -56,7 +38,9 @@ impl RealServerPlan {
             InstanceId::Node(node) => [self.node_settings.get(usize::from(node.0)), None],
             InstanceId::Sentinel(id) => [
                 Some(&self.sentinel_settings),
-                self.sentinel_instance(id).map(|own| &own.settings),
+                self.extensions
+                    .sentinel_instance(id)
+                    .map(|own| &own.settings),
             ],
         };
         lists.into_iter().flatten().flatten()
@@ -64,16 +48,16 @@ impl RealServerPlan {
 
     /// Returns the lines of every `server_config`.
     pub fn all_settings(&self) -> impl Iterator<Item = &ServerSetting> {
-        let own = self.sentinel_instances.iter().flat_map(|it| &it.settings);
+        let own = self
+            .extensions
+            .sentinel_instances
+            .iter()
+            .flat_map(|it| &it.settings);
         self.node_settings
             .iter()
             .flatten()
             .chain(&self.sentinel_settings)
             .chain(own)
-    }
-
-    pub(super) fn sentinel_instance(&self, id: SentinelId) -> Option<&SentinelInstancePlan> {
-        self.sentinel_instances.get(usize::from(id.0))
     }
 }
 
@@ -226,7 +210,7 @@ impl Plan {
 
     /// Returns that path and reason if the servers use names whose records can change.
     fn changing_hostnames(&self) -> Option<(String, String)> {
-        let dns = &self.real.dns;
+        let dns = self.dns();
         let can_change = || self.changes_addresses() || dns.records.iter().any(|it| it.vanishes);
         let why = "records change in this scenario, and the model's servers do not resolve names";
         let announced = (!dns.announcing.is_empty()).then_some("server_config");
@@ -239,7 +223,7 @@ impl Plan {
 
     /// Describes the scenario's `known_problems`, which keep every run from being judged.
     pub fn describe_known_problems(&self) -> Option<String> {
-        let problems = &self.real.known_problems;
+        let problems = &self.extensions().known_problems;
         (!problems.is_empty()).then(|| {
             format!(
                 "{} No run reproduces this. Once it is fixed or ruled out, run `rebound init` again \
@@ -251,7 +235,7 @@ impl Plan {
 
     /// Describes a Sentinel that cannot resolve the name that a node announces, if there is one.
     pub(super) fn unresolved_announcement(&self) -> Option<String> {
-        let dns = Some(&self.real.dns).filter(|dns| dns.is_configured)?;
+        let dns = Some(self.dns()).filter(|dns| dns.is_configured)?;
         let mut nodes = self.addresses.nodes();
         let (_, node) = nodes.find(|(id, _)| dns.announces_name(InstanceId::Node(*id)))?;
         let resolves = |id: &SentinelId| {

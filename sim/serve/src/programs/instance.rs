@@ -76,7 +76,7 @@ impl<'a> ProgramInstance<'a> {
         let mut options = ProgramMachineOptions::new(seed, program_ip(index));
         options.host_name = config.plan.program_name(index).to_owned();
         options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
-        if config.plan.real.dns.is_configured {
+        if config.plan.dns().is_configured {
             options.variables.extend(host_name_variables(&own));
         }
         options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));

@@ -5,7 +5,7 @@ use rebound_batch::explain::{RunExplanation, WorstOutages};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
-use rebound_sim::results::{RunReport, Verdict};
+use rebound_sim::results::{RunExtensions, RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
     ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
@@ -23,6 +23,7 @@ use rebound_batch::verify::RunSpec;
 /// Everything that a run's page shows.
 pub struct RunPageData {
     pub report: RunReport,
+    pub extensions: RunExtensions,
     pub explanation: RunExplanation,
     /// The parts that need the scenario, or the reason that they are missing.
     pub details: Result<RunPageDetails, String>,
@@ -96,7 +97,7 @@ pub fn capture_with_focus(
         activity: CommandRateCollector::default(),
         outages: WorstOutages::new(&case.plan, None),
     };
-    let report = case.run(&mut sink)?;
+    let (report, extensions) = case.run_extended(&mut sink)?;
     let explanation = RunExplanation::new(case, &report, &sink.outages)?;
     let worst = report.worst_first();
     let worst = worst.iter().find_map(|finding| finding.client_id());
@@ -115,6 +116,7 @@ pub fn capture_with_focus(
     };
     Ok(RunPageData {
         report,
+        extensions,
         explanation,
         details: Ok(details),
         cause: None,

@@ -56,7 +56,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
         render_findings(report, details.is_ok()),
-        render_programs(&run.explanation.programs),
+        render_programs(&run.extensions.programs),
         with_details(&|it| it.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",

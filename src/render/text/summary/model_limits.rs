@@ -15,7 +15,7 @@ type ModelLimit = (&'static str, fn(&Plan) -> bool);
 const LIMITS: [ModelLimit; 11] = [
     (
         "its servers neither announce nor resolve host names",
-        |plan| plan.real.dns.is_configured,
+        |plan| plan.dns().is_configured,
     ),
     (
         "it does not replicate CLUSTER SETSLOT, so a failover during a migration can end differently",

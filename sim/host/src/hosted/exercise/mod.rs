@@ -310,6 +310,7 @@ impl ExerciseState {
             }
         }
         let (server, elapsed) = (&servers[index], now.since(last_turn));
-        replies::check_blocked_clients(clients, server, status, elapsed, context.effects);
+        let within = self.plan.extensions().checks.still_blocked.within;
+        replies::check_blocked_clients(clients, server, status, elapsed, within, context.effects);
     }
 }

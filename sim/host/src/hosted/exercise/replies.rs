@@ -17,9 +17,6 @@ use crate::reply::Resp;
 const PAYLOAD_COMMANDS: [&str; 3] = ["DUMP", "FUNCTION DUMP", "SCRIPT LOAD"];
 /// A longer payload could make a batch span several reads.
 const MAX_PAYLOAD_BYTES: usize = 2_048;
-/// The time that a node has to release a blocked client. A cluster node leaves that to `clientsCron`,
-/// which visits each client about once a second (`clientsCronHandleTimeout`, 9.1.2, timeout.c:70).
-const RELEASE_WITHIN: Duration = Duration::secs(2);
 /// The most time that one turn accounts for. A longer gap means that the process was stopped.
 const LONGEST_TURN: Duration = Duration::millis(110);
 
@@ -128,6 +125,7 @@ pub(super) fn check_blocked_clients(
     server: &RealServerInstance,
     status: &NodeStatus,
     elapsed: Duration,
+    release_within: Duration,
     effects: &mut Vec<Effect>,
 ) {
     // `FAILOVER` releases clients when it completes, and a loading server runs no `clientsCron`.
@@ -158,10 +156,10 @@ pub(super) fn check_blocked_clients(
         batch.unserved_for += elapsed.min(LONGEST_TURN);
         if let Some(since) = batch
             .blocked_at
-            .take_if(|_| batch.unserved_for >= RELEASE_WITHIN)
+            .take_if(|_| batch.unserved_for >= release_within)
         {
             let why = format!(
-                "A client has been blocked in {} at {name} since {since}, although {name} has {state} for {RELEASE_WITHIN} or more.",
+                "A client has been blocked in {} at {name} since {since}, although {name} has {state} for {release_within} or more.",
                 batch.last_command,
                 name = server.name()
             );

@@ -169,7 +169,7 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
     // A Sentinel knows a replica that announces a name only if it can resolve that name.
-    let replicas = replicas.filter(|node| !plan.real.dns.announces_name(InstanceId::Node(*node)));
+    let replicas = replicas.filter(|node| !plan.dns().announces_name(InstanceId::Node(*node)));
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
     let password = has_password.then(|| quote(plan.shared_password()));
     let mut lines = vec![format!(

@@ -15,7 +15,7 @@ pub(super) fn machine_options(
 ) -> ProgramMachineOptions {
     let (server, clock) = (&servers[index], servers.clock());
     let mut options = ProgramMachineOptions::new(seed, *server.address().ip());
-    options.host_name = plan.real.dns.records[index].short_name().to_owned();
+    options.host_name = plan.dns().records[index].short_name().to_owned();
     options.variables = variables(plan, servers, server);
     options
         .variables
@@ -30,7 +30,7 @@ fn variables(
     servers: &RealServers,
     own: &RealServerInstance,
 ) -> Vec<(String, String)> {
-    let dns = &plan.real.dns;
+    let dns = plan.dns();
     let host = |server: &RealServerInstance| {
         if dns.announces_name(server.id()) {
             dns.host_record(server.id()).name.clone()

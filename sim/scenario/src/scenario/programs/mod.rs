@@ -50,7 +50,7 @@ pub struct ProgramPlan {
 impl Plan {
     /// Returns the programs, if any take part.
     pub fn programs(&self) -> Option<&ProgramPlan> {
-        self.real.programs.as_ref()
+        self.extensions().programs.as_ref()
     }
 
     /// Returns this plan with a program in place of each group that `launcher` targets.
@@ -99,7 +99,7 @@ impl Plan {
         }
         // The last millisecond lets the run see a program being killed.
         plan.limits.deadline = self.limits.deadline + EXIT_GRACE + Duration::millis(1);
-        plan.real.programs = Some(ProgramPlan {
+        plan.extensions_mut().programs = Some(ProgramPlan {
             launcher,
             scenario: Arc::new(self.clone()),
             first_group,
@@ -151,7 +151,7 @@ impl Plan {
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
         let mut plan = Plan::clone(self);
-        if let Some(programs) = &mut plan.real.programs {
+        if let Some(programs) = &mut plan.real.extensions.programs {
             for (group, own) in plan.groups[programs.first_group..].iter_mut().zip(&clients) {
                 group.count = own.len() as u32;
                 group.policy.readonly = own.iter().any(|client| client.readonly);

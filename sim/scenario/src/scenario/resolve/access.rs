@@ -98,7 +98,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
         .real
         .all_settings()
         .any(|(name, _)| is_access_setting(name));
-    plan.real.has_access_settings = has_settings;
+    plan.extensions_mut().has_access_settings = has_settings;
     if has_settings && plan.password.is_none() {
         plan.password = plan
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))
@@ -128,11 +128,11 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
     }
     check_raw_commands(plan)?;
     let all = || nodes.iter().chain(&sentinels);
-    plan.real.access_restriction = all()
+    plan.extensions_mut().access_restriction = all()
         .find_map(acl_restriction)
         .or_else(|| password_mismatch(plan, &nodes, &sentinels))
         .or_else(|| all().find_map(|process| missing_command(plan, process)));
-    if plan.real.access_restriction.is_none() {
+    if plan.extensions().access_restriction.is_none() {
         for (node, (_, access)) in plan.nodes.iter_mut().zip(&nodes) {
             node.config.requirepass = access.required_password.is_some();
             node.config.primaryauth = access.node_password.is_some();

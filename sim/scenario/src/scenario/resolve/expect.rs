@@ -1,7 +1,7 @@
 //! Validation of the expected results that a scenario declares.
 
 use super::{FieldError, Result, check, names};
-use crate::scenario::check_config::AllChecksConfig;
+use crate::scenario::check_settings::ChecksSection;
 use crate::scenario::format::ExpectationSpec;
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
 use crate::scenario::quoted;
@@ -11,7 +11,7 @@ use rebound_server::valkey::Behaviour;
 pub(crate) fn resolve_expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
-    checks: &AllChecksConfig,
+    checks: &ChecksSection,
 ) -> Result<Vec<Expectation>> {
     let mut expectations: Vec<Expectation> = Vec::new();
     for (index, expected) in written.iter().enumerate() {
@@ -161,7 +161,7 @@ fn duplicate_error(path: String, behaviour: &Behaviour) -> FieldError {
     )
 }
 
-fn check_findings(path: &str, expected: &ExpectationSpec, checks: &AllChecksConfig) -> Result<()> {
+fn check_findings(path: &str, expected: &ExpectationSpec, checks: &ChecksSection) -> Result<()> {
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();

@@ -99,7 +99,7 @@ fn reserve(
         );
     };
     let addr = (addresses.intern(host, port)).map_err(|why| FieldError::new(path, why))?;
-    let of_sentinels = &mut context.real.sentinel_addresses;
+    let of_sentinels = &mut context.real.extensions.sentinel_addresses;
     let sentinel = of_sentinels
         .iter()
         .find(|(own, _)| *own == addr)

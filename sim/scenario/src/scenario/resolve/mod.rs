@@ -35,6 +35,7 @@ pub(super) use self::network::is_default_latency;
 pub use self::real::refusal as server_config_refusal;
 
 use self::names::ScenarioNameTable;
+use super::check_settings::ChecksSection;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
@@ -84,7 +85,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     let service = sentinel::service_name(scenario)?;
     let mut real = real::plan(scenario)?;
     if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
-        real.sentinel_instances = sentinel::instances(written, all, service)?;
+        real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
     }
     let mut context = timeline::ActionResolveContext {
         real: &mut real,
@@ -95,13 +96,10 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         service,
     };
     lifecycle::reserve_addresses(scenario, &mut context)?;
-    context.real.dns = dns::plan(scenario, &names, context.real, context.addresses)?;
+    context.real.extensions.dns = dns::plan(scenario, &names, context.real, context.addresses)?;
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;
-    check::require_positive(
-        "checks.thundering-herd.within",
-        scenario.checks.thundering_herd.within,
-    )?;
+    validate_checks(&scenario.checks)?;
     let server_expectations = expect::server_expectations(&scenario.expect)?;
     let expect = expect::resolve_expectations(&scenario.expect, behaviour, &scenario.checks)?;
     let mut plan = Plan {
@@ -130,11 +128,12 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
             TieBreakSpec::Fifo => TieBreak::Fifo,
             TieBreakSpec::Seeded => TieBreak::Seeded,
         },
-        checks: scenario.checks.clone(),
+        checks: scenario.checks.released(),
         expect,
         real,
         zones: names.zones,
     };
+    plan.extensions_mut().checks = scenario.checks.extended();
     plan.real.expectations = server_expectations;
     access::resolve(&mut plan)?;
     zones::check_action_count(plan.actions())?;
@@ -150,6 +149,29 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         return Err(FieldError::new(step.place, message));
     }
     Ok(plan)
+}
+
+fn validate_checks(checks: &ChecksSection) -> Result<()> {
+    if !checks.budget_exceeded.enabled {
+        bail!(
+            "checks.budget-exceeded.enabled",
+            "a run that was stopped early cannot be clean: expected higher limits in \"budget\" instead"
+        );
+    }
+    for (path, duration) in [
+        (
+            "checks.thundering-herd.within",
+            checks.thundering_herd.within,
+        ),
+        ("checks.still-blocked.within", checks.still_blocked.within),
+        (
+            "checks.broken-durability.within",
+            checks.broken_durability.within,
+        ),
+    ] {
+        check::require_positive(path, duration)?;
+    }
+    Ok(())
 }
 
 /// Sets each budget to the scenario's value, or else to the default for the plan's load.

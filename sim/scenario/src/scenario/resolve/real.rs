@@ -222,9 +222,9 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
                 "expected one line of text"
             );
         }
-        plan.known_problems.push(problem.clone());
+        plan.extensions.known_problems.push(problem.clone());
     }
-    plan.nodes_without_volume = nodes::without_volume(scenario).collect();
+    plan.extensions.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
 }
 

@@ -468,7 +468,7 @@ fn single_action(
             TimelineAction::Dns(fault, duration(lasts)?)
         }
         ActionSpec::RemoveRecord { name, lasts } => {
-            let fault = dns::removed_record(at("name"), name, &context.real.dns)?;
+            let fault = dns::removed_record(at("name"), name, &context.real.extensions.dns)?;
             TimelineAction::Dns(fault, duration(lasts)?)
         }
         ActionSpec::JumpClock {

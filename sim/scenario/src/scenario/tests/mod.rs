@@ -206,3 +206,29 @@ fn the_hash_is_that_of_the_files_contents() {
     set(&mut other, "/description", json!("another"));
     assert_ne!(one.hash, parse_value(&other).expect("right").hash);
 }
+
+#[test]
+fn each_check_is_turned_off_by_its_name_unless_it_reports_a_stopped_run() {
+    use crate::results::CheckId;
+
+    for check in CheckId::ALL {
+        let mut document = base();
+        for other in CheckId::ALL {
+            document["checks"][other.name()] = json!({"enabled": other != check});
+        }
+        let parsed = parse_value(&document);
+        if check == CheckId::BudgetExceeded {
+            assert!(
+                parsed
+                    .unwrap_err()
+                    .message
+                    .contains("higher limits in \"budget\"")
+            );
+            continue;
+        }
+        let plan = parsed.unwrap();
+        for other in CheckId::ALL {
+            assert_eq!(plan.is_check_enabled(other), other != check, "{check:?}");
+        }
+    }
+}

@@ -82,7 +82,9 @@ impl DurabilityChecks {
         let state = &mut self.servers[index];
         // Not all releases of Redis 7.0 sync the directory after a rename.
         let syncs_directories = server.binary().is_at_least(7, 2);
-        state.monitor = DurabilityMonitor::new(server.name(), config_text, syncs_directories);
+        let within = self.plan.extensions().checks.broken_durability.within;
+        state.monitor =
+            DurabilityMonitor::new(server.name(), config_text, syncs_directories, within);
         state.has_loaded = false;
         if server.config().persistence == Persistence::None {
             state.promised_writes.clear();

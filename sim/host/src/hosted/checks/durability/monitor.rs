@@ -11,9 +11,6 @@ use super::replies::{DurabilityClaim, ReplyPairing, RequestArrival};
 use super::settings::{FsyncPolicy, PersistenceSettings};
 use crate::kernel::{DiskChangeId, DiskEvent, FileId, InodeNumber, KernelOutput, RenamedFile};
 
-/// The longest that a server on a healthy disk may leave a promised change unsynced.
-/// `flushAppendOnlyFile` (9.1.2, aof.c:1385) begins an `fsync` every second under `everysec`.
-const MAX_UNSYNCED_AGE: Duration = Duration::secs(2);
 /// A longer gap between two iterations of the event loop counts as this, because the process may
 /// have been stopped.
 const MAX_ITERATION_GAP: Duration = Duration::millis(100);
@@ -44,6 +41,8 @@ pub(super) struct DurabilityMonitor {
     name: String,
     /// True if this version syncs the directory after a rename.
     syncs_directories: bool,
+    /// The longest that a server on a healthy disk may leave a promised change unsynced.
+    sync_within: Duration,
     /// True if the wall clock, by which the server times its `fsync`s, has been set back.
     pub(super) clock_went_back: bool,
     /// `None` until the first append. After a full resync or `CONFIG SET appendonly yes`, a server
@@ -60,11 +59,17 @@ pub(super) struct DurabilityMonitor {
 
 impl DurabilityMonitor {
     /// Begins to watch the server `name`, which starts with the configuration file `config`.
-    pub(super) fn new(name: &str, config: &str, syncs_directories: bool) -> Self {
+    pub(super) fn new(
+        name: &str,
+        config: &str,
+        syncs_directories: bool,
+        sync_within: Duration,
+    ) -> Self {
         DurabilityMonitor {
             settings: PersistenceSettings::parse(config),
             name: name.to_owned(),
             syncs_directories,
+            sync_within,
             ..DurabilityMonitor::default()
         }
     }
@@ -210,10 +215,11 @@ impl DurabilityMonitor {
         self.renames
             .retain(|rename| !is_disk_impaired && !is_durable(rename.change));
         self.renames.iter_mut().for_each(|rename| rename.age += gap);
-        if let Some(rename) = self.renames.pop_if(|rename| rename.age > MAX_UNSYNCED_AGE) {
+        let sync_within = self.sync_within;
+        if let Some(rename) = self.renames.pop_if(|rename| rename.age > sync_within) {
             self.record_finding(Cause::UnsyncedRename, || {
                 format!(
-                    "renamed a file to {} and had not synced its directory {MAX_UNSYNCED_AGE} \
+                    "renamed a file to {} and had not synced its directory {sync_within} \
                      later, so a power loss can undo the rename.",
                     rename.to
                 )
@@ -232,11 +238,11 @@ impl DurabilityMonitor {
         } else {
             log.age + gap
         };
-        if log.age > MAX_UNSYNCED_AGE && self.settings.policy == Some(FsyncPolicy::EverySecond) {
+        if log.age > sync_within && self.settings.policy == Some(FsyncPolicy::EverySecond) {
             let path = Arc::clone(&log.path);
             self.record_finding(Cause::LateSync, || {
                 format!(
-                    "left data in {path} unsynced for more than {MAX_UNSYNCED_AGE} on a healthy \
+                    "left data in {path} unsynced for more than {sync_within} on a healthy \
                      disk, although appendfsync is everysec."
                 )
             });

@@ -9,7 +9,7 @@ use crate::resp::encode;
 /// Returns the causes that a server with this `appendfsync` is flagged for after `calls`.
 fn causes(policy: &str, calls: &str) -> Vec<Cause> {
     let config = format!("appendonly yes\nappendfsync {policy}\n");
-    let mut monitor = DurabilityMonitor::new("a", &config, true);
+    let mut monitor = DurabilityMonitor::new("a", &config, true, Duration::secs(2));
     let (socket, inode, mut now) = (FileId(1), InodeNumber::default(), Time::ZERO);
     let mut directory_synced = false;
     for (change, call) in (0..).map(DiskChangeId).zip(calls.split(' ')) {

@@ -46,7 +46,7 @@ impl NodeAddressMap {
             return Some(self.identify(SocketAddrV4::new(ip, port)));
         }
         let plan = self.0.as_ref()?;
-        let record = &plan.real.dns.records[plan.real.dns.find(host)?];
+        let record = &plan.dns().records[plan.dns().find(host)?];
         if let DnsTarget::LoadBalancer(address) = record.target {
             return Some(SocketAddrV4::new(simulated_ip(address), port));
         }

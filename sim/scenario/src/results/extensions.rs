@@ -1,0 +1,17 @@
+//! The part of a run's results that can gain fields.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::scenario::programs::ProgramReport;
+
+/// The results of a run that have no field in `RunReport`, which users can construct.
+//
+// JSON has these fields beside those of the report. Each needs a default, for stored results.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunExtensions {
+    /// The programs that took part. Missing if there were none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramReport>,
+}

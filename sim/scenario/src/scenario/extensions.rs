@@ -1,0 +1,59 @@
+//! The part of a [`Plan`] that can gain fields.
+
+use std::collections::BTreeSet;
+
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::{Addr, NodeId};
+
+use super::check_settings::ExtendedChecksConfig;
+use super::identity::SentinelInstancePlan;
+use super::programs::ProgramPlan;
+use super::{DnsPlan, Plan};
+
+/// The data of a plan that has no field in [`Plan`], which users can construct.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct PlanExtensions {
+    /// The settings of the checks that [`Plan::checks`] lacks.
+    pub checks: ExtendedChecksConfig,
+    pub(super) dns: DnsPlan,
+    /// The programs that the command line has added.
+    pub(super) programs: Option<ProgramPlan>,
+    /// By Sentinel.
+    pub(super) sentinel_instances: Vec<SentinelInstancePlan>,
+    /// The addresses to which restarts move Sentinels.
+    pub(super) sentinel_addresses: Vec<(Addr, SentinelId)>,
+    pub(super) nodes_without_volume: BTreeSet<NodeId>,
+    /// True if a `server_config` has passwords, ACL users or renamed commands.
+    pub(super) has_access_settings: bool,
+    /// See [`Plan::access_restriction`].
+    pub(super) access_restriction: Option<String>,
+    /// See [`Plan::describe_known_problems`].
+    pub(super) known_problems: Vec<String>,
+}
+
+impl PlanExtensions {
+    pub(super) fn sentinel_instance(&self, id: SentinelId) -> Option<&SentinelInstancePlan> {
+        self.sentinel_instances.get(usize::from(id.0))
+    }
+}
+
+impl Plan {
+    /// Returns the data that has no field of its own.
+    #[doc(hidden)]
+    pub fn extensions(&self) -> &PlanExtensions {
+        &self.real.extensions
+    }
+
+    /// Returns [`extensions`](Self::extensions) for changing.
+    #[doc(hidden)]
+    pub fn extensions_mut(&mut self) -> &mut PlanExtensions {
+        &mut self.real.extensions
+    }
+
+    /// Returns the names that resolve.
+    #[doc(hidden)]
+    pub fn dns(&self) -> &DnsPlan {
+        &self.extensions().dns
+    }
+}
