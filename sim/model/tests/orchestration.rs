@@ -6,6 +6,7 @@ use rebound_net::{ConnectFailure, TcpEvent};
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{StepOutcome, StepReport};
 use rebound_sim::scenario;
+use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::ServerEvent;
 use serde_json::{Value, json};
@@ -241,4 +242,83 @@ fn sentinel_monitors_one_primary_under_its_name() {
         };
         assert_eq!(outcome, expected, "step {index}");
     }
+}
+
+/// Returns the times of the selected events, in milliseconds.
+fn times_of(trace: &[Record], is_wanted: impl Fn(&Event) -> bool) -> Vec<u64> {
+    let wanted = trace.iter().filter(|record| is_wanted(&record.event));
+    wanted.map(|record| record.at.nanos() / 1_000_000).collect()
+}
+
+#[test]
+fn a_process_that_is_killed_while_it_boots_never_starts() {
+    for (fault, expected) in [
+        (json!({"crash": {"node": "b"}}), &[][..]),
+        (
+            json!({"crash": {"node": "b", "restart_after": "500ms"}}),
+            &[5_500],
+        ),
+        (
+            json!({"host_down": {"node": "b", "lasts": "500ms"}}),
+            &[5_500],
+        ),
+    ] {
+        let (_, trace) = run(json!({
+            "config": {"boot": "2s"},
+            "timeline": [
+                {"at": "1s", "do": {"crash": {"node": "b", "restart_after": "1s"}}},
+                {"at": "3s", "do": fault},
+            ],
+        }));
+        let is_restart = |event: &Event| {
+            matches!(
+                event,
+                Event::Fault {
+                    kind: FaultKind::Restart,
+                    ..
+                }
+            )
+        };
+        assert_eq!(times_of(&trace, is_restart), expected, "{fault}");
+    }
+}
+
+#[test]
+fn a_paused_sentinel_handles_sigterm_when_it_continues() {
+    let (_, trace) = run(json!({
+        "sentinel": {"count": 1},
+        "timeline": [
+            {"at": "1s", "do": {"pause": {"node": "sentinel/0", "lasts": "2s"}}},
+            {"at": "2s", "do": {"terminate": {"node": "sentinel/0", "grace": "10s"}}},
+            // The next process does not inherit the signal.
+            {"at": "4s", "do": {"restart": {"node": "sentinel/0"}}},
+            {"at": "5s", "do": {"pause": {"node": "sentinel/0", "lasts": "1s"}}},
+        ],
+    }));
+    let is_death = |event: &Event| {
+        matches!(
+            event,
+            Event::Sentinel {
+                what: SentinelEvent::Dies,
+                ..
+            }
+        )
+    };
+    assert_eq!(times_of(&trace, is_death), [3_000]);
+}
+
+#[test]
+fn a_sentinel_cannot_restart_while_its_host_is_down() {
+    let (steps, _) = run(json!({
+        "sentinel": {"count": 1},
+        "timeline": [
+            {"at": "1s", "do": {"host_down": {"node": "sentinel/0", "lasts": "5s"}}},
+            {"at": "2s", "do": {"restart": {"node": "sentinel/0"}}},
+        ],
+    }));
+    assert!(steps[1].failed());
+    assert_eq!(
+        steps[1].reason.as_deref(),
+        Some("The host of sentinel/0 was down.")
+    );
 }

@@ -407,8 +407,7 @@ impl ActiveRun<'_> {
                     node.stop_faults -= 1;
                     // `boot` does nothing while the process is stopped, so a boot that fell due
                     // during the pause happens now.
-                    let is_boot_due =
-                        !node.alive && node.launched_at + node.config.boot <= sched.now();
+                    let is_boot_due = node.is_boot_due(sched.now());
                     self.trace_node_fault(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if is_boot_due {
                         self.boot(id, true, sched);
@@ -437,6 +436,7 @@ impl ActiveRun<'_> {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.down_faults -= 1;
                 if node.down_faults == 0 {
+                    node.forget_past_launches(sched.now());
                     self.trace_node_fault(FaultKind::HostUp, FaultKind::HostDown, id, sched);
                     for host in self.hosts_of(id) {
                         // The host is back before its process, and refuses connections until that

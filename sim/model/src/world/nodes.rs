@@ -16,8 +16,8 @@ pub(super) struct NodeHost {
     pub(super) config: Config,
     /// `true` from the end of the boot time until the process dies.
     pub(super) alive: bool,
-    /// The launch time of the current or next process, or [`Time::NEVER`] if none is planned.
-    pub(super) launched_at: Time,
+    /// The launch times of the current process and of the planned ones, in no order.
+    launches: Vec<Time>,
     /// The role that the process reported last.
     pub(super) role: Option<Role>,
     pub(super) readiness: NodeReadiness,
@@ -39,7 +39,7 @@ impl NodeHost {
         NodeHost {
             config: plan.nodes[usize::from(id.0)].config.clone(),
             alive: false,
-            launched_at: Time::NEVER,
+            launches: Vec::new(),
             role: None,
             readiness: NodeReadiness::new(plan.root_of(id)),
             stop_faults: 0,
@@ -58,7 +58,17 @@ impl NodeHost {
 
     /// Returns whether a process is running or booting.
     pub(super) fn has_process(&self, now: Time) -> bool {
-        self.alive || self.launched_at <= now
+        self.alive || (self.down_faults == 0 && self.launches.iter().any(|at| *at <= now))
+    }
+
+    /// Returns whether a launched process has reached the end of its boot time.
+    pub(super) fn is_boot_due(&self, now: Time) -> bool {
+        !self.alive && self.launches.iter().any(|at| *at + self.config.boot <= now)
+    }
+
+    /// Voids the launches up to `now`. A restart that is planned for later still happens.
+    pub(super) fn forget_past_launches(&mut self, now: Time) {
+        self.launches.retain(|at| *at > now);
     }
 
     /// Returns the length of a turn that begins `now` and usually `takes` this long.
@@ -81,7 +91,9 @@ impl ActiveRun<'_> {
     /// Starts a node's process. One that is stopped while it boots starts when it continues.
     pub(super) fn boot(&mut self, id: NodeId, restarted: bool, sched: &mut Scheduler) {
         let node = self.node_mut(id);
-        if node.alive || node.down_faults > 0 || node.stop_faults > 0 {
+        // The event of a process that was killed while it booted is still in the queue.
+        let is_stale = restarted && !node.is_boot_due(sched.now());
+        if is_stale || node.alive || node.down_faults > 0 || node.stop_faults > 0 {
             return;
         }
         node.alive = true;
@@ -107,7 +119,7 @@ impl ActiveRun<'_> {
     pub(super) fn start_later(&mut self, id: NodeId, after: Duration, sched: &mut Scheduler) {
         let node = self.node_mut(id);
         let begins = sched.now() + after;
-        node.launched_at = node.launched_at.min(begins);
+        node.launches.push(begins);
         sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
     }
 
@@ -140,7 +152,7 @@ impl ActiveRun<'_> {
             .set_running(now, InstanceId::Node(id), false);
         let node = self.node_mut(id);
         let was_alive = std::mem::take(&mut node.alive);
-        node.launched_at = Time::NEVER;
+        node.forget_past_launches(now);
         node.role = None;
         node.readiness.forget_process();
         node.stop_faults = 0;

@@ -33,6 +33,8 @@ pub(super) struct ModelledSentinel {
     inbox: VecDeque<Input>,
     /// `true` if its timer fired while it was stopped or busy.
     is_late: bool,
+    /// `true` if `SIGTERM` arrived while it was stopped.
+    has_pending_sigterm: bool,
     tick_stream: StreamId,
     desync_stream: StreamId,
     disk_stream: StreamId,
@@ -59,6 +61,7 @@ impl ModelledSentinel {
             busy_until: Time::ZERO,
             inbox: VecDeque::new(),
             is_late: false,
+            has_pending_sigterm: false,
             tick_stream: stream("tick"),
             desync_stream: stream("desync"),
             disk_stream: stream("disk"),
@@ -123,6 +126,7 @@ impl ModelledSentinel {
             busy_until,
             inbox,
             is_late,
+            has_pending_sigterm,
             tick_stream: _,
             desync_stream: _,
             disk_stream: _,
@@ -133,6 +137,7 @@ impl ModelledSentinel {
         *busy_until = Time::ZERO;
         inbox.clear();
         *is_late = false;
+        *has_pending_sigterm = false;
     }
 }
 
@@ -190,6 +195,10 @@ impl Process for SentinelHandle {
             }
             // A Sentinel has no replicas to wait for and no data to save.
             real::Input::Terminate if !run.sentinel_host(id).is_stopped() => {
+                run.kill_sentinel(id, sched);
+            }
+            real::Input::Terminate => run.modelled_sentinel(id).has_pending_sigterm = true,
+            real::Input::Continue if run.modelled_sentinel(id).has_pending_sigterm => {
                 run.kill_sentinel(id, sched);
             }
             real::Input::Continue => run.on_sentinel_continued(id, sched),
@@ -421,11 +430,8 @@ impl ActiveRun<'_> {
                             .close(sched, end, conn, ConnectionSide::Initiator);
                     }
                 }
-                // An external client pairs replies with requests by their order alone, so it must not
-                // get one that was meant for the previous connection in its slot.
-                Effect::Answer(peer, ..)
-                    if self.external.is_some()
-                        && self.modelled_sentinel(id).has_unread_close(peer) => {}
+                // The slot may already belong to the next connection.
+                Effect::Answer(peer, ..) if self.modelled_sentinel(id).has_unread_close(peer) => {}
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self
                         .modelled_sentinel(id)

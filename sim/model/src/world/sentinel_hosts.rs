@@ -29,6 +29,11 @@ impl SentinelHost {
         self.stop_faults > 0
     }
 
+    /// Returns whether a fault keeps the host down.
+    pub(super) fn is_down(&self) -> bool {
+        self.down_faults > 0
+    }
+
     /// Returns the generation of the running process, if there is one.
     pub(super) fn running_generation(&self) -> Option<u32> {
         self.alive.then_some(self.generation.into())

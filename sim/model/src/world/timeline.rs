@@ -167,7 +167,7 @@ impl ActiveRun<'_> {
             InstanceId::Node(id) => {
                 let node = &self.state.nodes[usize::from(id.0)];
                 if required == RequiredProcessState::Dead && node.down_faults > 0 {
-                    return Some(TimelineStepProblem::HostIsDown(id));
+                    return Some(TimelineStepProblem::HostIsDown(process));
                 }
                 if required == RequiredProcessState::Serving && !node.alive && node.has_process(now)
                 {
@@ -175,7 +175,13 @@ impl ActiveRun<'_> {
                 }
                 node.has_process(now)
             }
-            InstanceId::Sentinel(id) => self.state.recorder.steps.is_running(id),
+            InstanceId::Sentinel(id) => {
+                let host = &self.state.sentinels[usize::from(id.0)];
+                if required == RequiredProcessState::Dead && host.is_down() {
+                    return Some(TimelineStepProblem::HostIsDown(process));
+                }
+                self.state.recorder.steps.is_running(id)
+            }
         };
         match required {
             RequiredProcessState::Started | RequiredProcessState::Serving => {

@@ -29,7 +29,7 @@ pub(super) enum TimelineStepProblem {
     StillBooting(NodeId),
     /// The program of the group at this index was in the wrong state, which the text gives.
     ProgramState(usize, &'static str),
-    HostIsDown(NodeId),
+    HostIsDown(InstanceId),
     NoLeader,
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),

@@ -82,8 +82,8 @@ pub(super) fn describe_problem(
         TimelineStepProblem::StillBooting(node) => {
             format!("{} was still booting.", names.node(node))
         }
-        TimelineStepProblem::HostIsDown(node) => {
-            format!("The host of {} was down.", names.node(node))
+        TimelineStepProblem::HostIsDown(dead) => {
+            format!("The host of {} was down.", process(dead))
         }
         TimelineStepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
         TimelineStepProblem::UnknownPrimary(address) => unknown_address(plan, address),
