@@ -44,6 +44,14 @@ use rebound_sim::valkey::Behaviour;
 
 pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 
+/// Removes the private directories of all runs in progress. The process must exit next, because no
+/// run can begin or end afterwards.
+#[doc(hidden)]
+pub fn remove_run_directories_before_exit() {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    kernel::directory::remove_all_before_exit();
+}
+
 impl ServerBinarySelection {
     /// Checks that each program is a server that can be hosted, and returns their behaviour.
     ///

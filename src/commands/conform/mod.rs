@@ -26,6 +26,7 @@ use report::ConformResults;
 
 use crate::arguments::{OverrideArguments, behaviour_named};
 use crate::exit::{Exit, Failure};
+use crate::interrupts;
 use crate::output::{Output, print_message};
 
 /// Arguments of `rebound conform`.
@@ -163,6 +164,7 @@ fn run_servers(
     end_servers_on_signals(|| {
         print_message("stopped: the servers were shut down and their folders removed");
     })?;
+    interrupts::delegate_first_signal();
     live::run(arguments, &binaries, out)
 }
 

@@ -30,6 +30,7 @@ use crate::arguments::ci::CiArguments;
 use crate::arguments::{ModelOrServerArguments, RunArguments, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
+use crate::interrupts;
 use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::report;
@@ -128,10 +129,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
     let (requested, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
     for signal in [SIGINT, SIGTERM, SIGHUP] {
-        flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&requested))
-            .and_then(|_| flag::register(signal, Arc::clone(&requested)))
+        flag::register(signal, Arc::clone(&requested))
             .map_err(|error| Failure::usage(format!("cannot listen for signals: {error}")))?;
     }
+    interrupts::delegate_first_signal();
+    interrupts::install_handler()?;
     Ok(move || requested.load(Ordering::Relaxed) || parent_id() != parent)
 }
 

@@ -16,6 +16,7 @@ use ratatui::crossterm::{execute, style};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use crate::exit::Failure;
+use crate::interrupts;
 
 /// `true` while the terminal is in raw mode on the alternate screen.
 static RAW_MODE: AtomicBool = AtomicBool::new(false);
@@ -80,6 +81,7 @@ impl RawTerminalScreen {
             signal_hook::flag::register_usize(wanted, Arc::clone(&signal), number)
                 .map_err(|error| terminal_failure("listen for signals", &error))?;
         }
+        interrupts::delegate_first_signal();
         spawn_signal_watchdog(Arc::clone(&signal));
         // Restore first, or the panic message would vanish with the alternate screen.
         let previous_hook = std::panic::take_hook();

@@ -1,5 +1,6 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
+mod files;
 mod judging;
 
 use serde_json::{Value, json};

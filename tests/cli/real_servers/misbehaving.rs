@@ -229,7 +229,7 @@ fn signalled(workspace: &Workspace, signal: Signal) -> Child {
 
 #[test]
 fn no_server_outlives_rebound() {
-    for signal in [Signal::INT, Signal::KILL] {
+    for signal in [Signal::INT, Signal::TERM, Signal::KILL] {
         let workspace = Workspace::new();
         let output = signalled(&workspace, signal).wait_with_output().unwrap();
         if signal == Signal::INT {
@@ -239,8 +239,11 @@ fn no_server_outlives_rebound() {
             assert_eq!(output.status.signal(), Some(signal.as_raw()));
         }
         wait_until("the server is gone", || workspace.servers_running() == 0);
-        // The next run removes the directory, which `refusal` checks.
-        assert_eq!(workspace.run_directories(), 1);
+        // After `SIGKILL` the next run removes the directory, which `refusal` checks.
+        assert_eq!(
+            workspace.run_directories(),
+            usize::from(signal == Signal::KILL)
+        );
         refusal(&workspace, "true".as_ref());
     }
 }

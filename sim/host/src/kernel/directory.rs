@@ -1,13 +1,14 @@
 //! The temporary directory of a run, and the removal of those that killed runs left behind.
 
-use std::fs::{self, File};
+use std::collections::BTreeSet;
+use std::fs::{self, File, Permissions};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::{LazyLock, Once};
+use std::sync::{LazyLock, Once, PoisonError, RwLock};
 
 use rebound_sim::real::ServerError;
 use rustix::fs::{Access, access, statvfs};
-use tempfile::TempDir;
 
 const PREFIX: &str = "rebound-run-";
 /// The file that a live run keeps locked. The kernel releases the lock however the run ends.
@@ -28,9 +29,13 @@ static PARENT: LazyLock<PathBuf> = LazyLock::new(|| {
     }
 });
 
-/// A directory that is removed when it is dropped, or else by a later run.
+/// The directories of this process.
+static LIVE: RwLock<BTreeSet<PathBuf>> = RwLock::new(BTreeSet::new());
+
+/// A directory that only its owner can enter. It is removed when it is dropped, by
+/// [`remove_all_before_exit`], or else by a later run.
 pub(crate) struct RunTempDir {
-    directory: TempDir,
+    path: PathBuf,
     _lock: File,
 }
 
@@ -42,21 +47,57 @@ impl RunTempDir {
     }
 
     fn create_in(parent: &Path) -> io::Result<RunTempDir> {
-        let directory = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
+        let mut live = LIVE.write().unwrap_or_else(PoisonError::into_inner);
+        let directory = tempfile::Builder::new()
+            .prefix(PREFIX)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(parent)?;
         // The file gets its name only once it is locked, so no other run takes it for abandoned.
         let unnamed = directory.path().join(".lock.new");
         let lock = File::create(&unnamed)?;
         lock.lock()?;
         fs::rename(unnamed, directory.path().join(LOCK))?;
-        Ok(RunTempDir {
-            directory,
-            _lock: lock,
-        })
+        let path = directory.keep();
+        live.insert(path.clone());
+        Ok(RunTempDir { path, _lock: lock })
     }
 
     pub(crate) fn path(&self) -> &Path {
-        self.directory.path()
+        &self.path
     }
+}
+
+impl Drop for RunTempDir {
+    fn drop(&mut self) {
+        // A failure here must not hide the run's result.
+        let _ = fs::remove_dir_all(&self.path);
+        LIVE.write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .remove(&self.path);
+    }
+}
+
+/// Creates a directory and its parents inside a [`RunTempDir`]. Unlike `create_dir_all`, it cannot
+/// bring back what [`remove_all_before_exit`] has removed.
+pub(crate) fn create_subdirectories(path: &Path) -> io::Result<()> {
+    let _not_exiting = LIVE.read();
+    fs::create_dir_all(path)
+}
+
+/// Removes the directories of the runs in progress. Those runs then block at their end, so none
+/// reports a result that its missing files have caused.
+pub(crate) fn remove_all_before_exit() {
+    /// A running server can create a file between the listing of a directory and its removal.
+    const ATTEMPTS: usize = 100;
+    let live = LIVE.write().unwrap_or_else(PoisonError::into_inner);
+    for path in live.iter() {
+        for _ in 0..ATTEMPTS {
+            if fs::remove_dir_all(path).is_ok() || !path.exists() {
+                break;
+            }
+        }
+    }
+    std::mem::forget(live);
 }
 
 /// Describes a failure to write below the temporary directory.

@@ -1,7 +1,8 @@
 //! Cleanup of server processes and directories. Each is registered for its whole lifetime, so that
 //! a terminating signal can remove them all first.
 
-use std::fs::File;
+use std::fs::{File, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
@@ -81,7 +82,10 @@ impl ServerTempDir {
         static FIRST: Once = Once::new();
         FIRST.call_once(remove_abandoned);
         let mut registry = lock_registry();
-        let folder = tempfile::Builder::new().prefix(PREFIX).tempdir();
+        let folder = tempfile::Builder::new()
+            .prefix(PREFIX)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir();
         let folder = folder.map_err(|error| {
             LiveError::new(format!("cannot make a folder for the servers: {error}"))
         })?;

@@ -134,7 +134,9 @@ impl TracedKernel {
             Sysno::fchdir => {
                 self.change_directory(self.resolve(self.directory_of(first)?.to_owned(), Follow)?)?
             }
-            Sysno::mkdirat => fs::create_dir(filesystem.prepare_new(&at(first, second, Keep)?)?)?,
+            Sysno::mkdirat => {
+                filesystem.create_directory(&at(first, second, Keep)?, third as u32)?
+            }
             Sysno::fchmodat => filesystem.set_mode(&at(first, second, Follow)?, third as u32)?,
             Sysno::symlinkat => symlink(
                 self.read_path(first)?,

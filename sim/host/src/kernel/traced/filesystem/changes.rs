@@ -1,19 +1,23 @@
 //! The changes that a traced program makes to its file system. All of them go to private files.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, DirBuilder, Permissions};
 use std::io;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
 
 use super::{LastSymlink, OverlayFileSystem, ResolvedPath};
+use crate::kernel::directory::create_subdirectories;
+
+/// The permissions that every directory keeps, so that the simulator can remove it.
+const OWNER_ACCESS: u32 = 0o700;
 
 impl OverlayFileSystem {
     /// Returns the private path for `host_path`, after creating its parent.
     pub(super) fn prepare_private_path(&self, host_path: &Path) -> io::Result<PathBuf> {
         let path = self.private_path(host_path);
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        path.parent().map_or(Ok(()), create_subdirectories)?;
         Ok(path)
     }
 
@@ -23,6 +27,12 @@ impl OverlayFileSystem {
             return Err(Errno::EXIST.into());
         }
         self.prepare_private_path(&file.host_path)
+    }
+
+    pub(super) fn create_directory(&self, file: &ResolvedPath, mode: u32) -> io::Result<()> {
+        DirBuilder::new()
+            .mode(mode & 0o777 | OWNER_ACCESS)
+            .create(self.prepare_new(file)?)
     }
 
     /// Creates an empty file for a Unix domain socket, so that its owner can remove the name.
@@ -56,8 +66,7 @@ impl OverlayFileSystem {
         if metadata.is_symlink() {
             return Err(Errno::OPNOTSUPP.into());
         }
-        // The simulator must be able to remove the private directory.
-        let kept = if metadata.is_dir() { 0o700 } else { 0 };
+        let kept = if metadata.is_dir() { OWNER_ACCESS } else { 0 };
         fs::set_permissions(
             self.copy_up(file)?,
             Permissions::from_mode(mode & 0o777 | kept),

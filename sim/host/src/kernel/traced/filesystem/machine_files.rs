@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
+use crate::kernel::directory::create_subdirectories;
 use crate::kernel::traced::{TracedKernel, TracedKernelOptions};
 
 /// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
@@ -119,7 +120,7 @@ impl OverlayFileSystem {
             "/proc/self",
             "/sys/devices/system/cpu",
         ] {
-            fs::create_dir_all(self.private_path(directory.as_ref()))?;
+            create_subdirectories(&self.private_path(directory.as_ref()))?;
         }
         let host_name = format!("{}\n", options.host_name);
         let hosts = format!("127.0.0.1 localhost\n{} {host_name}", options.address);

@@ -1,0 +1,56 @@
+//! The privacy and the lifetime of a program's files.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
+
+use super::{lab_with, output};
+use crate::program::wait_until;
+
+#[test]
+fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
+    const WRITES_FOREVER: &str = "app=while :; do : > $TMPDIR/token; done";
+    for (command, signals) in [
+        ("run", &[Signal::INT][..]),
+        ("run", &[Signal::TERM]),
+        ("sweep", &[Signal::INT, Signal::TERM]),
+    ] {
+        let (lab, parent) = (lab_with(json!([])), tempfile::tempdir().unwrap());
+        let directories = || -> Vec<PathBuf> {
+            let entries = parent.path().read_dir().unwrap();
+            entries.map(|entry| entry.unwrap().path()).collect()
+        };
+        let mut rebound = lab.rebound(&[command, "s.json", "--program", WRITES_FOREVER]);
+        rebound.env("TMPDIR", parent.path()).stderr(Stdio::null());
+        let mut child = rebound.spawn().unwrap();
+        wait_until("the program writes", || {
+            directories()
+                .iter()
+                .any(|path| path.join("root/_tmp/token").exists())
+        });
+        let mode = directories()[0].metadata().unwrap().permissions().mode();
+        for signal in signals {
+            kill_process(Pid::from_child(&child), *signal).unwrap();
+        }
+        assert!(matches!(child.wait().unwrap().code(), None | Some(130)));
+        assert_eq!(
+            (mode & 0o777, directories()),
+            (0o700, Vec::new()),
+            "{command}"
+        );
+    }
+}
+
+#[test]
+fn a_new_directory_has_the_requested_mode() {
+    let program = r#"import os, sys; os.mkdir("d", 0o700); sys.exit(oct(os.stat("d").st_mode))"#;
+    let text = output(
+        &lab_with(json!([])),
+        &format!("run s.json -- python3 -S -c '{program}'"),
+        1,
+    );
+    assert!(text.contains("0o40700"), "{text}");
+}
