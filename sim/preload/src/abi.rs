@@ -82,6 +82,9 @@ pub mod request {
     pub const FILE_DISCARDING: u64 = 1_105;
     /// A file has been removed. Argument: the address of the path.
     pub const FILE_UNLINKED: u64 = 1_106;
+    /// A file's descriptor has been duplicated. Arguments: the original and the copy.
+    #[doc(hidden)]
+    pub const FILE_DUPLICATED: u64 = 1_107;
     /// Resolves a host name. Arguments: its address and its length. Returns an IPv4 address, or
     /// fails with `EAGAIN` after a timeout.
     pub const RESOLVE: u64 = 1_200;

@@ -15,6 +15,9 @@ use crate::syscall::{self as sys, Arguments, syscall};
 /// The virtual duration of `fsync`, in nanoseconds.
 const FSYNC_NANOS: u64 = 100_000;
 
+const F_DUPFD: u32 = 0;
+const F_DUPFD_CLOEXEC: u32 = 1030;
+
 /// Carries out a call on a path or on a real descriptor. Returns `None` for any other call.
 ///
 /// # Safety
@@ -53,6 +56,10 @@ pub(super) unsafe fn dispatch(
                     request(shared, FILE_CLOSED, [arguments[0]]);
                 }
                 syscall(number, arguments)
+            }
+            sys::DUP if is_real => duplicate(shared, number, arguments),
+            sys::FCNTL if is_real && matches!(arguments[1] as u32, F_DUPFD | F_DUPFD_CLOEXEC) => {
+                duplicate(shared, number, arguments)
             }
             sys::FCNTL | sys::IOCTL if is_real => syscall(number, arguments),
             sys::FTRUNCATE => {
@@ -215,6 +222,22 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
         request(shared, FILE_OPENED, [fd as u64, address, flags]);
     }
     fd
+}
+
+/// Duplicates a real descriptor. Redis 8 does so after loading an AOF, to close it in the background.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+unsafe fn duplicate(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
+    // SAFETY: The caller guarantees it.
+    let copy = unsafe { syscall(number, arguments) };
+    if copy >= FIRST_VIRTUAL_FD as i64 {
+        return -sys::EMFILE;
+    }
+    if copy >= 0 {
+        request(shared, FILE_DUPLICATED, [arguments[0], copy as u64]);
+    }
+    copy
 }
 
 /// # Safety

@@ -56,7 +56,7 @@ pub(crate) struct RenamedFile {
 type ProcessDescriptor = (u32, u32);
 
 /// A file that is open for writing.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct WritableFile {
     inode: InodeNumber,
     path: Arc<str>,
@@ -195,13 +195,10 @@ impl EmulatedDisk {
         descriptor: ProcessDescriptor,
         length: u64,
     ) -> Option<DiskEvent> {
-        let file = self
-            .open_files
-            .get_mut(&descriptor)
-            .filter(|_| length > 0)?;
+        let file = self.open_files.get(&descriptor).filter(|_| length > 0)?;
         let offset = file.end?;
-        file.end = Some(offset + length);
         let (inode, path) = (file.inode, Arc::clone(&file.path));
+        self.set_end(inode, offset + length);
         let kind = DiskChangeKind::Append { offset, length };
         let change = self.cache.record(now, inode, Arc::clone(&path), kind);
         Some(DiskEvent::Appended {
@@ -212,9 +209,37 @@ impl EmulatedDisk {
     }
 
     fn on_truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
-        if let Some(file) = self.open_files.get_mut(&descriptor) {
+        if let Some(file) = self.open_files.get(&descriptor) {
+            self.set_end(file.inode, length);
+        }
+    }
+
+    /// Tells every descriptor that appends to a file its new length.
+    fn set_end(&mut self, inode: InodeNumber, length: u64) {
+        for file in self
+            .open_files
+            .values_mut()
+            .filter(|file| file.inode == inode)
+        {
             file.end = file.end.map(|_| length);
         }
+    }
+
+    /// Registers a copy of a descriptor. Returns whether it is open for writing.
+    fn on_duplicated(&mut self, original: ProcessDescriptor, copy: ProcessDescriptor) -> bool {
+        let Some(file) = self.open_files.get(&original) else {
+            return false;
+        };
+        self.open_files.insert(copy, file.clone());
+        true
+    }
+
+    /// Forgets a descriptor. The file is closed once its process has no other.
+    fn on_closed(&mut self, descriptor: ProcessDescriptor) -> Option<DiskEvent> {
+        let inode = self.open_files.remove(&descriptor)?.inode;
+        let mut others = self.open_files.iter();
+        let is_open = others.any(|((pid, _), file)| *pid == descriptor.0 && file.inode == inode);
+        (!is_open).then_some(DiskEvent::Closed(inode))
     }
 
     /// Completes an `fsync` of a file that began before the change `end`.

@@ -47,8 +47,13 @@ impl EmulatedKernel {
             }
             request::FILE_CLOSED => {
                 self.permit_journaling(descriptor, false);
-                let closed = self.disk.open_files.remove(&descriptor);
-                self.report(closed.map(|file| DiskEvent::Closed(file.inode)));
+                let event = self.disk.on_closed(descriptor);
+                self.report(event);
+            }
+            request::FILE_DUPLICATED => {
+                let copy = (pid, second as u32);
+                let is_writable = self.disk.on_duplicated(descriptor, copy);
+                self.permit_journaling(copy, is_writable);
             }
             request::FILE_TRUNCATED => self.disk.on_truncated(descriptor, second),
             request::FILE_DISCARDING => match self.private_path(pid, first) {
