@@ -204,6 +204,11 @@ impl EmulatedKernel {
         }
     }
 
+    /// Stops counting a line that takes no memory, because it was folded.
+    pub(crate) fn exempt_from_log_limit(&mut self, line: &str) {
+        self.logged_bytes = self.logged_bytes.saturating_sub(line.len() + 1);
+    }
+
     fn log(&mut self, bytes: &[u8], delays: Delays<'_>) -> SyscallResult {
         self.logged_bytes += bytes.len();
         if self.logged_bytes > LOG_LIMIT << 20 {

@@ -8,6 +8,7 @@ pub(super) mod config;
 mod crash_report;
 mod disk_faults;
 mod hostnames;
+mod log_folding;
 pub(super) mod padding;
 mod sanitizer;
 mod server;
@@ -290,6 +291,7 @@ impl RealServers {
     pub(super) fn end_run(&mut self) -> Result<(), ServerError> {
         for server in &mut self.servers {
             server.kill();
+            server.note_folded_lines();
         }
         let saved = self
             .resources

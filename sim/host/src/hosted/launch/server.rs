@@ -19,6 +19,7 @@ use super::binary::VerifiedServerBinary;
 use super::clock::RunClock;
 use super::config::{self, CONFIG_FILE};
 use super::disk_faults::DiskFaultState;
+use super::log_folding::LogFolder;
 use super::padding::{
     LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
@@ -92,6 +93,7 @@ pub(crate) struct RealServerInstance {
     /// The offset of its wall clock from the other machines', in nanoseconds.
     clock_error: i64,
     log: String,
+    log_folder: LogFolder,
     has_listened: bool,
     reached_lines: Vec<u32>,
     /// The disk while no process has it.
@@ -143,6 +145,7 @@ impl RealServerInstance {
             process: None,
             clock_error: 0,
             log: String::new(),
+            log_folder: LogFolder::default(),
             has_listened: false,
             reached_lines: Vec::new(),
             idle_disk: EmulatedDisk::default(),
@@ -160,6 +163,7 @@ impl RealServerInstance {
     pub(super) fn reset(&mut self) {
         self.process = None;
         self.log.clear();
+        self.log_folder = LogFolder::default();
         self.script_sockets = 0;
         self.reached_lines.clear();
         (self.address, self.binary) = self.initial.clone();
@@ -417,6 +421,9 @@ impl RealServerInstance {
     /// Makes the files of the warm-up durable, and marks its end in the log.
     pub(super) fn end_warm_up(&mut self) {
         self.sync_disk();
+        self.note_folded_lines();
+        // The story begins here, so it must show a loop that is already running.
+        self.log_folder = LogFolder::default();
         self.annotate_log("--- The scenario starts here. ---");
     }
 
@@ -506,10 +513,25 @@ impl RealServerInstance {
         &self.log
     }
 
-    /// Adds a line to the log, and to the crash report if one has begun. Returns the parsed line.
-    pub(crate) fn append_to_log<'a>(&mut self, raw: &'a str) -> LogLine<'a> {
+    /// Returns whether a line repeats too often to be shown. A crash report is never folded.
+    pub(crate) fn fold_log_line(&mut self, now: Time, raw: &str, line: LogLine<'_>) -> bool {
+        let is_folded = !self.is_crashing() && self.log_folder.fold(now, line.text);
+        if is_folded && let Some(kernel) = self.kernel_mut() {
+            kernel.exempt_from_log_limit(raw);
+        }
+        is_folded
+    }
+
+    /// Adds the number of lines that were just folded to the log, and returns that note.
+    pub(crate) fn note_folded_lines(&mut self) -> Option<String> {
+        self.log_folder
+            .take_note()
+            .inspect(|note| self.annotate_log(note))
+    }
+
+    /// Adds a line to the log, and to the crash report if one has begun.
+    pub(crate) fn append_to_log(&mut self, raw: &str, line: LogLine<'_>) {
         self.log.extend([raw, "\n"]);
-        let line = LogLine::parse(raw);
         if let Some(process) = &mut self.process {
             if line.text.contains("BUG REPORT START") {
                 process.crash_report = Some(Vec::new());
@@ -520,7 +542,6 @@ impl RealServerInstance {
                 report.push(line.text.to_owned());
             }
         }
-        line
     }
 
     /// Returns whether its process has begun a crash report.

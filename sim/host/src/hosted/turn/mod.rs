@@ -22,6 +22,7 @@ use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnection, Relay, ReplyOutcome};
 use crate::kernel::{EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit};
 use crate::reply::Resp;
+use crate::server_log::LogLine;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
 const MAX_OBSERVATIONS: usize = 4;
@@ -329,9 +330,16 @@ impl Turn<'_> {
         Ok(())
     }
 
-    fn handle_log_line(&mut self, raw: &str, context: &mut Context<'_>) {
+    /// Adds a line to the server's log and to the trace, unless it is folded.
+    fn show_log_line(&mut self, raw: &str, line: LogLine<'_>, context: &mut Context<'_>) {
         let server = &mut self.servers[self.index];
-        let line = server.append_to_log(raw);
+        if server.fold_log_line(context.now, raw, line) {
+            return;
+        }
+        if let Some(text) = server.note_folded_lines() {
+            context.effects.push(Effect::Log { text, hashed: true });
+        }
+        server.append_to_log(raw, line);
         if line.text.is_empty() {
             return;
         }
@@ -345,7 +353,12 @@ impl Turn<'_> {
             // A crash report has registers and raw memory, which can differ between two runs.
             hashed: !server.is_crashing(),
         });
-        if !line.is_notice || server.is_crashing() {
+    }
+
+    fn handle_log_line(&mut self, raw: &str, context: &mut Context<'_>) {
+        let line = LogLine::parse(raw);
+        self.show_log_line(raw, line, context);
+        if line.text.is_empty() || !line.is_notice || self.servers[self.index].is_crashing() {
             return;
         }
         let observer = &mut self.observers[self.index];
