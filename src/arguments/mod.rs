@@ -14,6 +14,7 @@ mod servers;
 pub mod session;
 pub mod stdin;
 pub mod stored;
+mod variables;
 mod window;
 
 pub use checks::{check_parser, one_of};

@@ -12,6 +12,7 @@ use rebound_sim::scenario::programs::ALL_CLIENTS;
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::ScenarioSource;
+use super::variables::ProgramVariables;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::print_message;
@@ -25,9 +26,12 @@ pub struct ProgramArguments {
     /// and "operator" adds a program beside them
     #[arg(long = "program", value_name = "GROUP=COMMAND", help_heading = HEADING)]
     programs: Vec<String>,
-    /// Pass a variable to the programs, which inherit only search paths such as PATH
+    /// Pass a secret variable to the programs. Every output shows ${NAME} in place of its value
     #[arg(long = "env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     variables: Vec<OsString>,
+    /// Pass a variable that is no secret. Programs inherit only search paths such as PATH
+    #[arg(long = "plain-env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
+    plain_variables: Vec<OsString>,
     /// Warn unless the programs have these hashes; printed replay commands include this
     #[arg(long, value_name = "HASH,…", value_delimiter = ',', help_heading = HEADING)]
     program_hash: Vec<String>,
@@ -55,9 +59,9 @@ impl ProgramArguments {
             let with_programs = plan.with_programs(Arc::new(self.resolve()?));
             plan = Arc::new(with_programs.map_err(Failure::usage)?);
             self.warn_of_other_hashes(&plan);
-        } else if !self.variables.is_empty() {
+        } else if !self.variables.is_empty() || !self.plain_variables.is_empty() {
             return Err(Failure::usage(
-                "--env is for programs: add -- PROGRAM or --program GROUP=COMMAND",
+                "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));
         }
         match plan.group_without_program() {
@@ -71,11 +75,7 @@ impl ProgramArguments {
     }
 
     fn resolve(&self) -> Result<ProgramSet, Failure> {
-        let variables: Vec<_> = self
-            .variables
-            .iter()
-            .map(|it| parse_variable(it))
-            .try_collect()?;
+        let variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
         let trailing = shell_words::join(&self.trailing);
         let mut all: Vec<_> = self
             .programs
@@ -91,7 +91,12 @@ impl ProgramArguments {
         }
         let mut set = ProgramSet::default();
         for (group, text) in all {
-            set.push(group, text, resolve_command(text, variables.clone())?);
+            let text = variables.reveal(text);
+            set.push(
+                group,
+                &variables.conceal(&text),
+                resolve_command(&text, &variables)?,
+            );
         }
         Ok(set)
     }
@@ -130,33 +135,11 @@ fn split_target(argument: &str) -> Result<(&str, &str), Failure> {
     })
 }
 
-/// Parses `NAME=VALUE`, or looks up `NAME`. No error quotes a value, which may be a secret.
-fn parse_variable(argument: &OsStr) -> Result<(OsString, OsString), Failure> {
-    let Some(text) = argument.to_str() else {
-        return Err(Failure::usage(
-            "--env: expected UTF-8; export the variable, and give only its name",
-        ));
-    };
-    let (name, value) = match text.split_once('=') {
-        Some((name, value)) => (name, Some(value.into())),
-        None => (text, std::env::var_os(text)),
-    };
-    match value {
-        _ if name.is_empty() => Err(Failure::usage(
-            "--env has no name: expected NAME or NAME=VALUE",
-        )),
-        Some(value) => Ok((name.into(), value)),
-        None => Err(Failure::usage(format!(
-            "--env {name}: the variable is not set; export it, or write --env {name}=VALUE"
-        ))),
-    }
-}
-
 /// Finds the program of a command in the shell's syntax. As in `make`, a shell runs the command only
 /// if it is more than a list of words.
 pub(super) fn resolve_command(
     text: &str,
-    variables: Vec<(OsString, OsString)>,
+    variables: &ProgramVariables,
 ) -> Result<ProgramCommand, Failure> {
     let mut words = shell_words::split(text).map_err(|why| {
         Failure::usage(format!("the command {} is malformed: {why}", quoted(text)))
@@ -169,6 +152,14 @@ pub(super) fn resolve_command(
         words.splice(..0, ["sh", "-c", text, "sh"].map(str::to_owned));
     }
     let name = quoted(&words[0]);
-    ProgramCommand::resolve(words.into_iter().map(OsString::from).collect(), variables)
-        .map_err(|error| Failure::usage(format!("the program {name} {error}")))
+    let secrets = variables
+        .secret
+        .iter()
+        .map(|(name, value)| (name.into(), value.clone()));
+    ProgramCommand::resolve(
+        words.into_iter().map(OsString::from).collect(),
+        secrets.collect(),
+    )
+    .map(|command| command.with_plain_variables(variables.plain.clone()))
+    .map_err(|error| Failure::usage(format!("the program {name} {error}")))
 }

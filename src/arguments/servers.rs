@@ -15,6 +15,7 @@ use rebound_sim::valkey::Behaviour;
 use super::OverrideArguments;
 use super::load::{behaviour_named, load};
 use super::programs::resolve_command;
+use super::variables::ProgramVariables;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{print_message, print_multiline};
@@ -180,7 +181,7 @@ impl RealServerArguments {
             scripts.push(NodeScript::new(
                 kind,
                 text,
-                resolve_command(text, Vec::new())?,
+                resolve_command(text, &ProgramVariables::default())?,
             ));
         }
         Ok(scripts)

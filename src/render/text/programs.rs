@@ -14,8 +14,13 @@ pub fn describe(program: &ProgramReport) -> String {
         program.command,
         program.short_hash()
     );
-    if !program.variables.is_empty() {
-        text += &format!(", with {}", program.variables.join(", "));
+    let plain = program
+        .plain_variables
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"));
+    let variables = program.variables.iter().cloned().chain(plain).join(", ");
+    if !variables.is_empty() {
+        text += &format!(", with {variables}");
     }
     if !program.unsupported_calls.is_empty() {
         text += &format!(

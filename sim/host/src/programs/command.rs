@@ -1,11 +1,12 @@
 //! The command line of a program, with the parts of the caller's environment that it inherits.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+
+use rebound_sim::text::register_secret;
 
 use super::ProgramError;
 use crate::program::{binary_hash, find};
@@ -32,6 +33,7 @@ pub struct ProgramCommand {
     arguments: Vec<OsString>,
     pub(super) search_paths: BTreeMap<OsString, OsString>,
     pub(super) variables: BTreeMap<OsString, OsString>,
+    pub(super) plain_variables: BTreeMap<String, String>,
     pub(super) directory: PathBuf,
     pub(super) home: Option<PathBuf>,
     hash: String,
@@ -39,7 +41,8 @@ pub struct ProgramCommand {
 
 impl ProgramCommand {
     /// Finds the program that the first of the `arguments` names. It will run in the current
-    /// directory, with `variables` and the search paths of the current environment.
+    /// directory, with `variables` and the search paths of the current environment. The values of
+    /// `variables` are secrets, which are masked from now on.
     ///
     /// # Errors
     /// If the program is missing or cannot be read.
@@ -47,6 +50,9 @@ impl ProgramCommand {
         arguments: Vec<OsString>,
         variables: Vec<(OsString, OsString)>,
     ) -> Result<ProgramCommand, ProgramError> {
+        for (name, value) in &variables {
+            register_secret(&name.to_string_lossy(), value.as_encoded_bytes());
+        }
         let name = arguments
             .first()
             .filter(|name| !name.is_empty())
@@ -73,6 +79,7 @@ impl ProgramCommand {
                 .filter_map(inherit)
                 .collect(),
             variables: variables.into_iter().collect(),
+            plain_variables: BTreeMap::new(),
             directory: std::env::current_dir()
                 .map_err(|error| ProgramError(format!("has no working directory: {error}")))?,
             home: std::env::home_dir().and_then(|home| home.canonicalize().ok()),
@@ -91,24 +98,18 @@ impl ProgramCommand {
         self.hash.clone()
     }
 
-    /// Replaces the value of each passed variable by its name, in a line of the program's output.
-    pub(super) fn mask_secrets(&self, mut line: String) -> String {
-        /// Shorter values, such as `1` and `debug`, would match unrelated text.
-        const MIN_SECRET_BYTES: usize = 6;
-        let mut variables: Vec<_> = self.variables.iter().collect();
-        // One value may contain another.
-        variables.sort_by_key(|(_, value)| Reverse(value.len()));
-        for (name, value) in variables {
-            for secret in value.to_string_lossy().lines().map(str::trim) {
-                if secret.len() >= MIN_SECRET_BYTES {
-                    line = line.replace(secret, &format!("${{{}}}", name.display()));
-                }
-            }
-        }
-        line
+    /// Adds variables whose values are not secrets.
+    pub fn with_plain_variables(mut self, variables: BTreeMap<String, String>) -> ProgramCommand {
+        self.plain_variables = variables;
+        self
     }
 
-    /// Returns the names of the variables that the user has passed, in order.
+    /// Returns the variables whose values are not secrets.
+    pub fn plain_variables(&self) -> &BTreeMap<String, String> {
+        &self.plain_variables
+    }
+
+    /// Returns the names of the secret variables, in order.
     pub fn variable_names(&self) -> Vec<String> {
         (self.variables.keys())
             .map(|name| name.display().to_string())

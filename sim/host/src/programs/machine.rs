@@ -60,6 +60,8 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
     variables.extend(
         (fixed.into_iter().chain(simulated)).map(|(name, value)| (name.into(), value.into())),
     );
+    let plain = command.plain_variables.iter();
+    variables.extend(plain.map(|(name, value)| (name.into(), value.into())));
     variables.extend(command.variables.clone());
     if let Some(path) = variables.get_mut(OsStr::new("PATH")) {
         pad_search_path(path);
@@ -75,7 +77,6 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
 /// or drop it.
 pub struct ProgramMachine {
     kernel: TracedKernel,
-    command: ProgramCommand,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
@@ -115,7 +116,6 @@ impl ProgramMachine {
         })?;
         Ok(ProgramMachine {
             kernel,
-            command: command.clone(),
             connections: BTreeSet::new(),
             resetting: None,
         })
@@ -163,7 +163,7 @@ impl ProgramMachine {
                     }
                 }
                 TracedOutput::Line(line) => {
-                    outputs.push(ProgramOutput::Line(self.command.mask_secrets(line)).into())
+                    outputs.push(ProgramOutput::Line(line).into())
                 }
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())

@@ -49,6 +49,7 @@ impl ProgramSet {
         let mut report = ProgramReport::default();
         (report.group, report.command) = (group.to_owned(), text.to_owned());
         (report.hash, report.variables) = (command.hash(), command.variable_names());
+        report.plain_variables.clone_from(command.plain_variables());
         let report = Mutex::new(report);
         self.0.push(ListedProgram { command, report });
     }

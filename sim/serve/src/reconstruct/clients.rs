@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::client::ClientId;
+use rebound_sim::text::mask_secret_bytes;
 
 use super::resends::CommandWithRetries;
 use super::senders::ConnectionSender;
@@ -109,7 +110,9 @@ fn connection_names(
 /// Converts a label to a name that is safe on a shell's command line.
 pub(crate) fn name(label: &Arg) -> String {
     let is_odd = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
-    let name = label.for_error_message().replace(is_odd, "_");
+    let name = Arg::new(mask_secret_bytes(label))
+        .for_error_message()
+        .replace(is_odd, "_");
     // On a command line, these would select an option or a Sentinel.
     if name.starts_with('-') || name == "sentinel" {
         format!("_{name}")

@@ -5,6 +5,7 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use rebound_sim::text::excerpt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -85,11 +86,9 @@ impl Deref for Arg {
     }
 }
 
-/// Shows the first 40 bytes, escaped for printing.
+/// Shows the first 40 bytes, masked and escaped for printing.
 impl fmt::Display for Arg {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (shown, rest) = self.split_at(self.len().min(40));
-        let more = if rest.is_empty() { "" } else { "…" };
-        write!(f, "{}{more}", shown.escape_ascii())
+        f.write_str(&excerpt(self, 40))
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use super::Arg;
 use rebound_sim::scenario::escape;
+use rebound_sim::text::mask_secrets;
 
 /// The protocol version of a connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -115,9 +116,15 @@ impl RespFrame {
     /// Returns a short description for a story.
     pub(crate) fn summary(&self) -> String {
         match self {
-            RespFrame::Status(text) => format!("+{text}"),
-            RespFrame::Error(text) => format!("-{}", escape(text)),
-            RespFrame::Integer(number) => format!(":{number}"),
+            RespFrame::Status(text) => format!("+{}", mask_secrets(text)),
+            RespFrame::Error(text) => {
+                // The checks read the error code.
+                let first = text.split(' ').next().unwrap_or_default();
+                let is_code = first.bytes().all(|byte| byte.is_ascii_uppercase());
+                let (code, message) = text.split_at(if is_code { first.len() } else { 0 });
+                format!("-{code}{}", escape(&mask_secrets(message)))
+            }
+            RespFrame::Integer(number) => format!(":{}", mask_secrets(&number.to_string())),
             RespFrame::Bulk(arg) => format!("\"{arg}\""),
             RespFrame::Verbatim(_) => "a text".to_owned(),
             RespFrame::Null | RespFrame::NullArray => "nil".to_owned(),

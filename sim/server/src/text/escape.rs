@@ -1,5 +1,7 @@
 //! Escaping and truncation of untrusted text, such as file names, for one-line output.
 
+use super::mask_secrets;
+
 /// Escapes the [unprintable](is_unprintable) characters of `text`, as `\n` or `\u{1b}`.
 ///
 /// The result is one line and is safe in XML and on a terminal. All text from a file or the command
@@ -27,8 +29,10 @@ pub fn is_unprintable(char: char) -> bool {
 
 /// Truncates `text` to `most` characters, and appends an ellipsis if it was longer.
 pub fn truncate(text: &str, most: usize) -> String {
+    // A secret is harder to recognise once it is cut.
+    let text = mask_secrets(text);
     match text.char_indices().nth(most) {
-        None => text.to_owned(),
+        None => text.into_owned(),
         Some((end, _)) => format!("{}…", &text[..end]),
     }
 }

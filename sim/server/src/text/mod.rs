@@ -1,12 +1,15 @@
-//! Escaping, quoting and spelling suggestions for user-supplied text in messages.
+//! Escaping, quoting, masking and spelling suggestions for user-supplied text in messages.
 
 mod escape;
 mod file_name;
+mod secrets;
 mod shell;
 mod suggest;
 
 pub use escape::{escape, is_unprintable, truncate};
 pub use file_name::portable_file_name;
+#[doc(hidden)]
+pub use secrets::{MIN_SECRET_BYTES, excerpt, mask_secret_bytes, mask_secrets, register_secret};
 pub use shell::{shell_path, shell_word};
 pub use suggest::{hint, nearest, no_such, quoted};
 

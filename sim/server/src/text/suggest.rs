@@ -8,6 +8,7 @@ const LONGEST_TEXT: usize = 80;
 
 /// Returns `text` quoted, escaped and, if it is long, truncated.
 pub fn quoted(text: &str) -> String {
+    let text = super::mask_secrets(text);
     match text.char_indices().nth(LONGEST_TEXT) {
         None => format!("{text:?}"),
         Some((end, _)) => format!("{:?}…", &text[..end]),

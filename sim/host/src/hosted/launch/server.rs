@@ -10,6 +10,7 @@ use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{DiskFault, Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
+use rebound_sim::text::mask_secrets;
 use rebound_sim::valkey::{Config, NodeId, Persistence};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -531,7 +532,7 @@ impl RealServerInstance {
 
     /// Adds a line to the log, and to the crash report if one has begun.
     pub(crate) fn append_to_log(&mut self, raw: &str, line: LogLine<'_>) {
-        self.log.extend([raw, "\n"]);
+        self.log.extend([&mask_secrets(raw), "\n"]);
         if let Some(process) = &mut self.process {
             if line.text.contains("BUG REPORT START") {
                 process.crash_report = Some(Vec::new());
@@ -539,7 +540,7 @@ impl RealServerInstance {
                 process.crash_report.get_or_insert_default();
             }
             if let Some(report) = &mut process.crash_report {
-                report.push(line.text.to_owned());
+                report.push(mask_secrets(line.text).into_owned());
             }
         }
     }

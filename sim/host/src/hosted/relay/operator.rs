@@ -4,6 +4,7 @@ use rebound_sim::inspection::RawCommandReply;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::{Plan, is_unprintable, split_config_line, truncate};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
+use rebound_sim::text::mask_secrets;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
 
@@ -231,7 +232,7 @@ fn record_sentinel_reply(
 
 /// Turns a server's text into one short line, with node names in place of addresses.
 fn to_printable_line(plan: &Plan, text: &str) -> String {
-    let line = addresses::with_names(plan, text).replace(is_unprintable, " ");
+    let line = addresses::with_names(plan, &mask_secrets(text)).replace(is_unprintable, " ");
     truncate(&line, 400)
 }
 

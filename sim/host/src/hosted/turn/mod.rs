@@ -10,6 +10,7 @@ mod delays;
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, Trigger};
+use rebound_sim::text::mask_secrets;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ProcessEvent, ServerEvent, WriteDuplicateStatus};
 
@@ -349,7 +350,10 @@ impl Turn<'_> {
             ""
         };
         context.effects.push(Effect::Log {
-            text: format!("{source}{}", addresses::with_names(self.plan, line.text)),
+            text: format!(
+                "{source}{}",
+                addresses::with_names(self.plan, &mask_secrets(line.text))
+            ),
             // A crash report has registers and raw memory, which can differ between two runs.
             hashed: !server.is_crashing(),
         });

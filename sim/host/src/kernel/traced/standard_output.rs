@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rebound_sim::text::mask_secret_bytes;
+
 use super::descriptors::DescriptorTarget;
 use super::filesystem::OpenRealFile;
 use super::{TracedKernelError, TracedOutput};
@@ -19,7 +21,10 @@ pub(super) struct StandardOutputReader {
 }
 
 fn take_line(bytes: &mut Vec<u8>) -> TracedOutput {
-    TracedOutput::Line(String::from_utf8_lossy(std::mem::take(bytes).trim_ascii_end()).into_owned())
+    let line = std::mem::take(bytes);
+    TracedOutput::Line(
+        String::from_utf8_lossy(mask_secret_bytes(&line).trim_ascii_end()).into_owned(),
+    )
 }
 
 impl StandardOutputReader {

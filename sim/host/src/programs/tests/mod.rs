@@ -140,7 +140,7 @@ while time.time() < end: pass";
 fn the_environment_has_only_search_paths_and_given_variables() {
     assert!(std::env::var_os("CARGO_MANIFEST_DIR").is_some());
     let command =
-        ProgramCommand::resolve(vec!["env".into()], vec![("TOKEN".into(), "secret".into())])
+        ProgramCommand::resolve(vec!["env".into()], vec![("TOKEN".into(), "made-up".into())])
             .unwrap();
     let options = ProgramMachineOptions::new(1, Ipv4Addr::LOCALHOST);
     let variables = lines(&mut ProgramMachine::start(&command, options).unwrap());
@@ -149,7 +149,7 @@ fn the_environment_has_only_search_paths_and_given_variables() {
         has("TOKEN=${TOKEN}") && has("PATH=") && !has("CARGO"),
         "{variables:?}"
     );
-    assert!(!format!("{command:?}").contains("secret"));
+    assert!(!format!("{command:?}").contains("made-up"));
 }
 
 #[test]

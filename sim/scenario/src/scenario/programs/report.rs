@@ -1,6 +1,6 @@
 //! The identification of programs in reports, checkpoints and printed commands.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,10 @@ pub struct ProgramReport {
     /// The names of the variables from `--env`. Their values are never recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variables: Vec<String>,
+    /// The variables from `--plain-env`, with their values.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub plain_variables: BTreeMap<String, String>,
     /// The system calls that failed because Rebound does not simulate them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unsupported_calls: BTreeSet<String>,
@@ -39,7 +43,12 @@ impl ProgramReport {
 /// Splits one of [`Plan::override_texts`] into an option and its value, if it concerns programs.
 pub fn split_program_option(text: &str) -> Option<(&str, &str)> {
     let parts = text.split_once(' ');
-    parts.filter(|(option, _)| matches!(*option, "--program" | "--program-hash" | "--env"))
+    parts.filter(|(option, _)| {
+        matches!(
+            *option,
+            "--program" | "--program-hash" | "--env" | "--plain-env"
+        )
+    })
 }
 
 impl Plan {
@@ -56,6 +65,8 @@ impl Plan {
         let mut options: Vec<String> = programs.iter().map(option).collect();
         if let Some(first) = programs.first() {
             options.extend(first.variables.iter().map(|name| format!("--env {name}")));
+            let plain = first.plain_variables.iter();
+            options.extend(plain.map(|(name, value)| format!("--plain-env {name}={value}")));
             let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
             options.push(format!("--program-hash {}", hashes.join(",")));
         }

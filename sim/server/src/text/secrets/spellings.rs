@@ -1,0 +1,59 @@
+//! The parts and encodings of a secret that a program is likely to show.
+
+use std::collections::BTreeSet;
+
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
+
+use super::MIN_SECRET_BYTES;
+use super::unescape::unescaped_layers;
+
+/// A shorter value in another case is likely to be a word, such as `READONLY`.
+const MIN_CASELESS_BYTES: usize = 12;
+
+/// Returns the byte strings that reveal `value`.
+pub(super) fn spellings_of(value: &[u8]) -> BTreeSet<Vec<u8>> {
+    let lines = value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+    let mut parts = BTreeSet::new();
+    for part in lines
+        .chain([value.trim_ascii()])
+        .chain(password_of_url(value))
+    {
+        parts.insert(part.to_vec());
+        // Unescaping a text also changes whatever resembles an escape in the secret itself.
+        parts.extend(unescaped_layers(part).map(|layer| layer.bytes));
+    }
+    parts.retain(|part| part.len() >= MIN_SECRET_BYTES);
+    let mut spellings = parts.clone();
+    for part in &parts {
+        let hex: String = part.iter().map(|byte| format!("{byte:02x}")).collect();
+        let text = String::from_utf8_lossy(part).into_owned();
+        let form_encoded = text.replace(' ', "+");
+        spellings
+            .extend([hex.to_ascii_uppercase(), hex, form_encoded, text].map(String::into_bytes));
+        spellings.extend(base64_spellings(part));
+        if part.len() >= MIN_CASELESS_BYTES {
+            spellings.extend([part.to_ascii_lowercase(), part.to_ascii_uppercase()]);
+        }
+    }
+    spellings
+}
+
+/// Returns the password of `scheme://user:password@host`, which a client sends on its own.
+fn password_of_url(value: &[u8]) -> Option<&[u8]> {
+    let (_, rest) = str::from_utf8(value).ok()?.split_once("://")?;
+    let (account, _) = rest.rsplit_once('@')?;
+    let password = account
+        .split_once(':')
+        .map_or(account, |(_, password)| password);
+    Some(password.as_bytes())
+}
+
+/// Returns the Base64 digits that depend on `secret` alone, at each alignment within longer data.
+fn base64_spellings(secret: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+    (0..3).flat_map(move |shift: usize| {
+        let data = [&[0; 2][..shift], secret].concat();
+        let own = (shift * 8).div_ceil(6)..data.len() * 8 / 6;
+        [STANDARD_NO_PAD, URL_SAFE_NO_PAD].map(|engine| engine.encode(&data)[own.clone()].into())
+    })
+}

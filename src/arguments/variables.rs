@@ -1,0 +1,111 @@
+//! The environment variables that the command line passes to programs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+
+use itertools::Itertools;
+use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
+
+use crate::exit::Failure;
+
+/// The variables of `--env` and of `--plain-env`.
+#[derive(Default)]
+pub(super) struct ProgramVariables {
+    pub(super) secret: BTreeMap<String, OsString>,
+    pub(super) plain: BTreeMap<String, String>,
+}
+
+impl ProgramVariables {
+    /// Parses the values of both options. The secrets are masked from now on, also in errors.
+    pub(super) fn parse(
+        secret: &[OsString],
+        plain: &[OsString],
+    ) -> Result<ProgramVariables, Failure> {
+        let mut variables = ProgramVariables::default();
+        for argument in secret {
+            let (name, value) = parse_variable("--env", argument)?;
+            register_secret(&name, value.as_encoded_bytes());
+            variables.secret.insert(name, value);
+        }
+        for argument in plain {
+            let (name, value) = parse_variable("--plain-env", argument)?;
+            let refuse = |why| {
+                Failure::usage(format!(
+                    "--plain-env {name}: {why}; pass it with --env only"
+                ))
+            };
+            let value = value
+                .into_string()
+                .map_err(|_| refuse("the value is not UTF-8"))?;
+            if variables.secret.contains_key(&name) {
+                return Err(refuse("the variable is also a secret"));
+            }
+            if variables.conceal(&value) != value {
+                return Err(refuse("the value contains a secret"));
+            }
+            variables.plain.insert(name, value);
+        }
+        Ok(variables)
+    }
+
+    /// Returns the placeholder and the value of each secret, longest first because one may contain
+    /// another.
+    fn placeholders(&self) -> impl Iterator<Item = (String, String)> {
+        let mut pairs = Vec::new();
+        for (name, value) in &self.secret {
+            let value = value.to_string_lossy().into_owned();
+            // A command that was given as separate words is recorded in single quotes.
+            if value.contains('\'') {
+                pairs.push((
+                    format!("${{env:{name}:quoted}}"),
+                    value.replace('\'', r"'\''"),
+                ));
+            }
+            pairs.push((format!("${{env:{name}}}"), value));
+        }
+        pairs
+            .into_iter()
+            .sorted_by_key(|(_, value)| Reverse(value.len()))
+    }
+
+    /// Replaces each secret in a program's command by `${env:NAME}`. Unlike masking, this can be
+    /// undone, so a printed command still replays the run.
+    pub(super) fn conceal(&self, command: &str) -> String {
+        self.placeholders()
+            .filter(|(_, value)| value.len() >= MIN_SECRET_BYTES)
+            .fold(command.to_owned(), |text, (name, value)| {
+                text.replace(&value, &name)
+            })
+    }
+
+    /// Undoes [`conceal`](Self::conceal).
+    pub(super) fn reveal(&self, command: &str) -> String {
+        self.placeholders()
+            .fold(command.to_owned(), |text, (name, value)| {
+                text.replace(&name, &value)
+            })
+    }
+}
+
+/// Parses `NAME=VALUE`, or looks up `NAME`. No error quotes a value, which may be a secret.
+fn parse_variable(option: &str, argument: &OsStr) -> Result<(String, OsString), Failure> {
+    let Some(text) = argument.to_str() else {
+        return Err(Failure::usage(format!(
+            "{option}: expected UTF-8; export the variable, and give only its name to --env"
+        )));
+    };
+    let (name, value) = match text.split_once('=') {
+        Some((name, value)) => (name, Some(value.into())),
+        None => (text, std::env::var_os(text)),
+    };
+    match value {
+        _ if name.is_empty() => Err(Failure::usage(format!(
+            "{option} has no name: expected NAME or NAME=VALUE"
+        ))),
+        Some(value) => Ok((name.into(), value)),
+        None => Err(Failure::usage(format!(
+            "{option} {name}: the variable is not set; export it, or write {option} {name}=VALUE"
+        ))),
+    }
+}
