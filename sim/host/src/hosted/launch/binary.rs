@@ -15,6 +15,7 @@ use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
 
 use super::command_table::ServerCommandTable;
+use super::kept_logs::KeptLogs;
 use crate::coverage::WatchedLines;
 use crate::kernel::directory::{RunTempDir, write_error};
 use crate::kernel::{
@@ -225,7 +226,7 @@ pub(crate) struct VerifiedBinarySet {
     pub(crate) default: Arc<VerifiedServerBinary>,
     alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
-    pub(super) logs: Option<PathBuf>,
+    pub(super) logs: Option<KeptLogs>,
     breakpoint: Arc<Mutex<Option<DebuggerAttachPoint>>>,
     warn: fn(&str),
     warned: Arc<Once>,
@@ -258,7 +259,7 @@ impl VerifiedBinarySet {
             alternatives,
             default,
             overrides,
-            logs: selection.logs,
+            logs: selection.logs.map(KeptLogs::new),
             breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
             warn: selection.warn,
             warned: Arc::new(Once::new()),

@@ -8,13 +8,12 @@ pub(super) mod config;
 mod crash_report;
 mod disk_faults;
 mod hostnames;
+mod kept_logs;
 mod log_folding;
 pub(super) mod padding;
 mod sanitizer;
 mod server;
 
-use std::fs;
-use std::io;
 use std::ops::{Index, IndexMut};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -39,7 +38,8 @@ use crate::{DebuggerAttachPoint, NodeScript, NodeScriptKind};
 
 /// The operating system resources of one run.
 struct RunOsResources {
-    seed: u64,
+    /// The directory that keeps the run's logs, if one does.
+    logs: Option<PathBuf>,
     directory: RunTempDir,
     _processor: Option<CpuPin>,
 }
@@ -164,7 +164,7 @@ impl RealServers {
             .between(stream, "clock", Duration::ZERO, Duration::secs(1));
         self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction);
         self.resources = Some(RunOsResources {
-            seed,
+            logs: (self.binaries.logs.as_ref()).and_then(|logs| logs.claim(&self.plan, seed)),
             directory: RunTempDir::create()?,
             _processor: CpuPin::to_idlest_processor(),
         });
@@ -275,35 +275,17 @@ impl RealServers {
         (breakpoint.on_stop)(&running);
     }
 
-    fn save_logs(&self, seed: u64) -> io::Result<()> {
-        let Some(parent) = &self.binaries.logs else {
-            return Ok(());
-        };
-        let name = rebound_sim::scenario::portable_file_name(&self.plan.name);
-        let directory = parent.join(format!("{name}-seed-{seed}"));
-        fs::create_dir_all(&directory)?;
-        (self.servers.iter()).try_for_each(|server| {
-            fs::write(directory.join(server.file_name() + ".log"), server.log())
-        })
-    }
-
     /// Kills the processes, saves their logs and removes their directory.
     pub(super) fn end_run(&mut self) -> Result<(), ServerError> {
         for server in &mut self.servers {
             server.kill();
             server.note_folded_lines();
         }
-        let saved = self
-            .resources
-            .take()
-            .map_or(Ok(()), |resources| self.save_logs(resources.seed));
-        saved.map_err(|error| {
-            let directory = self.binaries.logs.clone().unwrap_or_default();
-            ServerError::new(format!(
-                "--logs {}: cannot write the logs: {error}",
-                directory.display()
-            ))
-        })
+        let Some(directory) = self.resources.take().and_then(|resources| resources.logs) else {
+            return Ok(());
+        };
+        self.iter()
+            .try_for_each(|server| kept_logs::save(&directory, &server.file_name(), server.log()))
     }
 }
 
