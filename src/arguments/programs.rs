@@ -19,6 +19,9 @@ use crate::output::print_message;
 
 const HEADING: &str = "Your programs";
 
+/// The words that can begin a command, and that only a shell knows.
+const SHELL_BUILTINS: [&str; 7] = ["!", ".", ":", "command", "eval", "exec", "exit"];
+
 /// Programs that take the place of modelled clients.
 #[derive(Args, Clone, Default)]
 pub struct ProgramArguments {
@@ -147,7 +150,12 @@ pub(super) fn resolve_command(
     let is_literal =
         |text: &str| !text.contains(['$', '`', '|', '&', ';', '<', '>', '(', '*', '?', '~', '\n']);
     let starts_with_name = words.first().is_some_and(|first| !first.contains('='));
-    if shell_words::join(&words) != text && !(is_literal(text) && starts_with_name) {
+    let is_word_list = shell_words::join(&words) == text || (is_literal(text) && starts_with_name);
+    if !is_word_list
+        || words
+            .first()
+            .is_none_or(|first| SHELL_BUILTINS.contains(&&**first))
+    {
         // The shell ignores the words after its own name, but the hash covers the files among them.
         words.splice(..0, ["sh", "-c", text, "sh"].map(str::to_owned));
     }
