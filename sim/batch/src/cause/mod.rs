@@ -21,7 +21,7 @@ pub use report::{
 };
 
 use crate::error::Error;
-use crate::shrink::{describe_step, select_finding};
+use crate::shrink::{PreservedFinding, describe_step, select_finding};
 use crate::summary;
 use crate::verify::RunSpec;
 use curve::{ReproductionCurve, ReproductionRateChange};
@@ -52,7 +52,7 @@ pub fn cause(
     let variations = RootCauseRerunner {
         case,
         given_schedule: given,
-        wanted_signature: wanted.clone(),
+        wanted: PreservedFinding::of(finding),
         threads,
     };
     let curve = match variations.given_schedule {

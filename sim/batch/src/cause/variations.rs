@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule, Time};
-use rebound_sim::results::{FindingSignature, RunReport};
+use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{StepTiming, TimelineAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
+use crate::shrink::PreservedFinding;
 use crate::verify::RunSpec;
 
 /// One change to the run.
@@ -31,7 +32,7 @@ pub(super) struct RootCauseRerunner<'a> {
     pub case: &'a RunSpec,
     /// The schedule that replaces the seed, if there is one.
     pub given_schedule: Option<Schedule>,
-    pub wanted_signature: FindingSignature,
+    pub wanted: PreservedFinding,
     pub threads: usize,
 }
 
@@ -41,7 +42,7 @@ impl RootCauseRerunner<'_> {
         let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
         let reproduces = |runner: &mut ScenarioRunner, variation| {
             let report = self.run(runner, &variation);
-            Ok(self.wanted_signature.find(&report).is_some())
+            Ok(self.wanted.recurs_in(&report))
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
     }

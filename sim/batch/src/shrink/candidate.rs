@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckId, FindingSignature, RunReport};
+use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::PreservedFinding;
 use crate::panics::catch_panic;
 
 /// A run without a seed: a scenario as JSON, and its non-default choices.
@@ -41,7 +42,7 @@ impl ShrinkTrialResult {
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct ShrinkGoal {
-    pub signature: FindingSignature,
+    pub finding: PreservedFinding,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
@@ -111,11 +112,11 @@ impl ShrinkCandidate {
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let mut trial = self.run_once(&wanted.original, &wanted.signature, most);
+        let mut trial = self.run_once(&wanted.original, &wanted.finding, most);
         if trial.reproduced.is_some() && wanted.by_steps {
             let idle = self
                 .without_steps()
-                .run_once(&wanted.original, &wanted.signature, most);
+                .run_once(&wanted.original, &wanted.finding, most);
             trial.cost += idle.cost;
             if idle.reproduced.is_some() {
                 trial.reproduced = None;
@@ -128,7 +129,7 @@ impl ShrinkCandidate {
     pub fn run_once(
         &self,
         original: &Plan,
-        wanted: &FindingSignature,
+        wanted: &PreservedFinding,
         most: ShrinkSizeLimit,
     ) -> ShrinkTrialResult {
         let plan = self
@@ -157,7 +158,7 @@ impl ShrinkCandidate {
         let whole = !report
             .findings_total
             .contains_key(CheckId::BudgetExceeded.name());
-        let same = wanted.find(&report).is_some();
+        let same = wanted.recurs_in(&report);
         let reproduced = (small && whole && same).then(|| Box::new(report));
         ShrinkTrialResult { reproduced, cost }
     }

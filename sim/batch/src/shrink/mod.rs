@@ -6,6 +6,7 @@ mod choices;
 mod coarse;
 mod edits;
 mod output;
+mod preserved;
 mod search;
 mod size;
 
@@ -23,6 +24,7 @@ use serde_json::Value;
 pub(crate) use edits::ChoicesToReset;
 pub(crate) use output::describe_step;
 pub use output::text;
+pub(crate) use preserved::PreservedFinding;
 pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;
@@ -109,7 +111,10 @@ pub fn shrink(
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
-    let wanted = FindingSignature::of(finding);
+    let mut wanted = PreservedFinding::of(finding);
+    if options.check.is_none() {
+        wanted.require_program_failure(&report);
+    }
     let scenario = strip_scenario(case);
     // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
     // schedule has the faults that its seed draws.
@@ -132,7 +137,7 @@ pub fn shrink(
             .run_once(plan, &wanted, whole)
             .reproduced
             .is_none(),
-        signature: wanted,
+        finding: wanted,
         original: Arc::clone(&case.plan),
     };
 
@@ -143,8 +148,8 @@ pub fn shrink(
         Err(ShrinkInterruption::Early) => false,
         Err(ShrinkInterruption::Failed(error)) => return Err(error),
     };
-    let shrunk = output::minimised_scenario(&search.best, &search.goal.signature, case);
-    let story = story(&shrunk, case, &search.goal.signature)?;
+    let shrunk = output::minimised_scenario(&search.best, &search.goal.finding.signature, case);
+    let story = story(&shrunk, case, &search.goal.finding.signature)?;
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: plan.name.clone(),
@@ -156,7 +161,7 @@ pub fn shrink(
         complete,
         shrunk,
         story,
-        same: search.goal.signature,
+        same: search.goal.finding.signature,
     })
 }
 
