@@ -1,7 +1,9 @@
 //! The options that run the user's programs in the simulation.
 
 use std::ffi::{OsStr, OsString};
-use std::path::Path;
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
@@ -17,7 +19,7 @@ use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::print_message;
 
-const HEADING: &str = "Your programs";
+pub(super) const HEADING: &str = "Your programs";
 
 /// The words that can begin a command, and that only a shell knows.
 const SHELL_BUILTINS: [&str; 7] = ["!", ".", ":", "command", "eval", "exec", "exit"];
@@ -41,6 +43,9 @@ pub struct ProgramArguments {
     /// Run this program in virtual time, in place of the scenario's clients
     #[arg(id = ProgramArguments::TRAILING, last = true, value_name = "PROGRAM", help_heading = HEADING)]
     trailing: Vec<String>,
+    /// The directory for the programs' files, for the commands that have `--keep-files`.
+    #[arg(skip)]
+    pub(super) kept_files: Option<PathBuf>,
 }
 
 impl ProgramArguments {
@@ -65,6 +70,10 @@ impl ProgramArguments {
         } else if !self.variables.is_empty() || !self.plain_variables.is_empty() {
             return Err(Failure::usage(
                 "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
+            ));
+        } else if self.kept_files.is_some() {
+            return Err(Failure::usage(
+                "--keep-files is for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));
         }
         match plan.group_without_program() {
@@ -101,6 +110,10 @@ impl ProgramArguments {
                 resolve_command(&text, &variables)?,
             );
         }
+        if let Some(directory) = &self.kept_files {
+            recreate_directory(directory)?;
+            set.keep_files_in(directory.clone());
+        }
         Ok(set)
     }
 
@@ -124,6 +137,28 @@ pub fn is_input_file(word: &str) -> bool {
     extension.is_some_and(|it| SCENARIO_EXTENSIONS.contains(&it))
         || (ScenarioSource::resolve(Path::new(word)).is_ok()
             && ProgramCommand::resolve(vec![word.into()], Vec::new()).is_err())
+}
+
+/// Makes an empty private directory for `--keep-files`. It must exist before the first run, so that a
+/// program which lists its working directory sees the same in each.
+fn recreate_directory(directory: &Path) -> Result<(), Failure> {
+    let failed = |error| {
+        Failure::usage(format!(
+            "--keep-files: cannot create {}: {error}",
+            directory.display()
+        ))
+    };
+    if directory.exists() {
+        fs::remove_dir_all(directory).map_err(failed)?;
+    }
+    directory
+        .parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .map_err(failed)?;
+    DirBuilder::new()
+        .mode(0o700)
+        .create(directory)
+        .map_err(failed)
 }
 
 fn split_target(argument: &str) -> Result<(&str, &str), Failure> {

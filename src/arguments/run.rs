@@ -6,6 +6,7 @@ use clap::Args;
 use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
 use rebound_sim::results::RecordedRandomChoices;
+use rebound_sim::scenario::portable_file_name;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
@@ -45,6 +46,9 @@ pub struct RunArguments {
     pub stop_at: Option<Duration>,
     #[command(flatten)]
     pub programs: ProgramArguments,
+    /// Keep the programs' output and the files that they write, in DIR/SCENARIO-seed-N/programs/
+    #[arg(long, value_name = "DIR", help_heading = super::programs::HEADING)]
+    keep_files: Option<PathBuf>,
 }
 
 /// The arguments of a run, including its seed.
@@ -79,7 +83,12 @@ impl RunArguments {
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
         }
-        case.plan = self.programs.apply(case.plan)?;
+        let mut programs = self.programs.clone();
+        programs.kept_files = self.keep_files.as_ref().map(|parent| {
+            let name = portable_file_name(&case.plan.name);
+            parent.join(format!("{name}-seed-{}/programs", case.seed))
+        });
+        case.plan = programs.apply(case.plan)?;
         Ok(case)
     }
 
@@ -97,7 +106,7 @@ impl RunArguments {
         if self.behaviour.overrides.is_given() {
             session::reject(&case, "--set")?;
         }
-        if self.programs.is_given() {
+        if self.programs.is_given() || self.keep_files.is_some() {
             session::reject(&case, "a program")?;
         }
         if self.schedule.is_some() {

@@ -24,7 +24,7 @@ use crate::render::text::summary::{
     Abbreviations, OneScreenReport, SummaryOpening, model_limits, outages, paragraph, short_time,
     warnings,
 };
-use crate::render::text::{latency, programs};
+use crate::render::text::{executions, latency, programs};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -224,6 +224,13 @@ fn add_body(
         layout.required(render_findings(out, report, context));
     } else {
         add_causes(layout, out, report, context);
+    }
+    for (name, execution) in executions::named(&context.extensions.programs) {
+        layout.optional(
+            0,
+            executions::failed_children(&name, execution, out.verbose()),
+        );
+        layout.optional(2, executions::output_tail(&name, execution, out.verbose()));
     }
     if let Some(next) = &context.next {
         layout.required(format!("\n{next}"));

@@ -3,6 +3,7 @@
 pub mod audit;
 pub mod baseline;
 pub mod comparison;
+pub mod executions;
 pub mod format;
 pub mod latency;
 pub mod programs;

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
 
 use rebound_engine::Time;
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
+use rebound_sim::scenario::programs::ProgramExecution;
 
 use super::{
     ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramMachineOptions,
@@ -145,7 +147,8 @@ impl ProgramMachine {
     #[doc(hidden)]
     pub fn run_observed(&mut self, now: Time) -> Result<Vec<ProgramActivity>, ProgramError> {
         let (mut outputs, mut last_thread) = (Vec::new(), None);
-        for output in self.kernel.run(now)? {
+        let turn = self.kernel.run(now);
+        for output in turn.map_err(|error| self.with_output(&error))? {
             match output {
                 TracedOutput::Socket {
                     process,
@@ -341,6 +344,34 @@ impl ProgramMachine {
     /// If there is no such file.
     pub fn read_file(&self, path: &str) -> io::Result<Vec<u8>> {
         self.kernel.read_file(path.as_ref())
+    }
+
+    /// Adds the end of the output to an error, because the run will have no report that shows it.
+    fn with_output(&mut self, error: &TracedKernelError) -> ProgramError {
+        const LINES: usize = 5;
+        const LINE_CHARS: usize = 120;
+        self.kernel.flush_standard_output();
+        ProgramError(match &self.kernel.history.tail(LINES, LINE_CHARS)[..] {
+            [] => error.to_string(),
+            lines => format!("{error}. Its output ends: {}", lines.join(" | ")),
+        })
+    }
+
+    /// Returns the line of its output that best explains a failure.
+    pub fn last_message(&self) -> Option<String> {
+        self.kernel.history.last_message()
+    }
+
+    /// Returns the end of its output and its failed children. Call this after its last turn.
+    pub fn summarize(&mut self) -> ProgramExecution {
+        self.kernel.flush_standard_output();
+        self.kernel.history.summarize()
+    }
+
+    /// Copies its output and the files that it has written to `directory`, with secrets masked. Returns
+    /// each copy that could not be made, with the reason.
+    pub fn export_files(&self, directory: &Path) -> Vec<(PathBuf, io::Error)> {
+        self.kernel.export_files(directory)
     }
 
     /// Returns the system calls that have failed because Rebound does not simulate them.

@@ -1,7 +1,10 @@
 //! The stand-in for a program's machine on platforms other than Linux on x86-64.
 
+use std::path::{Path, PathBuf};
+
 use rebound_engine::Time;
 use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::scenario::programs::ProgramExecution;
 
 use super::{
     ProgramActivity, ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput,
@@ -44,6 +47,9 @@ impl ProgramMachine {
         answer_dns(ProgramSocket, &[u8]) -> ();
         terminate() -> ();
         read_file(&str) -> std::io::Result<Vec<u8>>;
+        last_message() -> Option<String>;
+        summarize() -> ProgramExecution;
+        export_files(&Path) -> Vec<(PathBuf, std::io::Error)>;
         unsupported_calls() -> Vec<String>;
         warnings() -> Vec<String>;
     }

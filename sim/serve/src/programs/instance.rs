@@ -8,8 +8,8 @@ use rebound_host::programs::{
 };
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::real::program_ip;
+use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::{EXIT_GRACE, ProgramEvent};
-use rebound_sim::scenario::{escape, truncate};
 
 use super::ListedProgram;
 use super::connections::ProgramConnectionTable;
@@ -21,18 +21,8 @@ const SIGTERM: i32 = 15;
 /// A shell or a JVM that a signal ends exits with this code plus the signal's number.
 const SIGNAL_EXIT_BASE: i32 = 128;
 
-/// The number of characters that a finding quotes from the last line of output.
-const QUOTED_CHARS: usize = 300;
-
 /// A report keeps this many warnings about a program.
 const MAX_WARNINGS: usize = 10;
-
-/// Returns false for the lines with which runtimes follow an uncaught error: stack frames, the
-/// error's fields and a closing note. A finding quotes the error itself.
-fn is_quotable(line: &str) -> bool {
-    const TRAILERS: [&str; 5] = [" ", "\t", "}", "Node.js v", "note: run with"];
-    !line.is_empty() && !TRAILERS.iter().any(|start| line.starts_with(start))
-}
 
 /// The state of a program after a turn.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -56,7 +46,6 @@ pub(super) struct ProgramInstance<'a> {
     kill_at: Option<Time>,
     /// The resolver's answers that are on their way, each with its arrival time.
     dns_answers: Vec<(Time, ProgramSocket, Vec<u8>)>,
-    last_line: Option<String>,
 }
 
 impl<'a> ProgramInstance<'a> {
@@ -89,7 +78,6 @@ impl<'a> ProgramInstance<'a> {
             starts_at: Some(starts_at),
             kill_at: None,
             dns_answers: Vec::new(),
-            last_line: None,
         })
     }
 
@@ -167,12 +155,7 @@ impl<'a> ProgramInstance<'a> {
                     socket: ProgramSocket(socket),
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
-                ProgramOutput::Line(line) => {
-                    self.log(format!("prints: {line}"), table);
-                    self.last_line = Some(line)
-                        .filter(|line| is_quotable(line))
-                        .or(self.last_line.take());
-                }
+                ProgramOutput::Line(line) => self.log(format!("prints: {line}"), table),
                 ProgramOutput::Exited(exit) => return Ok(self.judge_exit(now, exit, table)),
                 ProgramOutput::ServerExec { .. } => {}
             }
@@ -228,15 +211,10 @@ impl<'a> ProgramInstance<'a> {
         }
         if exit != ProgramExit::Code(0) {
             let name = self.config.plan.program_name(self.index);
-            let output =
-                self.last_line
-                    .as_ref()
-                    .map_or("It printed no message.".to_owned(), |line| {
-                        format!(
-                            "Its last message was: {}",
-                            escape(&truncate(line, QUOTED_CHARS))
-                        )
-                    });
+            let output = match self.machine.last_message() {
+                Some(line) => format!("Its last message was: {}", escape(&line)),
+                None => "It printed no message.".to_owned(),
+            };
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
                 why: format!("The program {name} exited {how}. {output}"),
@@ -251,7 +229,9 @@ impl Drop for ProgramInstance<'_> {
     fn drop(&mut self) {
         let calls = self.machine.unsupported_calls();
         self.program.report().unsupported_calls.extend(calls);
-        for warning in self.machine.warnings() {
+        let name = self.config.plan.program_name(self.index);
+        let not_kept = self.program.ended.add(name, &mut self.machine);
+        for warning in self.machine.warnings().into_iter().chain(not_kept) {
             self.warn(warning);
         }
     }

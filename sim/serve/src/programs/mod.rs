@@ -7,9 +7,11 @@
 //! simulated address that DNS returns. Both lead through the simulated network.
 
 mod connections;
+mod ending;
 mod frontend;
 mod instance;
 
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rebound_engine::Duration;
@@ -19,6 +21,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{ProgramLauncher, ProgramReport, RunChoices};
 use rebound_sim::valkey::Behaviour;
 
+use self::ending::EndedExecutions;
 use self::frontend::ProgramClientIo;
 use crate::bridge::{ClientRecordingReplayer, RealClientBridge};
 use crate::config::SessionConfig;
@@ -27,13 +30,18 @@ use crate::session::{LastPromotionFinder, build_replayer};
 
 /// The programs of a command line, for [`Plan::with_programs`].
 #[derive(Debug, Default)]
-pub struct ProgramSet(Vec<ListedProgram>);
+pub struct ProgramSet {
+    programs: Vec<ListedProgram>,
+    /// The directory for the files of the next run.
+    kept_files: Mutex<Option<PathBuf>>,
+}
 
 /// A program, with the limits that its runs have met so far.
 #[derive(Debug)]
 struct ListedProgram {
     command: ProgramCommand,
-    report: Mutex<ProgramReport>,
+    report: Arc<Mutex<ProgramReport>>,
+    ended: EndedExecutions,
 }
 
 impl ListedProgram {
@@ -50,14 +58,17 @@ impl ProgramSet {
         (report.group, report.command) = (group.to_owned(), text.to_owned());
         (report.hash, report.variables) = (command.hash(), command.variable_names());
         report.plain_variables.clone_from(command.plain_variables());
-        let report = Mutex::new(report);
-        self.0.push(ListedProgram { command, report });
+        self.programs.push(ListedProgram {
+            command,
+            report: Arc::new(Mutex::new(report)),
+            ended: EndedExecutions::default(),
+        });
     }
 }
 
 impl ProgramLauncher for ProgramSet {
     fn reports(&self) -> Vec<ProgramReport> {
-        self.0.iter().map(|it| it.report().clone()).collect()
+        self.programs.iter().map(|it| it.report().clone()).collect()
     }
 
     fn record(
@@ -68,7 +79,8 @@ impl ProgramLauncher for ProgramSet {
     ) -> Result<Plan, String> {
         let config = SessionConfig::for_programs(plan, behaviour, choices.seed)?;
         let nothing_known = ReconstructedCommands::default();
-        let frontend = ProgramClientIo::new(&config, &self.0);
+        let programs = self.begin_run();
+        let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, &nothing_known, frontend);
         let mut last_promotion = LastPromotionFinder::default();
         ScenarioRunner::try_new(ClientRecordingReplayer::empty_plan(&config), behaviour)
@@ -88,6 +100,7 @@ impl ProgramLauncher for ProgramSet {
         let mut recorded = plan.with_program_recording(clients, Arc::new(replayer));
         // A grace period that no program used must not lengthen the outages of modelled clients.
         recorded.limits.deadline = plan.program_deadline().max(last_step + Duration::nanos(1));
+        recorded.set_program_executions(ending::executions_of(&programs));
         Ok(recorded)
     }
 }

@@ -175,13 +175,14 @@ impl TracedKernel {
             &self.process().working_directory,
             &program,
         )?;
-        let [path, arguments] = self
+        let [path, staged] = self
             .shared
             .stage_exec(&image.real_path, &image.arguments(&arguments))?;
-        let status = self.start_on_linux(Sysno::execve, [path, arguments, environment])?;
+        let status = self.start_on_linux(Sysno::execve, [path, staged, environment])?;
         if status != TraceeStatus::Executed {
             return self.result_from_linux(status).map(CallDisposition::Return);
         }
+        self.history.on_exec(pid, &arguments);
         self.discard_old_image()?;
         self.prepare_image(image.path)?;
         Ok(CallDisposition::Reschedule)

@@ -88,7 +88,6 @@ impl TracedKernel {
         }
         // Only a server's guest caches the state of files.
         self.files.changed_files.clear();
-        self.standard_output
-            .read_lines(&mut self.files, &mut self.output)
+        self.read_standard_output()
     }
 }

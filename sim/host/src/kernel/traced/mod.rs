@@ -10,6 +10,7 @@ mod error;
 mod exec;
 mod filesystem;
 mod futex;
+mod history;
 mod instructions;
 mod interfaces;
 mod loopback;
@@ -39,6 +40,7 @@ pub(crate) use self::filesystem::{
     HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
 };
 use self::futex::FutexWaiter;
+use self::history::ProgramHistory;
 use self::loopback::LoopbackConnections;
 use self::processes::{ExitedChild, TracedProcess};
 use self::scheduler::{CallCostMeter, TracedThread};
@@ -112,6 +114,7 @@ pub(crate) struct TracedKernel {
     host_name: String,
     intercepted_programs: &'static [&'static str],
     output: Vec<TracedOutput>,
+    pub(crate) history: ProgramHistory,
     pub(crate) unsupported_calls: BTreeSet<String>,
     pub(crate) warnings: BTreeSet<&'static str>,
     _pin: Option<CpuPin>,
@@ -159,10 +162,12 @@ impl TracedKernel {
             host_name: options.host_name.to_owned(),
             intercepted_programs: options.intercepted_programs,
             output: Vec::new(),
+            history: ProgramHistory::default(),
             unsupported_calls: BTreeSet::new(),
             warnings: BTreeSet::new(),
             _pin: pin,
         };
+        kernel.history.on_exec(pid, options.arguments);
         kernel.prepare_image(image.path)?;
         if !process::has_fixed_addresses(tracee.real_id()) {
             kernel.warnings.insert(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
+use rebound_engine::Time;
 use rebound_preload::traced::{Tracee, TraceeStatus};
 use rustix::io::Errno;
 use syscalls::Sysno;
@@ -14,6 +15,7 @@ use super::scheduler::{AwaitedKernelEvent, TracedThread, TracedThreadState};
 use super::signals::{QueuedSignal, SignalActions};
 use super::timers::KernelTimerId;
 use super::{TracedKernel, TracedKernelError, TracedOutput, WORKING_DIRECTORY};
+use crate::kernel::UPTIME;
 use crate::kernel::memory::ProcessMemory;
 
 /// The limit on processes at once, including zombies.
@@ -196,6 +198,7 @@ impl TracedKernel {
                 self.retain(target);
             }
             self.processes.insert(id, child);
+            self.history.on_fork(self.current_pid, id);
         }
         let mut thread = TracedThread::new(if is_thread { self.current_pid } else { id }, tracee);
         thread.clear_child_tid = address_if(libc::CLONE_CHILD_CLEARTID, child_tid);
@@ -289,6 +292,10 @@ impl TracedKernel {
         let Some(TracedProcess { parent, group, .. }) = self.remove_process(pid) else {
             return Ok(());
         };
+        if pid != self.first_pid {
+            let now = Time(self.clock().saturating_sub(UPTIME));
+            self.history.on_child_exit(now, pid, wait_status);
+        }
         let is_terminated =
             wait_status == libc::SIGTERM && self.timers.contains_key(&KernelTimerId::Termination);
         if pid == self.first_pid
@@ -303,7 +310,7 @@ impl TracedKernel {
                 self.remove_process(*other);
             }
             self.route_output()?;
-            self.standard_output.flush(&mut self.output);
+            self.flush_standard_output();
             self.output.push(TracedOutput::Exited(wait_status));
         } else if let Some(process) = self.processes.get(&parent) {
             if process.signal_actions.keeps_zombies() {

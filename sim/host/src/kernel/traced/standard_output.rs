@@ -6,7 +6,7 @@ use rebound_sim::text::mask_secret_bytes;
 
 use super::descriptors::DescriptorTarget;
 use super::filesystem::OpenRealFile;
-use super::{TracedKernelError, TracedOutput};
+use super::{TracedKernel, TracedKernelError, TracedOutput};
 use crate::kernel::{FileId, OpenFileTable};
 
 const MAX_MEBIBYTES: usize = 8;
@@ -20,7 +20,7 @@ pub(super) struct StandardOutputReader {
     total_lines: usize,
 }
 
-fn take_line(bytes: &mut Vec<u8>) -> TracedOutput {
+fn take_line(bytes: &mut Vec<u8>) -> String {
     let line = std::mem::take(bytes);
     TracedOutput::Line(
         String::from_utf8_lossy(mask_secret_bytes(&line).trim_ascii_end()).into_owned(),
@@ -43,10 +43,10 @@ impl StandardOutputReader {
         (reader, (0..).zip([input, output, error]).collect())
     }
 
-    pub(super) fn read_lines(
+    fn read_lines(
         &mut self,
         files: &mut OpenFileTable,
-        output: &mut Vec<TracedOutput>,
+        output: &mut Vec<String>,
     ) -> Result<(), TracedKernelError> {
         for (pipe, line) in &mut self.pipes {
             let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
@@ -69,10 +69,31 @@ impl StandardOutputReader {
             Ok(())
         }
     }
+}
+
+impl TracedKernel {
+    /// Reports the lines that the current process has completed, even if they exceed a limit.
+    pub(super) fn read_standard_output(&mut self) -> Result<(), TracedKernelError> {
+        let mut lines = Vec::new();
+        let result = self.standard_output.read_lines(&mut self.files, &mut lines);
+        self.report_lines(lines);
+        result
+    }
 
     /// Reports the last lines, which have no line feed.
-    pub(super) fn flush(&mut self, output: &mut Vec<TracedOutput>) {
-        let lines = self.pipes.iter_mut().map(|(_, line)| line);
-        output.extend(lines.filter(|line| !line.is_empty()).map(take_line));
+    pub(crate) fn flush_standard_output(&mut self) {
+        let rests = self.standard_output.pipes.iter_mut().map(|(_, line)| line);
+        let lines = rests
+            .filter(|line| !line.is_empty())
+            .map(take_line)
+            .collect();
+        self.report_lines(lines);
+    }
+
+    fn report_lines(&mut self, lines: Vec<String>) {
+        for line in lines {
+            self.history.on_line(self.current_pid, &line);
+            self.output.push(TracedOutput::Line(line));
+        }
     }
 }

@@ -5,9 +5,12 @@
 //! traffic, which shows how many clients each contains. The second replays that recording under the
 //! checks, with the plan from [`Plan::with_program_recording`].
 
+mod execution;
 mod interface;
 mod report;
 
+#[doc(hidden)]
+pub use execution::{FailedChild, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
 
@@ -45,6 +48,8 @@ pub struct ProgramPlan {
     pub unrecorded: Option<Arc<Plan>>,
     /// The recorded clients of each program.
     clients: Vec<Vec<ExternalClientIdentity>>,
+    /// The recorded executions of each program.
+    executions: Vec<Vec<ProgramExecution>>,
 }
 
 impl Plan {
@@ -105,6 +110,7 @@ impl Plan {
             first_group,
             unrecorded: None,
             clients: Vec::new(),
+            executions: Vec::new(),
         });
         Ok(plan)
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::ProgramExecution;
 use crate::scenario::Plan;
 
 /// A program that ran in the simulation.
@@ -31,6 +32,10 @@ pub struct ProgramReport {
     /// Other limits of its simulation.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub warnings: BTreeSet<String>,
+    /// One entry for each time that it started. Only the result of a single run has them.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub executions: Vec<ProgramExecution>,
 }
 
 impl ProgramReport {
@@ -54,8 +59,22 @@ pub fn split_program_option(text: &str) -> Option<(&str, &str)> {
 impl Plan {
     /// Describes each program, as of the runs so far.
     pub fn program_reports(&self) -> Vec<ProgramReport> {
-        self.programs()
-            .map_or_else(Vec::new, |it| it.launcher.reports())
+        let Some(programs) = self.programs() else {
+            return Vec::new();
+        };
+        let mut reports = programs.launcher.reports();
+        for (report, executions) in reports.iter_mut().zip(&programs.executions) {
+            report.executions.clone_from(executions);
+        }
+        reports
+    }
+
+    /// Adds the executions of each program to the plan of a recorded run.
+    #[doc(hidden)]
+    pub fn set_program_executions(&mut self, executions: Vec<Vec<ProgramExecution>>) {
+        if let Some(programs) = &mut self.extensions_mut().programs {
+            programs.executions = executions;
+        }
     }
 
     /// Returns the options that select the programs, each followed by its unquoted value.

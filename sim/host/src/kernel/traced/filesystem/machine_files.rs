@@ -30,6 +30,9 @@ const VISIBLE_DEVICES: [&str; 6] = [
     "/dev/shm",
 ];
 
+const HOSTS_FILE: &str = "/etc/hosts";
+const HOST_NAME_FILE: &str = "/etc/hostname";
+
 /// These agree with the results of `sysinfo` and `sched_getaffinity`.
 const FIXED_FILES: [(&str, &str); 9] = [
     ("/etc/resolv.conf", "nameserver 127.0.0.53\n"),
@@ -64,6 +67,15 @@ pub(super) fn is_hidden(host_path: &Path) -> bool {
         && !VISIBLE_DEVICES
             .iter()
             .any(|device| host_path.starts_with(device))
+}
+
+/// Returns whether Rebound, and not the program, has written the file at `host_path`.
+pub(super) fn is_generated(host_path: &Path) -> bool {
+    let mut paths = FIXED_FILES
+        .iter()
+        .map(|(path, _)| *path)
+        .chain([HOSTS_FILE, HOST_NAME_FILE]);
+    is_hidden(host_path) || paths.any(|path| host_path == Path::new(path))
 }
 
 /// Returns whether a directory exists only because Rebound has written to `reports/out`. Python lists
@@ -124,7 +136,7 @@ impl OverlayFileSystem {
         }
         let host_name = format!("{}\n", options.host_name);
         let hosts = format!("127.0.0.1 localhost\n{} {host_name}", options.address);
-        let own = [("/etc/hosts", &*hosts), ("/etc/hostname", &*host_name)];
+        let own = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
         for (path, text) in FIXED_FILES.into_iter().chain(own) {
             self.write_machine_file(path.as_ref(), text.as_bytes())?;
         }

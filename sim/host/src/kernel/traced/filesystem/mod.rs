@@ -6,6 +6,7 @@
 
 mod calls;
 mod changes;
+mod export;
 mod machine_files;
 mod metadata;
 mod opening;

@@ -1,0 +1,39 @@
+//! The record of one execution of a program: the end of its output, and its failed children.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A program from one start to its end.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ProgramExecution {
+    /// The number of lines that it printed to standard output and standard error.
+    pub output_lines: u64,
+    /// The last 20 of those lines, each cut to 300 characters.
+    pub output_tail: Vec<String>,
+    /// The number of its child processes that failed.
+    pub failed_children_total: u64,
+    /// Up to 20 of their commands. Those that crashed or printed something come first.
+    pub failed_children: Vec<FailedChild>,
+}
+
+/// The child processes with one command that ended with the same failing status.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FailedChild {
+    /// The command. A process that was only forked has that of its parent.
+    pub command: String,
+    /// The exit code, unless a signal killed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit_code: Option<i32>,
+    /// The signal that killed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signal: Option<i32>,
+    /// The number of such processes.
+    pub count: u64,
+    /// The virtual time at which the first one ended, in nanoseconds.
+    pub first_at_ns: u64,
+    /// The last message that one of them printed to the program's output.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_message: Option<String>,
+}
