@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use rebound_net::TcpEvent;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::client::PRESETS;
 use rebound_sim::results::{RunReport, StepOutcome};
 use rebound_sim::scenario;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId, SentinelRelease};
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Behaviour, NodeId};
+use rebound_sim::valkey::{Behaviour, Message, NodeId, RequestTag};
 
 /// A run of a primary with two replicas under three quick Sentinels, with these further fields.
 fn run(fields: &str) -> (RunReport, Vec<Record>) {
@@ -214,4 +215,28 @@ fn count_runs_with_event(
         said(&trace, event).iter().any(|(by, _)| *by == sentinel)
     };
     (1..=runs).filter(has_event).count()
+}
+
+#[test]
+fn a_paused_sentinel_answers_a_request_only_on_its_own_connection() {
+    let (_, trace) = run(r#""timeline": [
+            {"at": "5s", "do": {"pause": {"node": "sentinel/0", "lasts": "5s"}}},
+            {"at": "8s", "do": {"crash": {"node": "sentinel/1", "restart_after": "1s"}}}],
+        "phases": {"faults_until": "12s", "load_until": "12s"}"#);
+    let (mut open, mut answered) = (Vec::new(), 0);
+    for record in &trace {
+        let Event::Net(TcpEvent::Delivered { conn, message, .. }) = record.event else {
+            continue;
+        };
+        if let Message::Request(request) = message {
+            open.push((conn, request.tag));
+        } else if let Message::Reply { tag, .. } = message
+            && tag != RequestTag::PUSHED
+        {
+            let asked = open.iter().position(|request| *request == (conn, tag));
+            open.remove(asked.unwrap_or_else(|| panic!("nobody asked for {record:?}")));
+            answered += 1;
+        }
+    }
+    assert!(answered > 100 && !open.is_empty());
 }

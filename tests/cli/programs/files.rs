@@ -54,3 +54,38 @@ fn a_new_directory_has_the_requested_mode() {
     );
     assert!(text.contains("0o40700"), "{text}");
 }
+
+#[test]
+fn the_files_of_each_start_are_kept_on_request() {
+    let lab = lab_with(
+        json!([{"at": "500ms", "do": {"crash": {"node": "app", "restart_after": "100ms"}}}]),
+    );
+    lab.write("old.txt", "old\n");
+    lab.write("out/s-seed-1/programs/app-3/output.log", "stale");
+    let program = "echo new >> old.txt; ln -s s.json link; sleep 1; echo late > $TMPDIR/t; exit 1";
+    output(
+        &lab,
+        &format!("run s.json --keep-files out -- sh -c '{program}'"),
+        1,
+    );
+    let kept = lab.shell("cd out/s-seed-1/programs && grep -R . | LC_ALL=C sort");
+    assert_eq!(
+        Vec::from_iter(kept.stdout.lines()),
+        [
+            "app-1/work/old.txt:new",
+            "app-1/work/old.txt:old",
+            "app-2/tmp/t:late",
+            "app-2/work/old.txt:new",
+            "app-2/work/old.txt:old"
+        ]
+    );
+    assert_eq!(lab.read("old.txt"), "old\n");
+
+    for (arguments, error) in [
+        ("out", "add -- PROGRAM"),
+        ("old.txt -- true", "cannot create old.txt"),
+    ] {
+        let text = output(&lab, &format!("run s.json --keep-files {arguments}"), 2);
+        assert!(text.contains(error), "{text}");
+    }
+}

@@ -1,7 +1,9 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
+mod failures;
 mod files;
 mod judging;
+pub mod secrets;
 
 use serde_json::{Value, json};
 

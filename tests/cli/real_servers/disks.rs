@@ -131,3 +131,23 @@ fn a_stopped_server_completes_only_the_connections_of_its_backlog() {
     );
     assert_eq!(text.matches("connected").count(), 9, "{text}");
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn every_server_restarts_from_its_aof() {
+    let workspace = Workspace::new();
+    let scenario = serde_json::json!({
+        "name": "s",
+        "nodes": [{"name": "a"}],
+        "config": {"persistence": "aof-always"},
+        "timeline": [
+            {"at": "100ms", "do": {"send": {"node": "a", "commands": [["SET", "k", "v"]]}}},
+            {"at": "500ms", "do": {"crash": {"node": "a", "restart_after": "100ms"}}},
+        ],
+    });
+    workspace.write("s.json", &scenario.to_string());
+    for server in super::servers() {
+        let log = workspace.text("replay s.json --kind log --all", &server);
+        assert!(log.contains("DB loaded from append only file"), "{log}");
+    }
+}

@@ -16,6 +16,7 @@ mod explanations;
 mod identities;
 mod init;
 mod library;
+mod logs;
 mod misbehaving;
 mod programs;
 mod runs;

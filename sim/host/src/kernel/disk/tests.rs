@@ -130,3 +130,18 @@ fn a_full_disk_cuts_one_write_short_and_refuses_the_next() {
     let admitted = [3, 3, 3].map(|count| files.disk.writable_bytes((1, 3), count));
     assert_eq!(admitted, [Some(3), Some(2), None]);
 }
+
+#[test]
+fn a_duplicate_descriptor_appends_to_the_same_file() {
+    let found = outcomes("aof", Time::ZERO, |files| {
+        files.append("aof", "a");
+        assert!(files.disk.on_duplicated((1, 3), (1, 4)));
+        files.append("aof", "b");
+        files.disk.write_back();
+        assert_eq!(files.disk.on_closed((1, 3)), None);
+        fs::write(files.directory.path().join("aof"), "abc").unwrap();
+        files.disk.on_written(Time::ZERO, (1, 4), 1);
+        assert!(files.disk.on_closed((1, 4)).is_some());
+    });
+    assert_eq!(found[0], "ab", "{found:?}");
+}

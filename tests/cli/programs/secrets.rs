@@ -1,0 +1,105 @@
+//! `--env` and `--plain-env`: no output shows a secret.
+
+use std::io::Read;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::read::ZlibDecoder;
+use serde_json::json;
+
+use super::{assert_in_order, lab_with, lossy_failover, output, report};
+
+/// Returns `text` with the diagrams and the timelines that pages embed.
+fn with_embedded_data(text: &str) -> String {
+    let runs = text.split(|char: char| !char.is_ascii_alphanumeric() && !"+/=".contains(char));
+    let mut all = String::new();
+    for run in runs {
+        match STANDARD.decode(run) {
+            Ok(data) if run.len() > 200 => {
+                if ZlibDecoder::new(&data[..])
+                    .read_to_string(&mut all)
+                    .is_err()
+                {
+                    all += &String::from_utf8_lossy(&data);
+                }
+            }
+            _ => all.extend([run, " "]),
+        }
+    }
+    all
+}
+
+/// Runs a program that leaks a secret through each kind of output. `options` select the servers.
+pub fn assert_every_output_is_masked(options: &str) {
+    for command in [
+        "run s.json -v --keep-files out --history out/history",
+        "run s.json --format json",
+        "replay s.json --all",
+        "replay s.json --all --format json",
+        "replay s.json --all --format svg",
+        "replay s.json --all --format mermaid",
+        "report s.json --seed 1 -o out/page.html",
+        "sweep s.json --seeds 1 --annotations --junit out/j --sarif out/s --summary out/m --html out/h --resume out/r",
+    ] {
+        let lab = lossy_failover();
+        lab.write("leaky.py", include_str!("leaky.py"));
+        let ended = lab.shell(&format!(
+            r#"mkdir out; export TOKEN='Zq7madeup/"<Xy+9='
+            rebound {command} {options} --env TOKEN -- python3 -S leaky.py "$TOKEN" 2>&1
+            code=$?; find out -type f -print -exec cat {{}} +; exit $code"#
+        ));
+        assert!(ended.code < 2, "{command}: {}", ended.stdout);
+        let text = with_embedded_data(&ended.stdout).to_lowercase();
+        assert!(text.contains("token"), "{command}: {text}");
+        if let Some(at) = text.find("zq7") {
+            panic!(
+                "{command} shows the secret: {:.200}",
+                &text[text.floor_char_boundary(at.saturating_sub(100))..]
+            );
+        }
+    }
+}
+
+#[test]
+fn no_output_shows_a_secret() {
+    assert_every_output_is_masked("");
+}
+
+#[test]
+fn a_printed_command_has_plain_values_and_replays_without_showing_secrets() {
+    let lab = lab_with(json!([]));
+    lab.write(
+        "p.sh",
+        r#"[ "$1" = "$TOKEN" ] && echo "no $ROLE for $1"; exit 1"#,
+    );
+    let run = report(
+        &lab,
+        r#"run s.json --plain-env ROLE=primary --env "TOKEN=Zq7 it's" -- sh p.sh "Zq7 it's""#,
+    );
+    assert!(!run.to_string().contains("Zq7"), "{run}");
+    let command = run["findings"][0]["replay"].as_str().unwrap();
+    let replay = lab.shell(&format!(r#"TOKEN="Zq7 it's" {command}"#));
+    assert_eq!(replay.stderr, "");
+    assert_in_order(&replay.stdout, &["prints: no primary for ${TOKEN}"]);
+}
+
+#[test]
+fn errors_show_no_secret() {
+    let lab = lab_with(json!([]));
+    for (arguments, error) in [
+        ("--plain-env T=1 -- true", "also a secret"),
+        ("--plain-env URL=a:Zq7madeup -- true", "contains a secret"),
+        ("--program 'cli -a Zq7madeup'", "expected GROUP=COMMAND"),
+        ("-- yes Zq7madeup", "Its output ends: ${T}"),
+    ] {
+        let text = output(
+            &lab,
+            &format!("run s.json --env T=Zq7madeup {arguments}"),
+            2,
+        );
+        assert!(
+            text.contains(error) && !text.contains("Zq7madeup"),
+            "{text}"
+        );
+    }
+}
