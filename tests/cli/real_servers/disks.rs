@@ -136,17 +136,9 @@ fn a_stopped_server_completes_only_the_connections_of_its_backlog() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn every_server_restarts_from_its_aof() {
     let workspace = Workspace::new();
-    let scenario = serde_json::json!({
-        "name": "s",
-        "nodes": [{"name": "a"}],
-        "config": {"persistence": "aof-always"},
-        "timeline": [
-            {"at": "100ms", "do": {"send": {"node": "a", "commands": [["SET", "k", "v"]]}}},
-            {"at": "500ms", "do": {"crash": {"node": "a", "restart_after": "100ms"}}},
-        ],
-    });
-    workspace.write("s.json", &scenario.to_string());
-    for server in super::servers() {
+    let crash = json!({"at": "1s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}});
+    single_node(&workspace, &json!({"appendonly": "yes"}), &json!([crash]));
+    for server in servers() {
         let log = workspace.text("replay s.json --kind log --all", &server);
         assert!(log.contains("DB loaded from append only file"), "{log}");
     }

@@ -39,7 +39,7 @@ fn lines_that_repeat_are_counted_and_do_not_reach_the_limit() {
     // Each step logs 1 MB.
     let script = "for n = 1, 500 do redis.log(redis.LOG_WARNING, string.rep('x', 999)) \
                   redis.log(redis.LOG_WARNING, string.rep('y', 999)) end";
-    let step = json!({"then": true, "after": "100ms", "do": {"send": {"node": "b", "commands": [["EVAL", script, "0"]]}}});
+    let step = json!({"then": true, "after": "100ms", "do": {"send": {"node": "b", "run": [["EVAL", script, "0"]]}}});
     let scenario = json!({"name": "s", "nodes": [{"name": "b"}], "timeline": vec![step; 12]});
     workspace.write("s.json", &scenario.to_string());
     workspace.text("run s.json --logs out", &server("9.1.0"));

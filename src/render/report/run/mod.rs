@@ -22,8 +22,8 @@ use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
-use crate::render::text::programs;
 use crate::render::text::summary::outages;
+use crate::render::text::{executions, programs};
 
 /// Renders the page.
 pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
@@ -101,7 +101,10 @@ fn render_programs(all: &[ProgramReport]) -> Markup {
             programs::describe(it)
         )
     };
-    all.iter().map(paragraph).collect()
+    let children = executions::named(all)
+        .flat_map(|(name, execution)| executions::describe_children(&name, execution, usize::MAX))
+        .map(|sentence| markup!("<p class=\"about\">{}</p>\n", sentence));
+    all.iter().map(paragraph).chain(children).collect()
 }
 
 /// Returns the labelled metrics of a run. Runs of one scenario have the same labels.

@@ -22,9 +22,7 @@ pub(super) struct StandardOutputReader {
 
 fn take_line(bytes: &mut Vec<u8>) -> String {
     let line = std::mem::take(bytes);
-    TracedOutput::Line(
-        String::from_utf8_lossy(mask_secret_bytes(&line).trim_ascii_end()).into_owned(),
-    )
+    String::from_utf8_lossy(mask_secret_bytes(&line).trim_ascii_end()).into_owned()
 }
 
 impl StandardOutputReader {
