@@ -227,8 +227,9 @@ impl RunSpec {
         let is_small = self.plan.peak_memory() <= memory && !self.plan.has_external_clients();
         let ahead = (is_small && crate::pool::available_threads() > 1).then(|| {
             let mut case = self.clone();
-            let limits = &mut Arc::make_mut(&mut case.plan).limits;
-            limits.max_memory = limits.max_memory.min(memory);
+            let plan = Arc::make_mut(&mut case.plan);
+            plan.limits.max_memory = plan.limits.max_memory.min(memory);
+            plan.extensions_mut().is_trial = true;
             thread::Builder::new().spawn(move || case.run(&mut NoTrace))
         });
         move |first| {

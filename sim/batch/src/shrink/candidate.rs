@@ -80,7 +80,9 @@ impl ShrinkCandidate {
 
     /// Returns the plan, if the scenario is valid.
     pub fn plan(&self) -> Option<Plan> {
-        parse(&self.scenario.to_string(), "shrunk.json").ok()
+        let mut plan = parse(&self.scenario.to_string(), "shrunk.json").ok()?;
+        plan.extensions_mut().is_trial = true;
+        Some(plan)
     }
 
     /// Drops the choices that the run never used.

@@ -16,6 +16,8 @@ use super::{DnsPlan, Plan};
 pub struct PlanExtensions {
     /// The settings of the checks that [`Plan::checks`] lacks.
     pub checks: ExtendedChecksConfig,
+    /// True for a variation that is only tried, and whose servers' logs are therefore not kept.
+    pub is_trial: bool,
     pub(super) dns: DnsPlan,
     /// The programs that the command line has added.
     pub(super) programs: Option<ProgramPlan>,
