@@ -50,7 +50,16 @@ pub fn wrap_to(text: &str, indent: &str, width: usize) -> String {
         .subsequent_indent(indent)
         .break_words(false)
         .word_splitter(textwrap::WordSplitter::NoHyphenation);
-    textwrap::wrap(&text.split_whitespace().join(" "), options).join("\n") + "\n"
+    // GitHub's runner takes a line that begins with `::` for a command, so no break comes before that.
+    const NO_BREAK_SPACE: char = '\u{a0}';
+    let text = text
+        .split_whitespace()
+        .join(" ")
+        .replace(" ::", &format!("{NO_BREAK_SPACE}::"));
+    textwrap::wrap(&text, options)
+        .join("\n")
+        .replace(NO_BREAK_SPACE, " ")
+        + "\n"
 }
 
 /// Formats a rate with three significant digits, such as `12.3k` or `4.56M`.
@@ -577,6 +586,14 @@ pub const URI_ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_wrapped_line_is_a_workflow_command() {
+        assert_eq!(
+            wrap_to("it said ::error::x", "", 8),
+            "it\nsaid ::error::x\n"
+        );
+    }
 
     #[test]
     fn digits_are_grouped() {
