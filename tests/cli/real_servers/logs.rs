@@ -64,3 +64,20 @@ fn no_log_or_reply_shows_a_secret() {
         server("9.1.0").display()
     ));
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_replica_that_retries_without_a_pause_gets_a_verdict() {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "server_config": {"requirepass": "example"},
+        "phases": {"faults_until": "100ms", "load_until": "100ms", "settle_within": "100ms"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    workspace.text("run s.json --logs out", &server("7.0.15"));
+    let log = read_log(&workspace, "out");
+    let (_, in_scenario) = log.split_once("The scenario starts here").unwrap();
+    assert_has(in_scenario, &["NOAUTH", "repeated lines are left out"]);
+}

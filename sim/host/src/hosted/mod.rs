@@ -26,6 +26,7 @@ mod inspection;
 mod launch;
 mod observe;
 mod processes;
+mod redials;
 mod relay;
 mod scripts;
 mod turn;

@@ -19,6 +19,7 @@ use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 use super::deployment::RealServerDeployment;
 use super::launch::owning_server;
 use super::observe::ObserverQuery;
+use super::redials::{RedialThrottle, WarmUpDial};
 use super::scripts::initial_start_error;
 use crate::NodeScriptKind;
 use crate::kernel::FileId;
@@ -39,6 +40,7 @@ struct WarmUpScheduler<'a, 'c> {
     context: &'a mut Context<'c>,
     busy_until: Vec<Time>,
     peers: BTreeMap<SocketId, SocketId>,
+    redials: RedialThrottle,
     turns: u64,
 }
 
@@ -52,6 +54,7 @@ pub(super) fn run(
         deployment,
         context,
         peers: BTreeMap::new(),
+        redials: RedialThrottle::default(),
         turns: 0,
     };
     let plan = warm_up.deployment.plan().clone();
@@ -127,7 +130,13 @@ pub(super) fn run(
         }
     }
     warm_up.advance(Duration::millis(10))?;
-    warm_up.refresh_statuses()
+    warm_up.refresh_statuses()?;
+    // Only established connections are made again in the scenario's network.
+    while let Some((_, dial)) = warm_up.redials.take_due(Time::NEVER) {
+        warm_up.connect(dial)?;
+        warm_up.apply_effects(dial.server())?;
+    }
+    Ok(())
 }
 
 impl WarmUpScheduler<'_, '_> {
@@ -335,7 +344,14 @@ impl WarmUpScheduler<'_, '_> {
         loop {
             let due = (self.busy_until.iter().enumerate())
                 .map(|(index, busy)| (self.deployment.next_warm_up_turn(index).max(*busy), index));
-            let Some((at, index)) = due.min().filter(|(at, _)| *at < end) else {
+            let next = due.min().filter(|(at, _)| *at < end);
+            if let Some((at, dial)) = self.redials.take_due(next.map_or(end, |(at, _)| at)) {
+                self.context.now = self.context.now.max(at);
+                self.connect(dial)?;
+                self.apply_effects(dial.server())?;
+                continue;
+            }
+            let Some((at, index)) = next else {
                 self.context.now = end;
                 return Ok(());
             };
@@ -352,6 +368,11 @@ impl WarmUpScheduler<'_, '_> {
         }
         self.busy_until[index] =
             self.context.now + self.deployment.run_turn(index, self.context)?;
+        self.apply_effects(index)
+    }
+
+    /// Carries out the pending effects of the server at `index`.
+    fn apply_effects(&mut self, index: usize) -> Result<(), ServerError> {
         let mut effects = VecDeque::from(std::mem::take(self.context.effects));
         while let Some(effect) = effects.pop_front() {
             if let Effect::Dial {
@@ -367,24 +388,23 @@ impl WarmUpScheduler<'_, '_> {
                 } else {
                     None
                 };
-                match host.and_then(|host| self.deployment.accept(host, from, socket.0)) {
-                    Some(accepted) => {
-                        self.peers.extend([(socket, accepted), (accepted, socket)]);
-                        self.deliver(socket, Input::Connected(socket))?;
-                    }
-                    None => self.deliver(
-                        socket,
-                        Input::ConnectFailed(socket, ConnectFailure::Refused),
-                    )?,
+                let dial = WarmUpDial {
+                    socket,
+                    from,
+                    to: host,
+                };
+                if self.redials.admit(self.context.now, dial) {
+                    self.connect(dial)?;
                 }
             } else if let Effect::Send(socket, message, _) = effect
                 && let Some(&peer) = self.peers.get(&socket)
             {
                 self.deliver(peer, Input::Received(peer, message))?;
-            } else if let Effect::Close(socket) = effect
-                && let Some(peer) = self.peers.remove(&socket)
-            {
-                self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
+            } else if let Effect::Close(socket) = effect {
+                self.redials.cancel(socket);
+                if let Some(peer) = self.peers.remove(&socket) {
+                    self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
+                }
             } else if let Effect::Record(event @ Event::Sentinel { .. }) = effect
                 && self.deployment.plan().access_restriction().is_some()
             {
@@ -397,6 +417,19 @@ impl WarmUpScheduler<'_, '_> {
             effects.extend(self.context.effects.drain(..));
         }
         Ok(())
+    }
+
+    fn connect(&mut self, WarmUpDial { socket, from, to }: WarmUpDial) -> Result<(), ServerError> {
+        match to.and_then(|host| self.deployment.accept(host, from, socket.0)) {
+            Some(accepted) => {
+                self.peers.extend([(socket, accepted), (accepted, socket)]);
+                self.deliver(socket, Input::Connected(socket))
+            }
+            None => self.deliver(
+                socket,
+                Input::ConnectFailed(socket, ConnectFailure::Refused),
+            ),
+        }
     }
 
     fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
