@@ -48,7 +48,7 @@ pub struct RunArguments {
     pub programs: ProgramArguments,
     /// Keep the programs' output and the files that they write, in DIR/SCENARIO-seed-N/programs/
     #[arg(long, value_name = "DIR", help_heading = super::programs::HEADING)]
-    keep_files: Option<PathBuf>,
+    pub keep_files: Option<PathBuf>,
 }
 
 /// The arguments of a run, including its seed.

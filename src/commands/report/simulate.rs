@@ -185,6 +185,7 @@ fn run_document(
         behaviour: arguments.behaviour.clone(),
         schedule: None,
         stop_at: None,
+        keep_files: None,
         programs: arguments.programs.clone(),
     };
     let case = run.case(arguments.seed)?;

@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -23,7 +23,10 @@ fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
             let entries = parent.path().read_dir().unwrap();
             entries.map(|entry| entry.unwrap().path()).collect()
         };
-        let mut rebound = lab.rebound(&[command, "s.json", "--program", WRITES_FOREVER]);
+        let mut rebound = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        rebound
+            .current_dir(lab.path("."))
+            .args([command, "s.json", "--program", WRITES_FOREVER]);
         rebound.env("TMPDIR", parent.path()).stderr(Stdio::null());
         let mut child = rebound.spawn().unwrap();
         wait_until("the program writes", || {
