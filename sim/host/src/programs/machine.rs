@@ -165,9 +165,7 @@ impl ProgramMachine {
                         outputs.push(ProgramActivity::TimeLimits(ProgramSocket(socket.0), limits));
                     }
                 }
-                TracedOutput::Line(line) => {
-                    outputs.push(ProgramOutput::Line(line).into())
-                }
+                TracedOutput::Line(line) => outputs.push(ProgramOutput::Line(line).into()),
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())
                 }
