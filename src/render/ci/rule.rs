@@ -62,7 +62,7 @@ impl CiRule {
 
     pub const fn level(self) -> Severity {
         match self {
-            CiRule::Check(CheckId::BudgetExceeded | CheckId::NotSimulated)
+            CiRule::Check(CheckId::BudgetExceeded | CheckId::NotSimulated | CheckId::NotJudged)
             | CiRule::Drift
             | CiRule::Inconclusive => Severity::Warning,
             CiRule::Check(_)

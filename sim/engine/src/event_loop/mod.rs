@@ -70,6 +70,13 @@ pub trait SimulatedSystem {
         false
     }
 
+    /// Returns an earlier deadline than that of the limits, which applies once the system is no
+    /// longer [open](Self::is_open).
+    #[doc(hidden)]
+    fn deadline_once_closed(&self) -> Time {
+        Time::NEVER
+    }
+
     /// Returns the time of the next external input if it is before `until`, the next scheduled
     /// event.
     ///
@@ -245,7 +252,10 @@ impl<E: Copy> Scheduler<E> {
         }
         self.run_until(world, limits.deadline, limits, true)
             .unwrap_or_else(|| {
-                self.chooser.now = limits.deadline;
+                self.chooser.now = limits
+                    .deadline
+                    .min(world.deadline_once_closed())
+                    .max(self.now());
                 StopReason::Deadline
             })
     }
@@ -280,6 +290,7 @@ impl<E: Copy> Scheduler<E> {
                 return Some(stop);
             }
         }
+        let end = end.min(world.deadline_once_closed());
         self.run_events(world, end, limits, draining)
     }
 

@@ -57,13 +57,21 @@ impl Check for ConnectionStormCheck {
         } else {
             self.paths.entry((host, to)).or_default()
         };
-        let Some(took) = window.record(now, config.max_opened, config.within) else {
+        let client = self.plan.client_at(host);
+        // An application may open a connection for each request.
+        let ordinary = self
+            .plan
+            .visit
+            .as_ref()
+            .zip(client)
+            .map_or(0, |(visit, client)| visit.ordinary_dial_count(client));
+        let allowed = config.max_opened.saturating_add(ordinary);
+        let Some(took) = window.record(now, allowed, config.within) else {
             return;
         };
         if per_destination && !self.reported.insert(host) {
             return;
         }
-        let client = self.plan.client_at(host);
         let cause = match client {
             Some(_) => Cause::ByClient,
             None => Cause::ByServer,
@@ -81,9 +89,13 @@ impl Check for ConnectionStormCheck {
             } else {
                 String::new()
             };
-            let why = format!(
-                "{initiator} opened {} connections{whereto} within {took}; {} in {} are allowed.",
-                config.max_opened + 1,
+            let beyond = match ordinary {
+0 => String::new(),
+_ => format!(" beyond its usual {ordinary}"),
+};
+let why = format!(
+                "{initiator} opened {} connections{whereto} within {took}; {} in {} are allowed{beyond}.",
+                allowed + 1,
                 config.max_opened,
                 config.within
             );

@@ -71,6 +71,7 @@ impl Check for DuplicateWriteCheck {
             },
         ) = *event
             && let Some(client) = self.plan.client_at(peer)
+            && !self.plan.is_observed(client)
         {
             self.count += 1;
             self.repeated.insert(

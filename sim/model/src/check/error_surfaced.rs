@@ -67,8 +67,14 @@ impl Check for ErrorSurfacedCheck {
                 let from = kind
                     .node
                     .map(|node| format!(" from {}", self.plan.node_name(node)));
+                // The wire does not show what a real library has told its caller.
+                let (subject, end) = if self.plan.is_external(command.0) {
+                    ("client", ", and did not send the request again")
+                } else {
+                    ("application", "")
+                };
                 let why = format!(
-                    "{more}: the application got \"{}\"{}.",
+                    "{more}: the {subject} got \"{}\"{}{end}.",
                     kind.text.trim_start_matches('-'),
                     from.unwrap_or_default()
                 );

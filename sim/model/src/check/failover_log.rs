@@ -219,6 +219,7 @@ impl FailoverLog {
             check,
             CheckId::BudgetExceeded
                 | CheckId::NotSimulated
+                | CheckId::NotJudged
                 | CheckId::TwoInOneEpoch
                 | CheckId::UnvotedElection
                 | CheckId::UndoneMigration

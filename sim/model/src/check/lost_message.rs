@@ -112,6 +112,7 @@ impl Check for LostMessageCheck {
                 ..
             },
         ) = *event
+            && !self.plan.is_observed(client)
         {
             if outcome == CommandOutcome::Served {
                 self.on_subscribed(now, (client, channel), command, from);

@@ -116,7 +116,8 @@ pub struct RawFinding {
 
 impl RawFinding {
     /// Creates a finding that concerns no client.
-    pub(crate) fn of_nodes(cause: Cause, at: Time, why: String) -> RawFinding {
+    #[doc(hidden)]
+    pub fn of_nodes(cause: Cause, at: Time, why: String) -> RawFinding {
         RawFinding {
             cause,
             at,
@@ -143,7 +144,8 @@ impl RawFinding {
     }
 
     /// Creates a finding that concerns a command.
-    fn of_command(
+    #[doc(hidden)]
+    pub fn of_command(
         cause: Cause,
         at: Time,
         command: (ClientId, u32, CommandKind),
@@ -157,7 +159,7 @@ impl RawFinding {
 }
 
 /// The findings of a run: counts for each cause, and the first few in full.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Findings {
     /// One entry per cause. A run has few causes, so a linear search is fine.
     by_cause: Vec<CauseFindings>,
@@ -181,7 +183,7 @@ impl Default for Findings {
 }
 
 /// The findings of one cause.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct CauseFindings {
     cause: Cause,
     total: u64,

@@ -70,7 +70,7 @@ impl Check for StuckClientCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        self.judge_stalls(state, findings);
+        self.judge_stalls(ending, state, findings);
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = if unfinished.issued_at < ending.healed_at {
@@ -107,10 +107,21 @@ fn classify_cause(waits: Option<WaitReason>) -> Cause {
 }
 
 impl StuckClientCheck {
-    /// Reports the external clients that were stuck without an open command.
-    fn judge_stalls(&self, state: &CheckState, findings: &mut Findings) {
+    /// Reports the external clients that were stuck without an open command, once each.
+    fn judge_stalls(&self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let stalls = self.plan.visit.iter().flat_map(|it| it.stalls());
-        for stall in stalls.filter(|it| it.is_stuck(&self.plan)) {
+        let mut reported = Vec::new();
+        for stall in stalls.filter(|stall| stall.is_stuck(&self.plan)) {
+            let client = stall.command.0;
+            if reported.contains(&client)
+                || ending
+                    .unfinished
+                    .iter()
+                    .any(|open| open.command.0 == client)
+            {
+                continue;
+            }
+            reported.push(client);
             findings.mark_affected(stall.cause.into(), stall.command.0);
             findings.add(stall.cause.into(), || {
                 let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));

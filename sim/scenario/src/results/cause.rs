@@ -303,12 +303,22 @@ pub enum Cause {
 
     /// The deployment has a mistake that no run reproduces.
     KnownProblem,
+
+    /// A real client's commands failed until it ended.
+    NeverRecovered,
+    /// A pop removed an element, and its client never read the reply.
+    LostPop,
+    /// A client program did not read, write or subscribe.
+    NoCommands,
+    /// Two identical writes may have been one command or two.
+    IdenticalRequests,
 }
 
 impl From<StallReason> for Cause {
     fn from(reason: StallReason) -> Cause {
         match reason {
             StallReason::NeverResumed => Cause::NeverResumed,
+            StallReason::NeverRecovered => Cause::NeverRecovered,
             StallReason::NoConnection => Cause::NoConnection,
         }
     }
@@ -362,8 +372,10 @@ impl Cause {
             | Cause::NoConnection
             | Cause::NotSent
             | Cause::NeverResumed
+            | Cause::NeverRecovered
             | Cause::NoServerKnown => CheckId::StuckClient,
-            Cause::ConnectionLost | Cause::OtherNode => CheckId::LostMessage,
+            Cause::ConnectionLost | Cause::OtherNode | Cause::LostPop => CheckId::LostMessage,
+            Cause::NoCommands | Cause::IdenticalRequests => CheckId::NotJudged,
             Cause::Error(_) => CheckId::ErrorSurfaced,
             Cause::ByClient | Cause::ByServer => CheckId::ConnectionStorm,
             Cause::ToReplica | Cause::ToDeadNode | Cause::ToNobody => CheckId::StaleRedirect,

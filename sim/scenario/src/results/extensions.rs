@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::ClientTraffic;
 use crate::scenario::programs::ProgramReport;
 
 /// The results of a run that have no field in `RunReport`, which users can construct.
@@ -14,4 +15,7 @@ pub struct RunExtensions {
     /// The programs that took part. Missing if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<ProgramReport>,
+    /// The failures on the connections of real clients. Missing if the run had no real client.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub traffic: Vec<ClientTraffic>,
 }

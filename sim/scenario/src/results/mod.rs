@@ -15,6 +15,7 @@ mod signature;
 mod steps;
 mod sweep;
 mod tally;
+mod traffic;
 
 #[doc(hidden)]
 pub use crate::compat::results::*;
@@ -58,3 +59,5 @@ pub use sweep::{
     VerdictCounts,
 };
 pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
+#[doc(hidden)]
+pub use traffic::ClientTraffic;

@@ -88,6 +88,8 @@ pub enum CheckId {
     NotSimulated,
     /// A program exited with a code other than zero, or died of a signal.
     ProgramFailed,
+    /// A real client's traffic does not allow a verdict, so the run is inconclusive.
+    NotJudged,
 }
 
 /// The properties of a check that reports, audits and drivers depend on.
@@ -143,8 +145,7 @@ pub enum Harm {
 pub enum CheckEvidence {
     /// Events that every run has.
     Trace,
-    /// The contents by which the model's clients mark each write and message. Real clients lack
-    /// them.
+    /// The contents by which the model's clients mark each write. Real clients lack them.
     MarkedValues,
     /// Events that only modelled servers report.
     ModelInternals,
@@ -168,7 +169,10 @@ impl CheckId {
 
     /// Returns `true` if a finding makes a run inconclusive instead of flagging it.
     pub const fn is_inconclusive(self) -> bool {
-        matches!(self, CheckId::BudgetExceeded | CheckId::NotSimulated)
+        matches!(
+            self,
+            CheckId::BudgetExceeded | CheckId::NotSimulated | CheckId::NotJudged
+        )
     }
 
     /// Returns `true` if the check can have findings only on real servers.
@@ -211,7 +215,7 @@ impl CheckId {
                 class: CheckClass::Clients,
                 harm: Harm::WrongData,
                 follows_outage: false,
-                evidence: CheckEvidence::MarkedValues,
+                evidence: CheckEvidence::Trace,
                 real_time: Err("needs a server's dataset before each write"),
             },
             CheckId::TwoPrimaries => CheckDescription {
@@ -243,7 +247,7 @@ impl CheckId {
                 class: CheckClass::Clients,
                 harm: Harm::WrongData,
                 follows_outage: false,
-                evidence: CheckEvidence::MarkedValues,
+                evidence: CheckEvidence::Trace,
                 real_time: Err("needs each message's path through the servers"),
             },
             CheckId::UndoneMigration => CheckDescription {
@@ -439,6 +443,14 @@ impl CheckId {
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
                 real_time: Err("the model has no system calls to compare with"),
+            },
+            CheckId::NotJudged => CheckDescription {
+                summary: "A real client's traffic did not allow a verdict.",
+                class: CheckClass::Clients,
+                harm: Harm::Unnoticed,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("it concerns only real clients"),
             },
             CheckId::ProgramFailed => CheckDescription {
                 summary: "A program exited with an error.",

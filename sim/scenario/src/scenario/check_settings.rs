@@ -116,6 +116,7 @@ check_settings! {
         BrokenInvariant: broken_invariant, CheckToggle;
         ProgramFailed: program_failed, CheckToggle;
         NotSimulated: not_simulated, CheckToggle;
+        NotJudged: not_judged, CheckToggle;
         BudgetExceeded: budget_exceeded, CheckToggle;
         BrokenDurability: broken_durability, DurabilityCheckConfig;
         StillBlocked: still_blocked, StillBlockedCheckConfig;

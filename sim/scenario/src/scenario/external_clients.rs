@@ -4,18 +4,20 @@
 //! the same checks apply. The clients of `serve` share one machine, and so do those of each
 //! program: assigning a connection to another of them changes only the names in the trace.
 
+use std::any::Any;
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use super::programs::{ProgramEvent, ProgramInput};
-use super::wire_evidence::{ClientStall, PossibleWrite};
+use super::wire_evidence::{ClientStall, CommandCatalog, PossibleWrite};
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
 use rebound_server::valkey::{
-    Addr, ExternalCommandHandler, ExternalRequestId, NodeId, Reply, Request, WriteId,
+    Addr, ExternalCommandHandler, ExternalRequestId, HashSlot, Message, NodeId, Reply, Request,
+    WriteId,
 };
 
 /// The effects of external clients, each with the client that caused it. Connection slots are
@@ -57,6 +59,32 @@ pub trait ExternalClients: ExternalCommandHandler {
     fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
         next
     }
+
+    /// Takes the next message that the last step or input has sent, after its effects.
+    #[doc(hidden)]
+    fn take_message(&mut self) -> Option<(ConnSlot, Message)> {
+        None
+    }
+
+    /// Receives the command table of the real servers, before the first step.
+    #[doc(hidden)]
+    fn set_command_catalog(&mut self, _catalog: Arc<dyn CommandCatalog>) {}
+
+    /// Returns the bytes of a [`Message::Bytes`] that has reached a real server.
+    #[doc(hidden)]
+    fn opaque_bytes(&mut self, _on: ConnSlot) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Returns a message for the bytes that [`server_wrote`](Self::server_wrote) has left over.
+    #[doc(hidden)]
+    fn take_partial_reply(&mut self, _on: ConnSlot) -> Option<Message> {
+        None
+    }
+
+    /// Handles the arrival of such a message at the client.
+    #[doc(hidden)]
+    fn deliver_partial_reply(&mut self, _now: Time, _on: ConnSlot) {}
 
     /// Returns the bytes of a request that has reached a real server.
     fn request_bytes(&mut self, _request: Request) -> Vec<u8> {
@@ -113,6 +141,13 @@ pub trait RecordedClients: Debug + Send + Sync {
     /// Returns clients that replay the recording.
     fn guests(&self) -> Box<dyn ExternalClients + '_>;
 
+    /// Returns the simulator's `ObservedRun`, a type that this crate cannot name. If there is one,
+    /// a run plays it instead of simulating the [`guests`](Self::guests).
+    #[doc(hidden)]
+    fn observed_run(&self) -> Option<&dyn Any> {
+        None
+    }
+
     /// Returns the path of the recording.
     fn file(&self) -> &str;
 
@@ -142,6 +177,25 @@ pub trait RecordedClients: Debug + Send + Sync {
     /// Returns the name of a client's command, if its kind stands for many commands.
     fn command_name(&self, _client: ClientId, _command: u32) -> Option<&str> {
         None
+    }
+
+    /// Returns the first key of a client's command.
+    #[doc(hidden)]
+    fn command_key(&self, _client: ClientId, _command: u32) -> Option<&str> {
+        None
+    }
+
+    /// Returns the slot of a client's command, which its trace events do not show.
+    #[doc(hidden)]
+    fn command_slot(&self, _client: ClientId, _command: u32) -> Option<HashSlot> {
+        None
+    }
+
+    /// Returns how many connections a client opens in ordinary work, within the interval of
+    /// `connection-storm`.
+    #[doc(hidden)]
+    fn ordinary_dial_count(&self, _client: ClientId) -> u32 {
+        0
     }
 
     /// Returns the outages in which clients had no open command.
@@ -215,6 +269,15 @@ impl Plan {
     /// Returns `true` if a client belongs to a program or to a session of `serve`.
     pub fn is_external(&self, client: ClientId) -> bool {
         client.0 >= self.modelled_clients()
+    }
+
+    /// Returns `true` if an observer has judged the contents of a client's requests.
+    #[doc(hidden)]
+    pub fn is_observed(&self, client: ClientId) -> bool {
+        self.visit
+            .as_ref()
+            .is_some_and(|visit| visit.observed_run().is_some())
+            && self.is_external(client)
     }
 
     /// Returns `true` if any client is [external](Self::is_external).

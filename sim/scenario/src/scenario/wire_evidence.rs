@@ -6,6 +6,22 @@ use rebound_server::valkey::{CommandKind, HashSlot};
 
 use crate::scenario::Plan;
 
+/// The command table of a real server.
+#[doc(hidden)]
+pub trait CommandCatalog {
+    /// Returns `None` if the server has no such command.
+    fn describe(&self, words: &[&[u8]]) -> Option<CatalogedRequest>;
+}
+
+/// A request, as a [`CommandCatalog`] describes it.
+#[doc(hidden)]
+pub struct CatalogedRequest {
+    pub is_write: bool,
+    pub is_read: bool,
+    /// The indices of its keys among its words, or `None` if the table cannot locate them.
+    pub keys: Option<Vec<usize>>,
+}
+
 /// The evidence in a real server's reply that the request changed data.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -70,6 +86,9 @@ pub enum StallReason {
     NeverResumed,
     /// It could not connect.
     NoConnection,
+    /// Its commands failed until it ended.
+    #[doc(hidden)]
+    NeverRecovered,
 }
 
 /// An outage in which a client had no open command.
@@ -111,7 +130,8 @@ impl ClientStall {
         }
     }
 
-    /// Returns true if the client could have recovered for longer than `stuck-client` allows.
+    /// Returns true if the client never recovered, or could have for longer than `stuck-client`
+    /// allows.
     pub fn is_stuck(&self, plan: &Plan) -> bool {
         let healed = plan
             .limits
@@ -119,6 +139,6 @@ impl ClientStall {
             .min(self.writable_at.unwrap_or(Time::NEVER));
         // A program may stop its consumers once the load has ended.
         let until = self.until.min(plan.limits.load_until);
-        until.since(self.since.max(healed)) > plan.checks.stuck_client.within
+        !self.has_ended || until.since(self.since.max(healed)) > plan.checks.stuck_client.within
     }
 }

@@ -16,7 +16,7 @@ pub trait ProgramLauncher: Debug + Send + Sync {
     /// Describes each program, as of the runs so far.
     fn reports(&self) -> Vec<ProgramReport>;
 
-    /// Executes the first pass of a run of `plan`, and returns the plan of the second.
+    /// Executes a run of `plan`, and returns a plan that holds the recording of it.
     ///
     /// # Errors
     /// A message for the user, if a program or a real server cannot continue.
@@ -28,7 +28,7 @@ pub trait ProgramLauncher: Debug + Send + Sync {
     ) -> Result<Plan, String>;
 }
 
-/// The source of a run's random choices. Both passes use the same.
+/// The source of a run's random choices.
 #[derive(Copy, Clone, Debug)]
 #[non_exhaustive]
 pub struct RunChoices<'a> {
@@ -38,6 +38,9 @@ pub struct RunChoices<'a> {
     pub schedule: Option<(&'a Schedule, ReplayFallback)>,
     /// The time from which choices are fresh, and the number that selects them.
     pub reseed: Option<(Time, u64)>,
+    /// True if the run keeps its non-default choices.
+    #[doc(hidden)]
+    pub is_recorded: bool,
 }
 
 impl<'a> RunChoices<'a> {
@@ -47,6 +50,7 @@ impl<'a> RunChoices<'a> {
             seed,
             schedule: None,
             reseed: None,
+            is_recorded: false,
         }
     }
 

@@ -1,9 +1,9 @@
 //! The user's programs, which run in virtual time in place of a scenario's client groups.
 //!
 //! Only the command line names programs. [`Plan::with_programs`] puts their groups after the
-//! modelled ones. A run then has two passes. The first executes the programs and records their
-//! traffic, which shows how many clients each contains. The second replays that recording under the
-//! checks, with the plan from [`Plan::with_program_recording`].
+//! modelled ones. A run is executed once and recorded, which shows how many clients each program
+//! contains. The checks then read that recording, with the plan from
+//! [`Plan::with_program_recording`].
 
 mod execution;
 mod interface;
@@ -44,7 +44,7 @@ pub struct ProgramPlan {
     pub scenario: Arc<Plan>,
     /// The index of the first program's group. Each later group is the next program's.
     pub first_group: usize,
-    /// The plan before the first pass, if this is the plan of the second.
+    /// The plan before the execution, if this one holds a recording.
     pub unrecorded: Option<Arc<Plan>>,
     /// The recorded clients of each program.
     clients: Vec<Vec<ExternalClientIdentity>>,
