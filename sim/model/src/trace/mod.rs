@@ -2,11 +2,12 @@
 
 mod event;
 mod hash;
+mod tape;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::dns::DnsAnswer;
-use rebound_client::{Client, ClientId, PendingCommandInfo};
+use rebound_client::{Client, ClientId, ConnSlot, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{Finding, ReadOrWrite, TimeBins};
@@ -16,6 +17,7 @@ use rebound_server::valkey::{Addr, Message, NodeId};
 pub use crate::compat::trace::*;
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHasher;
+pub(crate) use tape::TraceTape;
 
 /// The lost writes of a run, counted by the time of their acknowledgement.
 pub type LostWritesByTime = TimeBins<256>;
@@ -64,6 +66,27 @@ pub struct ClientOutage {
     pub has_ended: bool,
 }
 
+impl ClientOutage {
+    /// Describes an outage of a real client.
+    #[doc(hidden)]
+    pub fn new(
+        client: ClientId,
+        kind: ReadOrWrite,
+        shard: Option<NodeId>,
+        [since, until]: [Time; 2],
+        has_ended: bool,
+    ) -> ClientOutage {
+        ClientOutage {
+            client,
+            kind,
+            shard,
+            since,
+            until,
+            has_ended,
+        }
+    }
+}
+
 /// Receives the records of a run.
 pub trait Sink {
     /// Returns the level of detail to receive.
@@ -89,6 +112,16 @@ pub trait Sink {
     /// Receives a modelled client's DNS lookup, and its answer if one comes.
     #[doc(hidden)]
     fn looked_up(&mut self, _at: Time, _host: HostId, _name: Addr, _answer: Option<&DnsAnswer>) {}
+
+    /// Receives the real client's connection whose dial, or its outcome, is the next record.
+    #[doc(hidden)]
+    fn external_connection(&mut self, _slot: ConnSlot) {}
+
+    /// Returns the bytes that the sink charges to the run's memory budget.
+    #[doc(hidden)]
+    fn memory(&self) -> u64 {
+        0
+    }
 
     /// Receives the index of a timeline step when it is due.
     fn step(&mut self, _at: Time, _index: usize) {}
@@ -159,6 +192,25 @@ impl<'a> SinkWithTraceLevel<'a> {
     #[inline(never)]
     fn pass_open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
         self.sink.open_commands(at, id, &mut client.unfinished());
+    }
+
+    pub(crate) fn repeat_open_commands(
+        &mut self,
+        at: Time,
+        id: ClientId,
+        commands: &mut dyn Iterator<Item = PendingCommandInfo>,
+    ) {
+        if self.wants_records() {
+            self.sink.open_commands(at, id, commands);
+        }
+    }
+
+    pub(crate) fn external_connection(&mut self, slot: ConnSlot) {
+        self.sink.external_connection(slot);
+    }
+
+    pub(crate) fn memory(&self) -> u64 {
+        self.sink.memory()
     }
 
     pub(crate) fn looked_up(
