@@ -203,7 +203,7 @@ impl RunSpec {
         let Some(digest) = self.program_digest() else {
             return self.compare(first, &self.run(&mut NoTrace)?);
         };
-        // The replay has repeated the servers' part already.
+        // The digest covers the servers' trace too.
         if self.unrecorded().recorded()?.program_digest() == Some(digest) {
             return Ok(());
         }

@@ -54,6 +54,8 @@ mod compat;
 #[doc(hidden)]
 pub mod dns;
 pub mod inspection;
+#[doc(hidden)]
+pub mod observed;
 pub mod real;
 pub mod trace;
 pub mod world;

@@ -326,7 +326,8 @@ impl ServerError {
 
     /// Unwinds with this error. Unlike a panic, this prints nothing: the error is the user's to
     /// fix, and whoever catches it reports it.
-    pub(crate) fn unwind<T>(self) -> T {
+    #[doc(hidden)]
+    pub fn unwind<T>(self) -> T {
         resume_unwind(Box::new(self))
     }
 }

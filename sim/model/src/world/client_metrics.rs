@@ -348,12 +348,39 @@ impl ClientMetrics {
     /// Records an outage that an external client's commands do not show.
     pub(super) fn add_stall(&mut self, stall: &ClientStall) {
         let (client, _, kind) = stall.command;
-        self.clients[client.0 as usize].outages_by_kind[ReadOrWrite::of(kind) as usize]
-            .add_period([stall.since, stall.until], stall.has_ended);
+        self.clients[client.0 as usize].outages_by_kind[ReadOrWrite::of(kind) as usize].add_period(
+            None,
+            [stall.since, stall.until],
+            stall.has_ended,
+        );
     }
 
     /// Closes the metrics of a client at the end of the run.
     pub(super) fn end_client(
+        &mut self,
+        client: ClientId,
+        now: Time,
+        unfinished: impl Iterator<Item = PendingCommandInfo>,
+    ) {
+        self.count_unfinished(client, now, unfinished);
+        self.end_outages(client, now);
+    }
+
+    /// Replaces a real client's outages with those of the observer, which has also seen its lookups,
+    /// dials and handshakes.
+    pub(super) fn replace_outages(&mut self, client: ClientId, observed: &[ClientOutage]) {
+        let trackers = &mut self.clients[client.0 as usize].outages_by_kind;
+        trackers.iter_mut().for_each(ClientOutageTracker::reset);
+        for outage in observed.iter().filter(|outage| outage.client == client) {
+            trackers[outage.kind as usize].add_period(
+                outage.shard,
+                [outage.since, outage.until],
+                outage.has_ended,
+            );
+        }
+    }
+
+    pub(super) fn count_unfinished(
         &mut self,
         client: ClientId,
         now: Time,
@@ -380,6 +407,11 @@ impl ClientMetrics {
                 client.outages_by_kind[kind as usize].on_failed(OutageScope::Keyless, since);
             }
         }
+    }
+
+    pub(super) fn end_outages(&mut self, client: ClientId, now: Time) {
+        let group = &mut self.groups[usize::from(self.summaries[client.0 as usize].group)];
+        let client = &mut self.clients[client.0 as usize];
         for (outages, service) in client.outages_by_kind.iter_mut().zip(&mut group.service) {
             outages.end(now);
             let longest = outages.longest().as_nanos();

@@ -74,6 +74,10 @@ impl SocketOwner for ClientHandle {
     ) {
         if let Message::Reply { tag, reply } = message {
             run.deliver_client_reply(self.0, ConnSlot(end.cookie), *tag, reply, sched);
+        } else if let Some(clients) = &mut run.external {
+            clients
+                .external
+                .deliver_partial_reply(sched.now(), ConnSlot(end.cookie));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::process::{HostOwner, SocketOwner, with_owner};
 use super::{ActiveRun, Scheduler};
+use rebound_client::ConnSlot;
 use rebound_engine::Time;
 use rebound_net::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
@@ -95,6 +96,15 @@ impl ActiveRun<'_> {
             Ok(()) => TcpEvent::Connected { conn, from, to },
             Err(why) => TcpEvent::ConnectFailed { from, to, why },
         };
+        if self.external.is_some()
+            && self
+                .state
+                .plan
+                .client_at(from)
+                .is_some_and(|client| self.state.plan.is_external(client))
+        {
+            self.sink.external_connection(ConnSlot(end.cookie));
+        }
         self.emit_tcp(event, sched);
         with_owner!(self.state.owner_of(from), it => {
             it.connected(self, end, outcome, sched);

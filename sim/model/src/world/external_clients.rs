@@ -78,6 +78,11 @@ impl ActiveRun<'_> {
                 Effect::WakeAt(_) => unreachable!("external clients have a clock of their own"),
             }
         }
+        while let Some((slot, message)) = clients.external.take_message() {
+            if let Some(conn) = clients.slots[slot.0 as usize] {
+                self.transmit(now, (conn, ConnectionSide::Initiator), message, sched);
+            }
+        }
         let event = clients.external.take_program_event();
         self.external = Some(clients);
         if let Some((program, event)) = event {
@@ -104,6 +109,7 @@ impl ActiveRun<'_> {
         let conn = self.state.net.connect(sched, now, shared_host, to, slot.0);
         self.miss_if_vacated(conn, address, sched);
         self.state.net.attribute(conn, from);
+        self.sink.external_connection(slot);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
         Some(conn)
     }

@@ -9,6 +9,7 @@ mod budget;
 mod bus;
 mod client_metrics;
 mod clients;
+mod conclusion;
 mod counters;
 mod dispatch;
 mod event;
@@ -20,6 +21,7 @@ mod memory;
 mod names;
 mod nodes;
 mod outages;
+mod playback;
 mod prefetch;
 mod process;
 mod programs;
@@ -35,6 +37,7 @@ mod setup;
 mod slowdown;
 mod steps;
 mod timeline;
+mod verdict;
 mod warm_up;
 
 #[doc(hidden)]
@@ -275,6 +278,11 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
         (self.external.as_ref()).is_some_and(|clients| !clients.external.are_gone())
     }
 
+    /// A grace period that no program has used must not lengthen the outages of modelled clients.
+    fn deadline_once_closed(&self) -> Time {
+        self.state.plan.program_deadline()
+    }
+
     fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
         let clients = self.external.as_mut()?;
         (clients.external).next_step(now, until, self.state.net.listening())
@@ -308,6 +316,6 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn memory(&self) -> u64 {
-        self.state.memory()
+        self.state.memory() + self.sink.memory()
     }
 }

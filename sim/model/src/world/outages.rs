@@ -129,9 +129,12 @@ impl ClientOutageTracker {
     }
 
     /// Records an outage that was measured elsewhere.
-    pub(super) fn add_period(&mut self, period: [Time; 2], has_ended: bool) {
-        self.longest
-            .keep_longer(OutageScope::Keyless, period, has_ended);
+    pub(super) fn add_period(&mut self, shard: Option<NodeId>, period: [Time; 2], has_ended: bool) {
+        self.longest.keep_longer(
+            shard.map_or(OutageScope::Keyless, OutageScope::Shard),
+            period,
+            has_ended,
+        );
     }
 
     /// Ends the run, and with it every outage that is still going on.

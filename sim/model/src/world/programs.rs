@@ -72,14 +72,6 @@ impl ActiveRun<'_> {
             let at = sched.chooser.time(host.stream, "arrival", from, to);
             sched.schedule(at, ScheduledEvent::ClientStart(client).into());
         }
-        // The trace has no keys or values, so its hash would miss a program that varies them.
-        if let Some(digest) = plan.visit.as_ref().and_then(|it| it.program_digest()) {
-            let host = self.program_host(0);
-            self.state
-                .recorder
-                .hash
-                .absorb_log(sched.now(), host, digest);
-        }
     }
 
     /// Starts a program, unless it is running or its machine is down.

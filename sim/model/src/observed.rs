@@ -1,0 +1,112 @@
+//! A run with real clients: its one execution, and the conclusions from its traffic.
+//!
+//! Whether a real client gives up on a request or sends it again is known only later. The run is
+//! therefore executed without checks, and its trace is kept. An observer then works out the
+//! clients and their commands, and the checks read the kept trace with those merged in.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};
+use rebound_engine::{RecordedChoice, Time};
+use rebound_scenario::results::{BudgetExhaustion, ClientTraffic, StepReport};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Dataset, DroppedWrites, ExternalRequestId};
+
+use crate::check::{Findings, NodeAtEnd, RawFinding, UnfinishedCommand};
+use crate::inspection::InspectedNodeState;
+use crate::trace::{ClientOutage, Record, Sink, TraceTape};
+
+/// The state of a stopped run that its report needs, apart from the nodes.
+#[derive(Clone, Debug)]
+pub(crate) struct RunConclusion {
+    pub at: Time,
+    pub events: u64,
+    pub trace_hash: u128,
+    pub unmet_choices: Vec<String>,
+    /// The budget that stopped the run, with its description.
+    pub exhausted: Option<(BudgetExhaustion, String)>,
+    pub steps: Vec<StepReport>,
+    /// The open commands of each modelled client.
+    pub open_commands: Vec<Vec<PendingCommandInfo>>,
+    /// The oldest open command of each modelled client that has one.
+    pub unfinished: Vec<UnfinishedCommand>,
+}
+
+/// An owned copy of a [`NodeAtEnd`], with the node's inspection.
+#[derive(Debug)]
+pub(crate) struct KeptNodeState {
+    pub data: Dataset,
+    pub dropped: Vec<DroppedWrites>,
+    pub is_primary: bool,
+    pub is_alive: bool,
+    pub inspection: InspectedNodeState,
+}
+
+/// A finished run that no check has judged. Each program is one client in it, and each request is
+/// tagged with its [`ExternalRequestId`].
+#[derive(Debug)]
+pub struct UnjudgedRun {
+    pub(crate) tape: TraceTape,
+    pub(crate) conclusion: RunConclusion,
+    pub(crate) nodes: Vec<KeptNodeState>,
+    /// The findings that processes have reported themselves, such as a crash.
+    pub(crate) findings: Findings,
+    /// The non-default random choices, if they were asked for.
+    pub(crate) choices: Vec<RecordedChoice>,
+}
+
+impl UnjudgedRun {
+    /// Passes the whole trace to `sink`.
+    pub fn play(&self, sink: &mut dyn Sink) {
+        self.tape.play(sink);
+    }
+
+    /// Returns the final state of each node.
+    pub fn nodes(&self) -> impl Iterator<Item = NodeAtEnd<'_>> {
+        self.nodes.iter().map(|node| NodeAtEnd {
+            data: &node.data,
+            dropped: &node.dropped,
+            is_primary: node.is_primary,
+            is_alive: node.is_alive,
+        })
+    }
+
+    /// Adds a digest of the clients' bytes to the trace hash, which covers no keys or values.
+    /// Returns the new hash.
+    pub fn extend_hash(&mut self, digest: u128) -> u128 {
+        self.conclusion.trace_hash ^= digest;
+        self.conclusion.trace_hash
+    }
+}
+
+/// The clients and commands behind the traffic of an [`UnjudgedRun`].
+pub trait ObservedCommands: Debug + Send + Sync {
+    /// Returns the client that owns a connection.
+    fn owner(&self, connection: ConnSlot) -> ClientId;
+
+    /// Returns the client that sent a request, and the number of the command that it belongs to.
+    fn origin(&self, request: ExternalRequestId) -> (ClientId, Option<u32>);
+
+    /// Returns the trace records of the commands, in order of time.
+    fn records(&self) -> Box<dyn Iterator<Item = Record> + '_>;
+}
+
+/// An executed run with the observer's conclusions. Running a plan that has one starts no process.
+#[derive(Debug)]
+pub struct ObservedRun {
+    pub run: UnjudgedRun,
+    pub commands: Arc<dyn ObservedCommands>,
+    /// All outages of the real clients.
+    pub outages: Vec<ClientOutage>,
+    /// The findings that depend on the contents of requests, which the trace lacks.
+    pub findings: Vec<RawFinding>,
+    pub traffic: Vec<ClientTraffic>,
+}
+
+impl ObservedRun {
+    /// Returns the run that `plan` stands for, if it has been executed already.
+    pub(crate) fn of(plan: &Plan) -> Option<&ObservedRun> {
+        plan.visit.as_ref()?.observed_run()?.downcast_ref()
+    }
+}

@@ -1,0 +1,248 @@
+//! Finishes the checks and the metrics of a run that has stopped, and builds its report.
+
+use std::collections::BTreeMap;
+
+use rebound_client::ClientId;
+use rebound_net::HostId;
+use rebound_scenario::results::{
+    Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects, MODEL,
+    ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
+};
+use rebound_scenario::scenario::external_clients::RecordedClients;
+use rebound_scenario::scenario::{Plan, replay_command};
+use rebound_server::valkey::Behaviour;
+
+use super::recorder::TraceRecorder;
+use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
+use crate::observed::{ObservedRun, RunConclusion};
+use crate::real::RealServersReport;
+
+impl TraceRecorder {
+    /// Lets the metrics and the checks judge the final state.
+    pub(super) fn end(
+        &mut self,
+        plan: &Plan,
+        behaviour: &Behaviour,
+        conclusion: &mut RunConclusion,
+        nodes: Vec<NodeAtEnd<'_>>,
+    ) {
+        let (at, healed_at, visit) = (conclusion.at, plan.limits.heal_at, plan.visit.as_deref());
+        for (id, open) in (0..).map(ClientId).zip(&conclusion.open_commands) {
+            self.metrics.end_client(id, at, open.iter().copied());
+        }
+        let mut unfinished = std::mem::take(&mut conclusion.unfinished);
+        if let Some(visit) = visit {
+            unfinished.extend(self.finish_external(plan, visit));
+        }
+        let exhausted = conclusion.exhausted.as_ref().map(|(_, what)| &**what);
+        let cut_short = exhausted.or_else(|| visit?.cut_short());
+        if cut_short.is_some() {
+            // A command is then stuck only if it has already waited too long.
+            let within = plan.checks.stuck_client.within;
+            unfinished.retain(|command| at.since(command.issued_at.max(healed_at)) > within);
+        }
+        for (hops, bounces) in self.checks.open_chains() {
+            self.counters.count_chain(hops, bounces);
+        }
+        self.checks.end(&RunEnd {
+            at,
+            healed_at,
+            nodes,
+            unfinished,
+        });
+        if let Some(problems) = plan.describe_known_problems() {
+            self.checks.replace_findings(Cause::KnownProblem, problems);
+        } else if behaviour.binaries().is_none()
+            && let Some(setting) = plan.unsimulated_setting()
+        {
+            self.checks
+                .report_unsimulated(Cause::UnsimulatedSetting, &setting);
+        } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
+            let what = format!("The clients sent {commands}");
+            self.checks
+                .report_unsimulated(Cause::UnsimulatedCommand, &what);
+        }
+        if let Some(reason) = cut_short {
+            let why = format!("The run was stopped: {reason}.");
+            let found = RawFinding::of_nodes(Cause::Stopped, at, why);
+            self.checks.findings.add(found.cause, || found);
+        }
+    }
+
+    /// Closes the metrics of external clients. A real program may exit at any time, so this returns
+    /// only the commands that had waited too long by then.
+    fn finish_external(
+        &mut self,
+        plan: &Plan,
+        visit: &dyn RecordedClients,
+    ) -> Vec<UnfinishedCommand> {
+        let mut stuck = Vec::new();
+        for stall in visit.stalls() {
+            self.metrics.add_stall(stall);
+        }
+        let external = (plan.modelled_clients()..).map(ClientId);
+        for (id, left) in external.zip(visit.departures()) {
+            let metrics = &mut self.metrics;
+            let mut oldest = None;
+            for pending in &left.unfinished {
+                if let Some(since) = metrics.settle_external_command(id, left.at, pending)
+                    && left.at.since(since.max(plan.limits.heal_at))
+                        > plan.checks.stuck_client.within
+                {
+                    oldest.get_or_insert(pending);
+                }
+            }
+            metrics.count_unfinished(id, left.at, left.unfinished.iter().copied());
+            if let Some(observed) = ObservedRun::of(plan) {
+                metrics.replace_outages(id, &observed.outages);
+            }
+            metrics.end_outages(id, left.at);
+            stuck.extend(oldest.map(|pending| UnfinishedCommand {
+                command: (id, pending.command, pending.kind),
+                issued_at: pending.issued_at,
+                waits: Some(pending.waits),
+                reason: pending.reason(left.at, &plan.addresses),
+            }));
+        }
+        stuck
+    }
+
+    /// Builds the report of a run that has [ended](Self::end).
+    pub(super) fn report(
+        &mut self,
+        plan: &Plan,
+        behaviour: &Behaviour,
+        seed: u64,
+        conclusion: RunConclusion,
+    ) -> RunReport {
+        let by_check = |count: &dyn Fn(CheckId) -> u64| -> BTreeMap<String, u64> {
+            let counts = CheckId::ALL.iter().map(|check| (check, count(*check)));
+            let some = counts.filter(|(_, count)| *count > 0);
+            some.map(|(check, count)| (check.name().to_owned(), count))
+                .collect()
+        };
+        let findings_total = by_check(&|check| self.checks.total(check));
+        let findings_clients = by_check(&|check| self.checks.clients(check));
+        let flagged = CheckId::ALL
+            .iter()
+            .any(|check| !check.is_inconclusive() && self.checks.total(*check) > 0);
+        let undecided = CheckId::ALL
+            .iter()
+            .any(|check| check.is_inconclusive() && self.checks.total(*check) > 0);
+        let steps = conclusion.steps;
+        let verdict = match (flagged, undecided || steps.iter().any(StepReport::failed)) {
+            (true, _) => Verdict::Flagged,
+            (false, true) => Verdict::Inconclusive,
+            (false, false) => Verdict::Clean,
+        };
+        let causes = self.checks.causes();
+        let mut found = self.checks.take_findings();
+        found.sort_by_key(|found| harm::finding_sort_key(found, conclusion.at));
+        let mut commands = self.counters.commands.clone();
+        commands.unfinished = self.counters.open_commands();
+        let groups = self.metrics.groups();
+        RunReport {
+            schema: RunReport::SCHEMA.to_owned(),
+            scenario: plan.name.clone(),
+            scenario_hash: format!("{:032x}", plan.hash),
+            behaviour: behaviour.name.to_owned(),
+            not_compared: plan.not_compared(behaviour),
+            real_servers: RealServersReport::of(behaviour, plan),
+            model: MODEL.to_owned(),
+            seed: seed.to_string(),
+            unmet_choices: conclusion.unmet_choices,
+            verdict,
+            steps,
+            stopped: conclusion.exhausted.map(|(budget, _)| budget),
+            checks_off: plan.checks_turned_off(),
+            trace_hash: format!("{:032x}", conclusion.trace_hash),
+            events: conclusion.events,
+            virtual_ns: conclusion.at.nanos(),
+            clients: ClientCounts {
+                total: plan.clients().into(),
+                flagged: self.checks.flagged_clients(),
+            },
+            writes: WriteCounts {
+                lost: self.checks.total(CheckId::LostWrite),
+                duplicated: self.counters.repeated_writes,
+            },
+            hops: self.counters.hops.clone(),
+            bounces: self.counters.bounces.clone(),
+            errors: ClientGroupTally::errors_of(groups),
+            groups: groups.iter().map(ClientGroupTally::report).collect(),
+            resyncs: resyncs_by_name(plan, behaviour, &self.counters.resyncs),
+            connections_opened: self.counters.connections,
+            commands,
+            findings: found
+                .into_iter()
+                .map(|found| format_finding(plan, behaviour, seed, found))
+                .collect(),
+            findings_total,
+            findings_clients,
+            causes,
+        }
+    }
+}
+
+/// Rekeys the resync counts by node name.
+fn resyncs_by_name(
+    plan: &Plan,
+    behaviour: &Behaviour,
+    by_host: &BTreeMap<HostId, ResyncCounts>,
+) -> BTreeMap<String, ResyncCounts> {
+    let named = by_host.iter().filter_map(|(host, resyncs)| {
+        let node = plan.node_at(*host)?;
+        let mut resyncs = resyncs.clone();
+        // A scenario starts with its replicas in sync. The model still connects them at time zero.
+        if behaviour.binaries().is_none() && plan.nodes[usize::from(node.0)].replica_of.is_some() {
+            resyncs.partial = resyncs.partial.saturating_sub(1);
+        }
+        Some((plan.node_name(node).to_owned(), resyncs))
+    });
+    named.collect()
+}
+
+/// Formats a finding for the report.
+fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFinding) -> Finding {
+    let mut data = FindingCauseAndSubjects::new(found.cause);
+    data.node = found.node;
+    data.client = found.command.map(|(client, _, _)| client).or(found.client);
+    data.command = found.command.map(|(_, number, kind)| (number, kind));
+    data.period = Some(found.period).filter(|(since, until)| since < until);
+    data.events = found.events;
+    let client = data.client.map(|client| plan.client_name(client));
+    let whose = client
+        .as_ref()
+        .map(|name| format!(" --client {name}"))
+        .unwrap_or_default();
+    // The command of a stall only stands for its client.
+    let command = found
+        .command
+        .filter(|_| !matches!(found.cause, Cause::NeverResumed | Cause::NoConnection));
+    let key =
+        command.and_then(|(client, number, _)| plan.visit.as_ref()?.command_key(client, number));
+    Finding {
+        check: found.cause.check(),
+        cause: found.cause.name().to_owned(),
+        at_ns: found.at.nanos(),
+        node: data.node.map(|node| plan.node_name(node).to_owned()),
+        command: found.command.map(|(client, number, kind)| {
+            let name = plan
+                .visit
+                .as_ref()
+                .and_then(|it| it.command_name(client, number));
+            format!(
+                "{} #{number}",
+                name.unwrap_or(kind.name()).to_ascii_uppercase()
+            )
+        }),
+        chain: found.chain,
+        why: found.why
+            + &key
+                .map(|key| format!(" Its key is \"{key}\"."))
+                .unwrap_or_default(),
+        replay: replay_command(plan, behaviour, seed) + &whose,
+        client,
+        data: Some(data),
+    }
+}
