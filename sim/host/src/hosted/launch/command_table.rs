@@ -5,7 +5,9 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::wire_evidence::{CatalogedRequest, CommandCatalog};
 
+use super::key_specs::ServerKeySpec;
 use crate::hosted::admin::AdminConnection;
 use crate::kernel::directory::RunTempDir;
 use crate::kernel::{EmulatedKernel, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable};
@@ -28,6 +30,7 @@ pub(crate) struct ServerCommand {
     /// Its flags and its ACL categories, such as `write` and `@dangerous`.
     flags: BTreeSet<String>,
     has_subcommands: bool,
+    key_specs: Vec<ServerKeySpec>,
     /// The group in the documentation, such as `sorted-set`. Redis 6.2 has no documentation.
     pub(crate) group: Option<String>,
     pub(crate) arguments: Vec<DocumentedArgument>,
@@ -127,6 +130,7 @@ impl ServerCommandTable {
             let command = ServerCommand {
                 flags: to_strings(list(2)).chain(to_strings(list(6))).collect(),
                 has_subcommands: !subcommands.is_empty(),
+                key_specs: ServerKeySpec::all_of(entry),
                 ..ServerCommand::default()
             };
             (self.0).extend(entry.first().and_then(name_of).map(|name| (name, command)));
@@ -152,5 +156,28 @@ impl ServerCommandTable {
             return self.0.get_key_value(&format!("{} {}", found.0, word(1)?));
         }
         Some(found)
+    }
+}
+
+impl CommandCatalog for ServerCommandTable {
+    fn describe(&self, words: &[&[u8]]) -> Option<CatalogedRequest> {
+        // The second word may be a key of any length, but no subcommand's name is long.
+        let to_name = |word: &&[u8]| word[..word.len().min(64)].to_ascii_uppercase();
+        let names = Vec::from_iter(words.iter().take(2).map(to_name));
+        // Libraries probe for subcommands that the server may lack.
+        let container = self.0.get(str::from_utf8(names.first()?).ok()?)?;
+        let command = self.find(&names).map_or(container, |(_, command)| command);
+        let specs = command.key_specs.iter();
+        let is_located = specs.len() > 0 || !command.has_flag("movablekeys");
+        Some(CatalogedRequest {
+            is_write: command.has_flag("write"),
+            is_read: command.has_flag("readonly"),
+            keys: is_located.then(|| {
+                specs
+                    .filter_map(|spec| spec.positions(words))
+                    .flatten()
+                    .collect()
+            }),
+        })
     }
 }

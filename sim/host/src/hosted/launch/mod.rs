@@ -9,6 +9,7 @@ mod crash_report;
 mod disk_faults;
 mod hostnames;
 mod kept_logs;
+mod key_specs;
 mod log_folding;
 pub(super) mod padding;
 mod sanitizer;
@@ -154,6 +155,12 @@ impl RealServers {
         self.check_plan()?;
         self.servers.iter_mut().for_each(RealServerInstance::reset);
         self.breakpoint = self.binaries.take_breakpoint();
+        // A server that does not answer `COMMAND` fails with a better message when it starts.
+        if let Some(external) = &mut context.external
+            && let Some(Ok(table)) = self.binaries.all().next().map(|binary| binary.commands())
+        {
+            external.set_command_catalog(table);
+        }
         // Real clients may compute deadlines from their own clock.
         let date = context
             .external

@@ -86,6 +86,13 @@ impl ServerSideClientConnection {
         self.unread += bytes;
     }
 
+    /// Returns the bytes of a real client that have arrived, and to which no reply is due.
+    pub(super) fn take_opaque_bytes(&mut self, context: &mut Context<'_>) -> Option<Vec<u8>> {
+        let bytes = context.external.as_mut()?.opaque_bytes(self.slot);
+        self.unread += bytes.len();
+        Some(bytes)
+    }
+
     /// Records that the server has read `bytes` bytes.
     pub(super) fn mark_read(&mut self, bytes: usize) {
         self.unread = self.unread.saturating_sub(bytes);
@@ -257,6 +264,10 @@ impl ServerSideClientConnection {
             let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
             context.effects.push(self.reply_effect(tag, reply));
         }
+        let send = |message| Effect::Send(self.socket.0.into(), message, Duration::ZERO);
+        context
+            .effects
+            .extend(external.take_partial_reply(self.slot).map(send));
         answered_writes
     }
 

@@ -127,6 +127,17 @@ impl ClientConnections {
         }
     }
 
+    /// See [`ServerSideClientConnection::take_opaque_bytes`].
+    pub(super) fn take_opaque_bytes(
+        &mut self,
+        socket: FileId,
+        context: &mut Context<'_>,
+    ) -> Option<Vec<u8>> {
+        self.connections
+            .get_mut(&socket)?
+            .take_opaque_bytes(context)
+    }
+
     /// Records that a server has read `bytes` bytes from a client.
     pub(super) fn mark_read(&mut self, socket: FileId, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&socket) {

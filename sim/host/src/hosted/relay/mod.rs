@@ -1,7 +1,8 @@
 //! Carries bytes between the servers' kernels and the simulated network.
 //!
 //! A socket belongs either to a connection between two servers ([`links`]), whose bytes pass
-//! unchanged, or to a client ([`clients`]), whose messages are translated to and from RESP.
+//! unchanged, or to a client ([`clients`]), whose messages are translated to and from RESP if it
+//! is a modelled one.
 
 mod atomicity;
 mod blocked_pops;
@@ -186,6 +187,8 @@ impl Relay {
                     translation::to_repl_op(request.command),
                 ),
             }
+        } else if self.clients.contains(socket) {
+            (self.clients.take_opaque_bytes(socket, context)?, None)
         } else {
             let (now, effects) = (context.now, &mut *context.effects);
             (
