@@ -1,0 +1,143 @@
+//! The passive observer of real clients' traffic.
+//!
+//! It records facts and draws no conclusions, which are left to [`judge`](crate::judge). The bridge
+//! reports the client's end of each connection as the run proceeds, and the trace supplies the
+//! server's end afterwards (`servers`). The model and real servers look the same from here.
+
+mod attempt;
+mod connection;
+mod pubsub;
+mod replies;
+mod requests;
+mod servers;
+mod texts;
+
+pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
+pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
+pub(crate) use pubsub::{ObservedPublish, ObservedSubscription, SubscriptionKind};
+pub(crate) use requests::SentRequest;
+pub(crate) use servers::ServerHistory;
+pub(crate) use texts::RequestTexts;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::valkey::{ExternalRequestId, Redirect, WriteId};
+
+use self::connection::OpenConnectionState;
+use self::pubsub::PubSubFacts;
+use crate::config::SessionConfig;
+use crate::resp::Arg;
+use crate::step::ServeEndReason;
+
+/// The round trips that a healthy request may take, as for modelled clients.
+const HEALTHY_ROUND_TRIPS: u64 = 4;
+
+/// A `WAIT` or `WAITAOF`.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct ObservedWait {
+    pub connection: u32,
+    /// The number of attempts that all clients had begun before it.
+    pub attempts_before: u32,
+    /// Whether its reply counted the copies that it asked for, or `None` if it got no count.
+    pub is_satisfied: Option<bool>,
+}
+
+/// The facts about the real clients of one run.
+#[derive(Debug, Default)]
+pub(crate) struct TrafficObserver {
+    /// The time of the latest fact.
+    pub now: Time,
+    pub connections: Vec<ObservedConnection>,
+    open: BTreeMap<u32, OpenConnectionState>,
+    /// In the order in which they began.
+    pub attempts: Vec<RequestAttempt>,
+    pub texts: RequestTexts,
+    /// The redirects that [`AttemptOutcome::Redirected`] refers to.
+    pub redirects: Vec<Redirect>,
+    /// The attempts whose reply was late, each with the time from which the client waited in vain.
+    pub delays: BTreeMap<AttemptId, Time>,
+    pub setbacks: Vec<ConnectionSetback>,
+    /// The keys or channels of each request that consumes from them, by fingerprint.
+    consumed_keys: BTreeMap<u64, Vec<Arg>>,
+    pub waits: BTreeMap<ExternalRequestId, ObservedWait>,
+    pub pubsub: PubSubFacts,
+    pub servers: ServerHistory,
+    /// The number of error replies other than redirects, by connection and code.
+    pub error_replies: BTreeMap<(u32, String), u64>,
+    /// For each plain `GET`, `SET`, `DEL` or `INCR` on the model, its key and the key's latest write.
+    pub subjects: BTreeMap<AttemptId, (u32, Option<WriteId>)>,
+    /// The index and the time of each exit of a program.
+    pub program_exits: Vec<(usize, Time)>,
+    /// The programs that have had a connection with another program.
+    pub programs_with_peers: BTreeSet<usize>,
+    pub end: Option<ServeEndReason>,
+    /// By program: the highest latency of a healthy deployment.
+    healthy_latencies: Vec<Duration>,
+}
+
+impl TrafficObserver {
+    pub(crate) fn new(config: &SessionConfig) -> TrafficObserver {
+        let groups = config.group..config.group + config.program_count().max(1);
+        let latency = |group| {
+            config
+                .plan
+                .longest_round_trip(group)
+                .times(HEALTHY_ROUND_TRIPS)
+        };
+        TrafficObserver {
+            healthy_latencies: groups.map(latency).collect(),
+            ..TrafficObserver::default()
+        }
+    }
+
+    pub(crate) fn connection(&self, number: u32) -> &ObservedConnection {
+        &self.connections[number as usize]
+    }
+
+    pub(crate) fn attempt(&self, id: AttemptId) -> &RequestAttempt {
+        &self.attempts[id as usize]
+    }
+
+    /// Returns the time at which a connection closed, or else the end of the run.
+    pub(crate) fn end_of(&self, connection: &ObservedConnection) -> Time {
+        connection.closed.map_or(self.now, |(at, _)| at)
+    }
+
+    /// Returns the highest latency that a connection has in a healthy deployment.
+    pub(crate) fn healthy_latency(&self, connection: u32) -> Duration {
+        self.healthy_latencies[self.connection(connection).program.unwrap_or(0)]
+    }
+
+    /// Returns the keys that an attempt pops or reads from, or the channels that it subscribes to.
+    pub(crate) fn consumed_keys(&self, attempt: &RequestAttempt) -> &[Arg] {
+        self.consumed_keys
+            .get(&attempt.fingerprint)
+            .map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the first exit of a connection's program at or after `since`.
+    pub(crate) fn next_exit(&self, connection: &ObservedConnection, since: Time) -> Option<Time> {
+        let mut exits = self.program_exits.iter();
+        let exit = exits.find(|(program, at)| Some(*program) == connection.program && *at >= since);
+        exit.map(|(_, at)| *at)
+    }
+
+    /// Records that a request has changed a server's data, with these write IDs.
+    pub(crate) fn on_write(&mut self, request: ExternalRequestId, writes: Range<u32>) {
+        if let Some(id) = self
+            .texts
+            .attempt_of(request)
+            .filter(|_| !writes.is_empty())
+        {
+            let own = &mut self.attempts[id as usize].writes;
+            let start = if Range::is_empty(own) {
+                writes.start
+            } else {
+                own.start
+            };
+            *own = start..writes.end;
+        }
+    }
+}

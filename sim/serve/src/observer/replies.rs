@@ -1,0 +1,127 @@
+//! Records replies as they reach the client's socket, and as the client reads them.
+
+use rebound_sim::client::CommandOutcome;
+use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Reply};
+
+use super::{AttemptOutcome, TrafficObserver};
+
+/// The errors that a client would get without a failover too.
+const USAGE_ERRORS: [ErrorKind; 9] = [
+    ErrorKind::Arity,
+    ErrorKind::CrossSlot,
+    ErrorKind::ExecAbort,
+    ErrorKind::MultiInTransaction,
+    ErrorKind::NotInTransaction,
+    ErrorKind::SubscriberContext,
+    ErrorKind::SubscriberContextUnsharded,
+    ErrorKind::UnknownCommand,
+    ErrorKind::WatchInTransaction,
+];
+
+impl TrafficObserver {
+    /// Records that bytes have reached a client's socket.
+    pub(crate) fn on_delivered(&mut self, connection: u32, bytes: usize) {
+        if let Some(state) = self.open.get_mut(&connection) {
+            state.delivered_bytes += bytes as u64;
+        }
+    }
+
+    /// Records that a program has read bytes from its socket.
+    pub(crate) fn on_read(&mut self, connection: u32, bytes: usize) {
+        let Some(state) = self.open.get_mut(&connection) else {
+            return;
+        };
+        state.read_bytes += bytes as u64;
+        let read = state
+            .unread
+            .partition_point(|(end, _)| *end <= state.read_bytes);
+        for (_, id) in state.unread.drain(..read) {
+            self.attempts[id as usize].is_read = true;
+        }
+    }
+
+    /// Records that the bytes delivered so far complete the reply to a connection's oldest request.
+    /// `text` is the reply's summary.
+    pub(crate) fn on_reply(&mut self, request: ExternalRequestId, reply: Reply, text: &str) {
+        let number = self.texts.connection_of(request);
+        self.texts.set_reply(request, text);
+        let code = text
+            .strip_prefix('-')
+            .and_then(|error| error.split(' ').next());
+        let failure = self.count_failure(number, reply, code);
+        let state = self
+            .open
+            .get_mut(&number)
+            .expect("only an open connection gets replies");
+        let awaited = state.awaited.pop_front().expect("each reply has a request");
+        let held_until = state.held_until(&awaited);
+        state.last_reply_at = self.now;
+        let refuses_multi = awaited.kind == CommandKind::Multi && failure.is_some();
+        if refuses_multi && state.transaction == awaited.attempt {
+            state.transaction = None;
+        }
+        let Some(id) = awaited.attempt else {
+            if failure.is_some() || self.is_late(number, held_until) {
+                self.add_setback(number, held_until.min(self.now));
+            }
+            return;
+        };
+        let attempt = &mut self.attempts[id as usize];
+        if awaited.ends_attempt {
+            // The reads of a client in real time cannot be seen.
+            attempt.is_read = self.connections[number as usize].program.is_none();
+            if !attempt.is_read {
+                state.unread.push_back((state.delivered_bytes, id));
+            }
+        }
+        // 8.0.0-rc1 executes the rest of a transaction after a redirect, which is usually nothing.
+        let is_open =
+            attempt.outcome == AttemptOutcome::Unanswered || matches!(reply, Reply::Array(1..));
+        if is_open && (awaited.ends_attempt || failure.is_some()) {
+            let is_aborted = attempt.kind == CommandKind::Exec && (code.is_some() || text == "nil");
+            let healthy = if is_aborted || code == Some("NOSCRIPT") {
+                AttemptOutcome::Declined
+            } else if attempt.kind == CommandKind::OtherWrite
+                && text.starts_with("-ERR unknown command")
+            {
+                AttemptOutcome::Withdrawn
+            } else {
+                AttemptOutcome::Served
+            };
+            (attempt.outcome, attempt.ended) = (failure.unwrap_or(healthy), self.now);
+        }
+        if self.is_late(number, held_until) {
+            self.delays.entry(id).or_insert(held_until);
+        }
+    }
+
+    /// Counts an error or a redirect. Returns its outcome, unless it is the client's own mistake.
+    fn count_failure(
+        &mut self,
+        connection: u32,
+        reply: Reply,
+        code: Option<&str>,
+    ) -> Option<AttemptOutcome> {
+        if let Reply::Redirect(redirect) = reply {
+            self.connections[connection as usize].redirects += 1;
+            self.redirects.push(redirect);
+            return Some(AttemptOutcome::Redirected(self.redirects.len() as u32 - 1));
+        }
+        *self
+            .error_replies
+            .entry((connection, code?.to_owned()))
+            .or_default() += 1;
+        let Reply::Error(error) = reply else {
+            return None;
+        };
+        (!USAGE_ERRORS.contains(&error))
+            .then_some(AttemptOutcome::Failed(CommandOutcome::Error(error)))
+    }
+
+    /// Records whether the reply to a `WAIT` counts the copies that it asked for.
+    pub(crate) fn on_wait_counted(&mut self, request: ExternalRequestId, is_satisfied: bool) {
+        if let Some(wait) = self.waits.get_mut(&request) {
+            wait.is_satisfied = Some(is_satisfied);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Records requests as clients send them, and joins those of a transaction into one attempt.
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::connection::AwaitedReply;
+use super::{AttemptId, AttemptOutcome, ObservedWait, RequestAttempt, TrafficObserver};
+use crate::classify::{RepeatEffect, blocking_limit, is_data_command, is_subscription};
+use crate::commands::ServerKind;
+use crate::resp::Arg;
+
+/// A whole request, as the server's command table describes it.
+pub(crate) struct SentRequest<'a> {
+    pub connection: u32,
+    pub thread: u32,
+    /// Empty for a protocol error.
+    pub args: &'a [Arg],
+    pub kind: CommandKind,
+    /// Its keys, or its channels.
+    pub keys: &'a [&'a Arg],
+    pub slot: Option<HashSlot>,
+    /// False if `CLIENT REPLY` has turned its reply off.
+    pub expects_reply: bool,
+}
+
+/// Returns a hash of the script or function that a request calls. `EVAL` and `EVALSHA` agree,
+/// because a library falls back from one to the other when it resends to a new primary.
+fn script_hash(args: &[Arg]) -> Option<u64> {
+    let [name, script, ..] = args else {
+        return None;
+    };
+    let is_any = |names: &[&str]| names.iter().any(|known| name.is_keyword(known));
+    let identity = if is_any(&["eval", "eval_ro"]) {
+        sha1_smol::Sha1::from(&**script).digest().to_string()
+    } else if is_any(&["evalsha", "evalsha_ro", "fcall", "fcall_ro"]) {
+        script.to_keyword()
+    } else {
+        return None;
+    };
+    Some(xxh3_64_with_seed(identity.as_bytes(), 0))
+}
+
+impl TrafficObserver {
+    /// Records a request on an open connection, and returns its ID.
+    pub(crate) fn on_request(&mut self, request: &SentRequest<'_>) -> ExternalRequestId {
+        let SentRequest {
+            connection: number,
+            args,
+            kind,
+            ..
+        } = *request;
+        let (id, connection) = (self.texts.next_id(), &mut self.connections[number as usize]);
+        connection.requests += 1;
+        connection.identity.observe(args);
+        connection.is_readonly |= kind == CommandKind::ReadOnly;
+        let is_at_node = connection.server_kind == ServerKind::Node;
+        let transaction = self.open[&number].transaction;
+        let begins = is_at_node
+            && (kind == CommandKind::Multi || is_data_command(kind) || is_subscription(kind));
+        let attempt = transaction.or_else(|| begins.then(|| self.begin_attempt(request)));
+        let ends_attempt = match transaction {
+            Some(_) => matches!(
+                kind,
+                CommandKind::Exec | CommandKind::Discard | CommandKind::Reset
+            ),
+            None => kind != CommandKind::Multi,
+        };
+        if let Some(attempt) = attempt {
+            self.extend_attempt(attempt, request, ends_attempt);
+        } else if kind == CommandKind::Wait {
+            let attempts_before = self.attempts.len() as u32;
+            let wait = ObservedWait {
+                connection: number,
+                attempts_before,
+                is_satisfied: None,
+            };
+            self.waits.insert(id, wait);
+        }
+        if is_at_node {
+            self.pubsub.on_request(request, attempt, self.now);
+        }
+        self.texts
+            .push(number, attempt, args, request.keys.first().copied());
+        let state = self.open.entry(number).or_default();
+        state.transaction = attempt.filter(|_| !ends_attempt);
+        if request.expects_reply {
+            state.awaited.push_back(AwaitedReply {
+                kind,
+                attempt,
+                ends_attempt,
+                sent: self.now,
+                // No command blocks inside a transaction.
+                may_block_for: transaction
+                    .map_or_else(|| blocking_limit(kind, args), |_| Some(Duration::ZERO)),
+            });
+        }
+        id
+    }
+
+    fn begin_attempt(&mut self, request: &SentRequest<'_>) -> AttemptId {
+        let is_transaction = request.kind == CommandKind::Multi;
+        self.attempts.push(RequestAttempt {
+            connection: request.connection,
+            thread: request.thread,
+            request: self.texts.next_id(),
+            fingerprint: self.connection(request.connection).program.unwrap_or(0) as u64,
+            family: 0,
+            slot: None,
+            kind: if is_transaction {
+                CommandKind::Exec
+            } else {
+                request.kind
+            },
+            repeat_effect: RepeatEffect::Overwrites,
+            is_complete: false,
+            is_read: false,
+            begun: self.now,
+            executed: Time::NEVER,
+            ended: Time::NEVER,
+            outcome: AttemptOutcome::Unanswered,
+            writes: 0..0,
+        });
+        self.attempts.len() as u32 - 1
+    }
+
+    fn extend_attempt(&mut self, id: AttemptId, request: &SentRequest<'_>, is_last: bool) {
+        let attempt = &mut self.attempts[id as usize];
+        let script = script_hash(request.args);
+        let words = &request.args[if script.is_some() { 2 } else { 0 }..];
+        let seed = attempt.fingerprint ^ script.unwrap_or(0);
+        attempt.fingerprint = words
+            .iter()
+            .fold(seed, |hash, word| xxh3_64_with_seed(word, hash));
+        // A transaction that was discarded after a failure is resent with more commands.
+        attempt.is_complete = is_last && request.kind != CommandKind::Discard;
+        let effect = RepeatEffect::of(request.kind, request.args);
+        attempt.repeat_effect = attempt.repeat_effect.max(effect);
+        if attempt.kind != CommandKind::Exec {
+            attempt.family = script.map_or(0, |hash| (hash as u32).max(1));
+        } else if attempt.family == 0 && request.kind != CommandKind::Multi {
+            attempt.family = (attempt.fingerprint as u32).max(1);
+        }
+        if attempt.slot.is_none() && request.slot.is_some() {
+            (attempt.slot, attempt.request) = (request.slot, self.texts.next_id());
+        }
+        if is_last && !request.expects_reply {
+            (attempt.outcome, attempt.ended) = (AttemptOutcome::Cancelled, self.now);
+        }
+        if is_last && (effect.consumes() || attempt.is_wait()) {
+            let keys = || request.keys.iter().copied().cloned().collect();
+            self.consumed_keys
+                .entry(attempt.fingerprint)
+                .or_insert_with(keys);
+        }
+    }
+}
