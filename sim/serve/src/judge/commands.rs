@@ -1,0 +1,370 @@
+//! The commands of real clients, and their trace records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+use rebound_engine::{CompactSort, Duration, Time};
+use rebound_sim::client::{
+    ClientEvent, ClientId, CommandOutcome, ConnSlot, PendingCommandInfo, ReadResult, WaitReason,
+    WriteRange, WrittenKeys,
+};
+use rebound_sim::observed::ObservedCommands;
+use rebound_sim::scenario::external_clients::ClientExitState;
+use rebound_sim::trace::{Event, Record};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId};
+
+use super::clients::InferredClients;
+use super::history::SessionOperationHistory;
+use super::resends::{self, MAX_RESEND_DELAY, Resend};
+use super::{senders, unanswered};
+use crate::config::SessionConfig;
+use crate::observer::{
+    AttemptId, AttemptOutcome, ObservedConnection, RequestAttempt, TrafficObserver,
+};
+use crate::step::ServeEndReason;
+
+/// A command of an application.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct ObservedCommand {
+    pub first: AttemptId,
+    pub last: AttemptId,
+    /// Its number within its client.
+    pub number: u32,
+}
+
+/// The facts of a run, with the clients and the commands that they show.
+#[derive(Debug)]
+pub(crate) struct ClientCommands {
+    pub facts: TrafficObserver,
+    pub clients: InferredClients,
+    /// The number of modelled clients, which precede the real ones in the plan.
+    first_client: u32,
+    /// In order of issue.
+    pub commands: Vec<ObservedCommand>,
+    /// By attempt: an index into `commands`, or `u32::MAX` if it was withdrawn.
+    command_indices: Vec<u32>,
+    /// By client and number: indices into `commands`.
+    by_number: Vec<Vec<u32>>,
+    /// The commands that have ended, in that order.
+    end_order: Vec<u32>,
+    pub(super) resends: BTreeMap<AttemptId, Resend>,
+    /// The numbers of hops and of bounces of each redirected command, by its last attempt.
+    pub chains: BTreeMap<AttemptId, [u32; 2]>,
+    /// The records between a command's issue and its end, in order of time.
+    inner_records: Vec<(AttemptId, Record)>,
+    pub departures: Vec<ClientExitState>,
+    pub history: SessionOperationHistory,
+}
+
+impl ClientCommands {
+    pub(super) fn of(config: &SessionConfig, mut facts: TrafficObserver) -> ClientCommands {
+        unanswered::settle(&mut facts);
+        let senders = senders::identify_senders(&facts);
+        let resends = resends::find(&facts, &senders);
+        let clients = InferredClients::of(&facts, config.program_count(), &senders, &resends);
+        let mut departures = vec![ClientExitState::default(); clients.count()];
+        for (connection, owner) in facts.connections.iter().zip(&clients.owners) {
+            departures[*owner].at = facts.end_of(connection).max(departures[*owner].at);
+        }
+        let mut all = ClientCommands {
+            first_client: config
+                .plan
+                .programs()
+                .map_or(0, |_| config.plan.modelled_clients()),
+            by_number: vec![Vec::new(); clients.count()],
+            commands: Vec::new(),
+            command_indices: Vec::new(),
+            end_order: Vec::new(),
+            chains: BTreeMap::new(),
+            inner_records: Vec::new(),
+            history: SessionOperationHistory::default(),
+            facts,
+            clients,
+            resends,
+            departures,
+        };
+        all.number_commands();
+        all.add_hops();
+        all.end_commands();
+        all
+    }
+
+    fn number_commands(&mut self) {
+        for (id, attempt) in (0..).zip(&self.facts.attempts) {
+            let resend = self.resends.get(&id);
+            let mut index = resend.map_or(u32::MAX, |resend| {
+                self.command_indices[resend.earlier as usize]
+            });
+            if let Some(command) = self.commands.get_mut(index as usize) {
+                command.last = id;
+            } else {
+                self.resends.remove(&id);
+                if attempt.outcome != AttemptOutcome::Withdrawn {
+                    let own = &mut self.by_number[self.clients.owners[attempt.connection as usize]];
+                    index = self.commands.len() as u32;
+                    self.commands.push(ObservedCommand {
+                        first: id,
+                        last: id,
+                        number: own.len() as u32,
+                    });
+                    own.push(index);
+                }
+            }
+            self.command_indices.push(index);
+        }
+    }
+
+    /// Counts every resend after a redirect as a hop, wherever it goes.
+    fn add_hops(&mut self) {
+        let (mut chains, mut records) = (BTreeMap::new(), Vec::new());
+        for command in self.resent_commands() {
+            let (client, number, _) = self.identify(command);
+            let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
+            for (id, next) in self.attempts_of(command).into_iter().tuple_windows() {
+                let (attempt, next) = (self.facts.attempt(id), self.facts.attempt(next));
+                let (AttemptOutcome::Redirected(index), Some(from), true) = (
+                    attempt.outcome,
+                    self.connection_of(attempt).node,
+                    attempt.ended <= next.begun,
+                ) else {
+                    continue;
+                };
+                redirected_by.insert(Some(from));
+                let bounce = redirected_by.contains(&self.connection_of(next).node);
+                (hops, bounces) = (hops + 1, bounces + u32::from(bounce));
+                chains.insert(command.last, [hops, bounces]);
+                let redirect = self.facts.redirects[index as usize];
+                let hop = ClientEvent::Hop {
+                    command: number,
+                    kind: attempt.kind,
+                    from,
+                    to: redirect.to,
+                    via: redirect.kind,
+                    hops,
+                    bounce,
+                    belief: redirect.belief,
+                };
+                records.push((
+                    id,
+                    Record {
+                        at: attempt.ended,
+                        event: Event::Client(client, hop),
+                    },
+                ));
+            }
+        }
+        self.chains = chains;
+        self.add_records(records);
+    }
+
+    /// Adds trace records, each with the attempt that it concerns.
+    pub(super) fn add_records(&mut self, records: Vec<(AttemptId, Record)>) {
+        self.inner_records.extend(records);
+        self.inner_records
+            .compact_sort_by_key(|(id, record)| (record.at, *id));
+    }
+
+    fn end_commands(&mut self) {
+        for (index, command) in (0..).zip(&self.commands) {
+            let last = self.facts.attempt(command.last);
+            if last.is_served() || (last.has_failed() && !self.is_cut_off(command)) {
+                self.end_order.push(index);
+                continue;
+            }
+            let (connection, first) = (self.connection_of(last), self.facts.attempt(command.first));
+            let is_blocked = last.kind.is_blocking_pop()
+                && !last.has_failed()
+                && last.ended <= connection.held_until;
+            let waits = match (connection.connected_at, is_blocked) {
+                (None, _) => WaitReason::Connection(connection.server()),
+                (Some(_), true) => WaitReason::Element(connection.server()),
+                (Some(_), false) => WaitReason::Reply(connection.server()),
+            };
+            let owner = self.owner_of(first);
+            self.departures[owner].unfinished.push(PendingCommandInfo {
+                command: command.number,
+                kind: first.kind,
+                issued_at: first.begun,
+                queued: Duration::ZERO,
+                waits,
+                over: None,
+            });
+        }
+        self.end_order.sort_unstable_by_key(|index| {
+            let last = self.commands[*index as usize].last;
+            (self.facts.attempt(last).ended, last)
+        });
+    }
+
+    /// Returns true if a command failed so shortly before its client was stopped that the client may
+    /// have been about to resend it. It then counts as unfinished instead of failed.
+    fn is_cut_off(&self, command: &ObservedCommand) -> bool {
+        let [first, last] = [command.first, command.last].map(|id| self.facts.attempt(id));
+        let failed = if self.chains.contains_key(&command.last) {
+            last.ended
+        } else {
+            first.ended
+        };
+        let newest = self.by_number[self.owner_of(first)]
+            .last()
+            .map(|index| self.commands[*index as usize]);
+        // A client that has issued other commands since would have resent this one quickly.
+        let went_on =
+            newest.is_some_and(|newest| self.facts.attempt(newest.first).begun >= last.ended);
+        let grace = if went_on {
+            Duration::millis(10)
+        } else {
+            MAX_RESEND_DELAY
+        };
+        self.facts.end != Some(ServeEndReason::Left) && self.facts.now.since(failed) < grace
+    }
+
+    pub(super) fn connection_of(&self, attempt: &RequestAttempt) -> &ObservedConnection {
+        self.facts.connection(attempt.connection)
+    }
+
+    /// Returns the index of an attempt's client among the real ones.
+    pub(crate) fn owner_of(&self, attempt: &RequestAttempt) -> usize {
+        self.clients.owners[attempt.connection as usize]
+    }
+
+    /// Converts an index among the real clients to the plan's ID.
+    pub(super) fn client_id(&self, index: usize) -> ClientId {
+        ClientId(self.first_client + index as u32)
+    }
+
+    /// Returns the client, the number and the kind by which findings name a command.
+    pub(super) fn identify(&self, command: &ObservedCommand) -> (ClientId, u32, CommandKind) {
+        let first = self.facts.attempt(command.first);
+        (
+            self.client_id(self.owner_of(first)),
+            command.number,
+            first.kind,
+        )
+    }
+
+    pub(super) fn command_of(&self, attempt: AttemptId) -> Option<&ObservedCommand> {
+        self.commands
+            .get(self.command_indices[attempt as usize] as usize)
+    }
+
+    pub(super) fn numbered(&self, client: ClientId, number: u32) -> Option<&ObservedCommand> {
+        let own = self
+            .by_number
+            .get(client.0.checked_sub(self.first_client)? as usize)?;
+        Some(&self.commands[*own.get(number as usize)? as usize])
+    }
+
+    pub(super) fn resent_commands(&self) -> impl Iterator<Item = &ObservedCommand> {
+        self.commands
+            .iter()
+            .filter(|command| command.first != command.last)
+    }
+
+    /// Returns a command's attempts in order.
+    pub(super) fn attempts_of(&self, command: &ObservedCommand) -> Vec<AttemptId> {
+        let earlier = |id: &AttemptId| Some(self.resends.get(id)?.earlier);
+        let mut attempts = Vec::from_iter(std::iter::successors(Some(command.last), earlier));
+        attempts.reverse();
+        attempts
+    }
+
+    /// Returns the last time at which the client of an attempt is known to have been running.
+    pub(super) fn present_until(&self, attempt: &RequestAttempt) -> Time {
+        let connection = self.connection_of(attempt);
+        match self.facts.next_exit(connection, attempt.begun) {
+            Some(exit) => exit,
+            None if self.facts.end == Some(ServeEndReason::Left) => self.facts.now,
+            None => self.departures[self.owner_of(attempt)].at,
+        }
+    }
+
+    fn issue_record(&self, command: &ObservedCommand) -> Record {
+        let ((client, number, kind), operation) =
+            (self.identify(command), self.history.operation(command.last));
+        let event = ClientEvent::Issued {
+            command: number,
+            kind,
+            writes: operation.map_or(WriteRange::NONE, |operation| operation.writes),
+            keys: WrittenKeys::one(operation.map_or(0, |operation| operation.key)),
+            queued_us: 0,
+        };
+        Record {
+            at: self.facts.attempt(command.first).begun,
+            event: Event::Client(client, event),
+        }
+    }
+
+    fn end_record(&self, command: &ObservedCommand) -> Record {
+        let ((client, number, kind), operation) =
+            (self.identify(command), self.history.operation(command.last));
+        let last = self.facts.attempt(command.last);
+        let outcome = match last.outcome {
+            AttemptOutcome::Served | AttemptOutcome::Declined | AttemptOutcome::Cancelled => {
+                CommandOutcome::Served
+            }
+            AttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
+            AttemptOutcome::Failed(outcome) => outcome,
+            AttemptOutcome::Unanswered | AttemptOutcome::Withdrawn => {
+                unreachable!("it is unfinished")
+            }
+        };
+        let [hops, bounces] = self.chains.get(&command.last).copied().unwrap_or_default();
+        let event = ClientEvent::Ended {
+            command: number,
+            kind,
+            outcome,
+            hops,
+            bounces,
+            took: last.ended.since(self.facts.attempt(command.first).begun),
+            writes: match operation {
+                Some(operation) => operation.writes,
+                None if last.is_read => self.history.other_writes(&last.writes),
+                // A write is acknowledged only once the client has read the reply.
+                None => WriteRange::NONE,
+            },
+            from: self.connection_of(last).server(),
+            key: operation.map_or(0, |operation| operation.key),
+            saw: operation.map_or(ReadResult::Nothing, |operation| operation.saw),
+        };
+        Record {
+            at: last.ended,
+            event: Event::Client(client, event),
+        }
+    }
+}
+
+impl ObservedCommands for ClientCommands {
+    fn owner(&self, connection: ConnSlot) -> ClientId {
+        self.client_id(self.clients.owners[connection.0 as usize])
+    }
+
+    fn origin(&self, request: ExternalRequestId) -> (ClientId, Option<u32>) {
+        let texts = &self.facts.texts;
+        let command = texts.attempt_of(request).and_then(|id| self.command_of(id));
+        (
+            self.owner(ConnSlot(texts.connection_of(request))),
+            command.map(|command| command.number),
+        )
+    }
+
+    fn records(&self) -> Box<dyn Iterator<Item = Record> + '_> {
+        // Within one instant, the end of an attempt precedes the start of the next.
+        fn precedes(one: &(AttemptId, Record), other: &(AttemptId, Record)) -> bool {
+            (one.1.at, one.0) <= (other.1.at, other.0)
+        }
+        let issues = self
+            .commands
+            .iter()
+            .map(|command| (command.first, self.issue_record(command)));
+        let ended = self
+            .end_order
+            .iter()
+            .map(|index| &self.commands[*index as usize]);
+        let ends = ended.map(|command| (command.last, self.end_record(command)));
+        let all = issues
+            .merge_by(self.inner_records.iter().copied(), precedes)
+            .merge_by(ends, precedes);
+        Box::new(all.map(|(_, record)| record))
+    }
+}

@@ -1,0 +1,285 @@
+//! Recognition of resends, which joins a real client's attempts into commands.
+//!
+//! The protocol does not mark a resend. If a request occurs only once apart from failures, the same
+//! bytes after a failure are one. If the client also repeats it in ordinary work, as with `INCR
+//! visits` in a loop, order and timing decide, and the result may be marked as uncertain.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::valkey::CommandKind;
+
+use super::senders::ConnectionSender;
+use super::unanswered::REPLY_TIME;
+use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt, TrafficObserver};
+
+/// The longest expected wait before a resend. valkey-swift waits 1.28 s.
+pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
+
+/// The limit on earlier attempts that are examined for one attempt, latest first.
+const MAX_CANDIDATES: usize = 1_000;
+
+/// A client that repeats this many different requests of one kind may repeat any of that kind.
+const MANY_REPEATED_REQUESTS: usize = 5;
+
+/// The link from a resent attempt to the one that it repeats.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Resend {
+    pub earlier: AttemptId,
+    /// False if it may as well have been a new command.
+    pub is_certain: bool,
+}
+
+/// A sender, or else a connection, with one of its threads.
+type SendingThread<'a> = (Result<ConnectionSender<'a>, u32>, u32);
+
+/// The attempts that one attempt could repeat.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum CandidateSet {
+    Identical(u64),
+    /// Unfinished transactions that began with this command, or with none.
+    TransactionStart(u32),
+    /// A consumer may resume with another timeout, stream position or order of keys.
+    Waits(CommandKind),
+}
+
+/// The way in which the clients repeat requests when nothing has failed.
+#[derive(Default)]
+struct OrdinaryRepetition<'a> {
+    fingerprints: BTreeSet<u64>,
+    counts_by_kind: BTreeMap<CommandKind, usize>,
+    /// For each request that a thread sends twice in a row, the shortest pause in between.
+    shortest_pauses: BTreeMap<u64, Duration>,
+    /// The threads that have had several attempts open at once.
+    concurrent_threads: BTreeSet<SendingThread<'a>>,
+}
+
+struct ResendFinder<'a> {
+    facts: &'a TrafficObserver,
+    senders: &'a [Option<ConnectionSender<'a>>],
+    /// The first failure of each pipeline that had one, by its connection and its time.
+    failed_pipelines: BTreeMap<(u32, Time), Time>,
+    ordinary: OrdinaryRepetition<'a>,
+    /// The time at which each thread last began a new command.
+    last_issues: BTreeMap<SendingThread<'a>, Time>,
+}
+
+/// Returns the link of each attempt that is a resend.
+pub(super) fn find<'a>(
+    facts: &'a TrafficObserver,
+    senders: &'a [Option<ConnectionSender<'a>>],
+) -> BTreeMap<AttemptId, Resend> {
+    let failed = facts
+        .attempts
+        .iter()
+        .rev()
+        .filter(|attempt| attempt.has_failed());
+    let mut finder = ResendFinder {
+        facts,
+        senders,
+        failed_pipelines: failed
+            .map(|attempt| ((attempt.connection, attempt.begun), attempt.ended))
+            .collect(),
+        ordinary: OrdinaryRepetition::default(),
+        last_issues: BTreeMap::new(),
+    };
+    finder.ordinary = finder.find_ordinary_repetition();
+    let mut candidates: BTreeMap<CandidateSet, Vec<AttemptId>> = BTreeMap::new();
+    let mut resends = BTreeMap::new();
+    for (id, attempt) in (0..).zip(&facts.attempts) {
+        let own = candidate_set(attempt);
+        let starts = [attempt.family, 0].map(CandidateSet::TransactionStart);
+        let starts = starts
+            .into_iter()
+            .filter(|_| attempt.kind == CommandKind::Exec);
+        let mut sets = std::iter::once(own).chain(starts);
+        if let Some(resend) =
+            sets.find_map(|set| finder.take_earlier(candidates.get_mut(&set)?, attempt))
+        {
+            resends.insert(id, resend);
+        } else {
+            finder
+                .last_issues
+                .insert(finder.thread_of(attempt), attempt.begun);
+        }
+        if finder.doubt_period(attempt).is_some()
+            && (was_refused(attempt) || !finder.is_repetitive(attempt))
+        {
+            candidates.entry(own).or_default().push(id);
+        }
+    }
+    resends
+}
+
+fn candidate_set(attempt: &RequestAttempt) -> CandidateSet {
+    if attempt.is_wait() {
+        CandidateSet::Waits(attempt.kind)
+    } else if attempt.is_complete {
+        CandidateSet::Identical(attempt.fingerprint)
+    } else {
+        CandidateSet::TransactionStart(attempt.family)
+    }
+}
+
+/// Returns true if the client knows that an attempt has not succeeded. An aborted transaction is
+/// left out, because the application itself decides what follows it.
+fn was_refused(attempt: &RequestAttempt) -> bool {
+    attempt.has_failed()
+        || (attempt.outcome == AttemptOutcome::Declined && attempt.kind != CommandKind::Exec)
+}
+
+impl<'a> ResendFinder<'a> {
+    fn thread_of(&self, attempt: &RequestAttempt) -> SendingThread<'a> {
+        (
+            self.senders[attempt.connection as usize].ok_or(attempt.connection),
+            attempt.thread,
+        )
+    }
+
+    /// Returns the period in which the client had a reason to send an attempt again.
+    fn doubt_period(&self, attempt: &RequestAttempt) -> Option<[Time; 2]> {
+        // A client's timeout need not close the connection, and then the wire does not show it.
+        let timeout =
+            Some(attempt.begun + REPLY_TIME).filter(|at| *at < attempt.ended && !attempt.is_wait());
+        if was_refused(attempt) {
+            return Some([timeout.unwrap_or(attempt.ended), Time::NEVER]);
+        } else if attempt.is_wait() {
+            return None;
+        }
+        // Libraries repeat a whole pipeline if a part of it fails.
+        let pipeline_failure = self
+            .failed_pipelines
+            .get(&(attempt.connection, attempt.begun))
+            .copied();
+        let unread = timeout
+            .or(self.facts.connection(attempt.connection).lost_at())
+            .filter(|_| !attempt.is_read);
+        match unread.or(pipeline_failure) {
+            Some(since) => Some([since, Time::NEVER]),
+            None => timeout.map(|since| [since, Time(attempt.ended.0 - 1)]),
+        }
+    }
+
+    fn is_in_doubt(&self, attempt: &RequestAttempt, at: Time) -> bool {
+        self.doubt_period(attempt)
+            .is_some_and(|[since, until]| (since..=until).contains(&at))
+    }
+
+    fn find_ordinary_repetition(&self) -> OrdinaryRepetition<'a> {
+        let (facts, mut found) = (self.facts, OrdinaryRepetition::default());
+        let mut order: Vec<AttemptId> = (0..facts.attempts.len() as u32).collect();
+        order.sort_unstable_by_key(|id| (facts.attempt(*id).fingerprint, *id));
+        for pair in order.windows(2) {
+            let [earlier, later] = [pair[0], pair[1]].map(|id| facts.attempt(id));
+            if earlier.fingerprint == later.fingerprint
+                && !self.is_in_doubt(earlier, later.begun)
+                && found.fingerprints.insert(later.fingerprint)
+            {
+                *found.counts_by_kind.entry(later.kind).or_default() += 1;
+            }
+        }
+        let mut previous = BTreeMap::new();
+        for attempt in &facts.attempts {
+            let thread = self.thread_of(attempt);
+            let Some(before) = previous.insert(thread, attempt) else {
+                continue;
+            };
+            if before.ended > attempt.begun {
+                found.concurrent_threads.insert(thread);
+            }
+            if before.fingerprint == attempt.fingerprint && !was_refused(before) {
+                let pause = attempt.begun.since(before.ended);
+                let shortest = found
+                    .shortest_pauses
+                    .entry(attempt.fingerprint)
+                    .or_insert(pause);
+                *shortest = pause.min(*shortest);
+            }
+        }
+        found
+    }
+
+    fn is_repetitive(&self, attempt: &RequestAttempt) -> bool {
+        self.ordinary.fingerprints.contains(&attempt.fingerprint)
+            || self.ordinary.counts_by_kind.get(&attempt.kind) >= Some(&MANY_REPEATED_REQUESTS)
+    }
+
+    /// Removes the candidate that `later` repeats, preferably one of the same thread.
+    fn take_earlier(
+        &self,
+        candidates: &mut Vec<AttemptId>,
+        later: &RequestAttempt,
+    ) -> Option<Resend> {
+        let latest = candidates.iter().enumerate().rev().take(MAX_CANDIDATES);
+        let mut best = None;
+        for (index, &id) in latest {
+            let earlier = self.facts.attempt(id);
+            let Some(is_certain) = self.certainty(earlier, later) else {
+                continue;
+            };
+            let found = Some((
+                index,
+                Resend {
+                    earlier: id,
+                    is_certain,
+                },
+            ));
+            if self.thread_of(earlier) == self.thread_of(later) {
+                best = found;
+                break;
+            }
+            best = best.or(found);
+        }
+        let (index, resend) = best?;
+        candidates.remove(index);
+        Some(resend)
+    }
+
+    /// Returns `None` if `later` is no resend of `earlier`, and otherwise whether that is certain.
+    fn certainty(&self, earlier: &RequestAttempt, later: &RequestAttempt) -> Option<bool> {
+        let [from, to] = [earlier, later].map(|attempt| self.facts.connection(attempt.connection));
+        // Connections without a sender may all belong to one client.
+        let is_same_sender =
+            self.senders[earlier.connection as usize] == self.senders[later.connection as usize];
+        let is_same_process = from.process.is_some() && from.process == to.process;
+        if !(is_same_sender || is_same_process) || !self.is_in_doubt(earlier, later.begun) {
+            return None;
+        }
+        if earlier.is_wait() {
+            let keys = self.facts.consumed_keys(later);
+            let mut awaited = self.facts.consumed_keys(earlier).iter();
+            return awaited.any(|key| keys.contains(key)).then_some(true);
+        }
+        let thread = self.thread_of(earlier);
+        let went_on = self
+            .last_issues
+            .get(&thread)
+            .is_some_and(|at| *at >= earlier.ended && *at > earlier.begun);
+        let pause = later.begun.since(earlier.ended);
+        let is_prompt = pause <= MAX_RESEND_DELAY;
+        if !self.is_repetitive(later) {
+            // An application reads the same key again sooner or later.
+            let is_write = ReadOrWrite::of(later.kind) == ReadOrWrite::Write;
+            return (is_prompt || is_write || !went_on).then_some(true);
+        }
+        if !is_same_sender || later.begun < earlier.ended {
+            return None;
+        }
+        let is_concurrent = self.ordinary.concurrent_threads.contains(&thread);
+        let is_next = !went_on && !is_concurrent && earlier.thread == later.thread;
+        let usual_pause = self.ordinary.shortest_pauses.get(&later.fingerprint);
+        let is_resend = if let AttemptOutcome::Redirected(index) = earlier.outcome {
+            let target = self.facts.redirects[index as usize].to;
+            let follows = [to.address, to.server()].contains(&target) && (is_prompt || !went_on);
+            // A loop that ignores redirects sends its next command after its usual pause.
+            let is_usual = usual_pause
+                .is_some_and(|usual| *usual > Duration::millis(1) && pause.0 >= usual.0 / 10 * 9);
+            (follows && from.node != to.node) || ((follows || is_next) && !is_usual)
+        } else {
+            // A concurrent client may issue other commands without having given up on a failed one.
+            !went_on || (is_prompt && is_concurrent)
+        };
+        is_resend.then_some(is_next && usual_pause.is_none())
+    }
+}
