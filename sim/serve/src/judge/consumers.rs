@@ -1,0 +1,239 @@
+//! Finds consumers that stopped after a failure.
+//!
+//! A consumer is a client that waits for a key in a blocking command, or subscribes to a channel. One
+//! that stops sends nothing, so it has no failed or unfinished command that would show its outage.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::client::CommandOutcome;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::CommandKind;
+
+use super::commands::ClientCommands;
+use super::outages::shard_of;
+use super::resends::MAX_RESEND_DELAY;
+use crate::classify::is_subscription;
+use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
+use crate::resp::Arg;
+
+/// The time after a wake-up within which a consumer sends the script that fetches its job.
+const FETCH_DELAY: Duration = Duration::millis(20);
+
+/// Returns the script or function that an attempt calls.
+fn script_of(attempt: &RequestAttempt) -> Option<u32> {
+    Some(attempt.family).filter(|hash| *hash != 0 && attempt.kind != CommandKind::Exec)
+}
+
+/// Returns the first stalled consumer of each client, with its outage.
+pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOutage, ClientStall)> {
+    let facts = &all.facts;
+    let mut consumers: BTreeMap<(usize, &Arg), Vec<AttemptId>> = BTreeMap::new();
+    let mut latest_wait = BTreeMap::new();
+    for (id, wait) in (0..)
+        .zip(&facts.attempts)
+        .filter(|(_, attempt)| attempt.is_wait())
+    {
+        for key in facts.consumed_keys(wait) {
+            consumers
+                .entry((all.owner_of(wait), key))
+                .or_default()
+                .push(id);
+        }
+        latest_wait.insert((all.owner_of(wait), wait.kind), wait.begun);
+    }
+    let lost = facts
+        .pubsub
+        .subscriptions
+        .iter()
+        .filter(|subscription| subscription.is_lost);
+    let losses: BTreeMap<_, _> = lost
+        .map(|lost| ((lost.attempt, &lost.target.1), lost.until))
+        .collect();
+    let mut stalled = BTreeMap::new();
+    for (&(client, key), waits) in &consumers {
+        let last_id = waits[waits.len() - 1];
+        let last = facts.attempt(last_id);
+        // A key that is waited for once, such as that of one reply, is finished when the next begins.
+        let is_superseded = all
+            .command_of(last_id)
+            .is_some_and(|command| command.first == waits[0])
+            && latest_wait[&(client, last.kind)].since(last.begun) > MAX_RESEND_DELAY;
+        if !is_superseded && !stalled.contains_key(&client) {
+            let unsubscribed_at = losses.get(&(last_id, key)).copied();
+            let consumer = ConsumerTraffic {
+                all,
+                key,
+                waits,
+                last,
+                unsubscribed_at,
+            };
+            stalled.extend(consumer.find_stall(plan).map(|stall| (client, stall)));
+        }
+    }
+    stalled.into_values().collect()
+}
+
+/// One client's waits for one key or channel, with the rest of the run.
+struct ConsumerTraffic<'a> {
+    all: &'a ClientCommands,
+    key: &'a Arg,
+    waits: &'a [AttemptId],
+    last: &'a RequestAttempt,
+    /// The time at which a server or the network ended its last subscription.
+    unsubscribed_at: Option<Time>,
+}
+
+impl ConsumerTraffic<'_> {
+    fn find_stall(&self, plan: &Plan) -> Option<(ClientOutage, ClientStall)> {
+        let (wait, since, what) = self.find_interruption()?;
+        let until = self.all.present_until(self.last);
+        // A program may stop its consumers once the load has ended.
+        if until.min(plan.limits.load_until).since(since) <= MAX_RESEND_DELAY
+            || self.has_resumed(since)
+        {
+            return None;
+        }
+        let write = self
+            .own_attempts(since)
+            .find(|attempt| attempt.is_served() && !attempt.writes.is_empty());
+        let writable = write.map_or(String::new(), |write| {
+            format!(
+                ", although its process had a write served at {}",
+                write.ended
+            )
+        });
+        let description = format!(
+            "It waited for \"{}\", and {what} at {since}. The consumer never resumed in the remaining {}{writable}.",
+            self.key,
+            until.since(since)
+        );
+        let command @ (client, _, kind) = self.all.identify(self.all.command_of(wait)?);
+        let mut stall = ClientStall::new(
+            StallReason::NeverResumed,
+            command,
+            [since, until],
+            description,
+        );
+        stall.writable_at = write.map(|write| write.ended);
+        let shard = shard_of(plan, self.last);
+        Some((
+            ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], false),
+            stall,
+        ))
+    }
+
+    /// Returns the attempts of all clients that began before `time`, and the others.
+    fn split_attempts(&self, time: Time) -> (&[RequestAttempt], &[RequestAttempt]) {
+        let attempts = &self.all.facts.attempts;
+        attempts.split_at(attempts.partition_point(|attempt| attempt.begun < time))
+    }
+
+    /// Returns true for an attempt of the consumer's client or process.
+    fn is_own(&self, other: &RequestAttempt) -> bool {
+        let process = self.all.connection_of(self.last).process;
+        self.all.owner_of(other) == self.all.owner_of(self.last)
+            || (process.is_some() && process == self.all.connection_of(other).process)
+    }
+
+    fn own_attempts(&self, from: Time) -> impl Iterator<Item = &RequestAttempt> {
+        self.split_attempts(from)
+            .1
+            .iter()
+            .filter(|attempt| self.is_own(attempt))
+    }
+
+    /// Returns the wait, the time and a description of a failure after which no wait succeeded.
+    fn find_interruption(&self) -> Option<(AttemptId, Time, String)> {
+        let (facts, last) = (&self.all.facts, self.last);
+        let mut failed = self
+            .waits
+            .iter()
+            .rev()
+            .take_while(|id| facts.attempt(**id).has_failed());
+        // A pop that a node has blocked shows that the consumer was working until that one failed.
+        let earliest = failed.clone().last();
+        if let Some(&first) = failed
+            .find(|id| facts.attempt(**id).was_executed())
+            .or(earliest)
+        {
+            let (at, what) = self.describe_failure(facts.attempt(first))?;
+            return Some((first, at, what));
+        }
+        let (at, what) = if is_subscription(last.kind) {
+            (self.unsubscribed_at?, "lost its subscription".to_owned())
+        } else if self.waits.len() > 1 && last.is_served() {
+            // A loop can also break between two waits, as when it acknowledges a job.
+            let is_soon = |at: &Time| at.since(last.ended) <= MAX_RESEND_DELAY;
+            let lost_at = self.all.connection_of(last).lost_at().filter(is_soon);
+            let next = self.split_attempts(last.ended).1.iter();
+            next.take_while(|attempt| is_soon(&attempt.begun))
+                .filter(|attempt| attempt.connection == last.connection)
+                .find_map(|attempt| self.describe_failure(attempt))
+                .map(|(at, what)| (at, format!("the work after that {what}")))
+                .or(lost_at.map(|at| (at, "lost its connection".to_owned())))?
+        } else {
+            return None;
+        };
+        Some((*self.waits.last()?, at, what))
+    }
+
+    /// Returns true if the consumer, or a new client in its place, consumed after `since`.
+    fn has_resumed(&self, since: Time) -> bool {
+        let (earlier, later) = self.split_attempts(since);
+        let old_clients: BTreeSet<usize> = earlier
+            .iter()
+            .map(|attempt| self.all.owner_of(attempt))
+            .collect();
+        let fetch = self.find_fetch_script();
+        later.iter().any(|attempt| {
+            // A job that was under way may still end with a fetch.
+            let is_fetch = fetch.is_some()
+                && script_of(attempt) == fetch
+                && attempt.begun.since(since) > MAX_RESEND_DELAY;
+            (self.is_own(attempt) || !old_clients.contains(&self.all.owner_of(attempt)))
+                && !attempt.has_failed()
+                && (is_fetch || self.all.facts.consumed_keys(attempt).contains(self.key))
+        })
+    }
+
+    /// Returns the script that follows most waits. A worker with a backlog calls it without waiting.
+    fn find_fetch_script(&self) -> Option<u32> {
+        let mut counts: BTreeMap<u32, usize> = BTreeMap::new();
+        for woken in self
+            .waits
+            .iter()
+            .map(|id| self.all.facts.attempt(*id).ended)
+        {
+            let next = self.own_attempts(woken).next();
+            if let Some(script) = next
+                .filter(|next| next.begun.since(woken) <= FETCH_DELAY)
+                .and_then(script_of)
+            {
+                *counts.entry(script).or_default() += 1;
+            }
+        }
+        counts
+            .into_iter()
+            .find_map(|(script, count)| (2 * count > self.waits.len()).then_some(script))
+    }
+
+    /// Returns the time of an attempt's failure, and a phrase for it.
+    fn describe_failure(&self, attempt: &RequestAttempt) -> Option<(Time, String)> {
+        let due = self.all.connection_of(attempt).held_until;
+        if let AttemptOutcome::Redirected(_) = attempt.outcome {
+            Some((attempt.ended, "was redirected".to_owned()))
+        } else if attempt.outcome == AttemptOutcome::Failed(CommandOutcome::TimedOut)
+            && due < attempt.ended
+        {
+            Some((due, "had no reply when one was overdue".to_owned()))
+        } else if let AttemptOutcome::Failed(outcome) = attempt.outcome {
+            Some((attempt.ended, format!("failed with {}", outcome.code()?)))
+        } else {
+            None
+        }
+    }
+}

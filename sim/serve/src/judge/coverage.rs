@@ -1,0 +1,164 @@
+//! Counts the failures on the wire, and finds the reasons why a run proves nothing.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use rebound_engine::Time;
+use rebound_net::ConnectFailure;
+use rebound_sim::check::RawFinding;
+use rebound_sim::results::{Cause, ClientTraffic};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::{ALL_CLIENTS, OPERATOR};
+use rebound_sim::trace::ClientOutage;
+
+use super::commands::ClientCommands;
+use crate::config::SessionConfig;
+use crate::observer::AttemptOutcome;
+use crate::step::ServeEndReason;
+
+/// Returns the counts of each program. `unjudged` has a connection for each unjudged subscription.
+pub(super) fn count_traffic(
+    plan: &Plan,
+    all: &ClientCommands,
+    unjudged: &[u32],
+) -> Vec<ClientTraffic> {
+    let facts = &all.facts;
+    let named = |program| ClientTraffic {
+        group: plan
+            .programs()
+            .map_or(ALL_CLIENTS, |_| plan.program_name(program))
+            .to_owned(),
+        ..ClientTraffic::default()
+    };
+    let mut traffic = Vec::from_iter((0..all.clients.by_program.len()).map(named));
+    let program_of = |connection: u32| facts.connection(connection).program.unwrap_or(0);
+    for connection in &facts.connections {
+        let own = &mut traffic[connection.program.unwrap_or(0)];
+        match connection.failure {
+            Some(ConnectFailure::Refused) => own.refused_connections += 1,
+            Some(ConnectFailure::TimedOut) => own.unanswered_connections += 1,
+            None => own.lost_connections += u64::from(connection.lost_at().is_some()),
+        }
+    }
+    for resend in all.resends.values() {
+        let earlier = facts.attempt(resend.earlier);
+        if !matches!(
+            earlier.outcome,
+            AttemptOutcome::Redirected(_) | AttemptOutcome::Declined
+        ) {
+            let own = &mut traffic[program_of(earlier.connection)];
+            own.resent_requests += 1;
+            own.uncertain_resends += u64::from(!resend.is_certain);
+        }
+    }
+    for last in all
+        .commands
+        .iter()
+        .map(|command| facts.attempt(command.last))
+    {
+        let is_unread = last.is_served() && !last.is_read && !last.is_wait();
+        traffic[program_of(last.connection)].unread_replies += u64::from(is_unread);
+    }
+    for (program, _) in &facts.servers.failed_lookups {
+        traffic[*program].failed_lookups += 1;
+    }
+    for connection in unjudged {
+        traffic[program_of(*connection)].unjudged_subscriptions += 1;
+    }
+    traffic
+}
+
+/// Returns a finding for each client program that issued no command.
+pub(super) fn find_idle_programs(config: &SessionConfig, all: &ClientCommands) -> Vec<RawFinding> {
+    let facts = &all.facts;
+    let mut working = BTreeSet::new();
+    for command in &all.commands {
+        working.extend(all.connection_of(facts.attempt(command.first)).program);
+    }
+    // A load generator works through the program that it calls.
+    if !working.is_disjoint(&facts.programs_with_peers) {
+        working.extend(&facts.programs_with_peers);
+    }
+    let idle = (0..config.program_count()).filter(|program| !working.contains(program));
+    let names = idle
+        .map(|program| config.plan.program_name(program))
+        .filter(|name| *name != OPERATOR);
+    let describe = |name| {
+        let why = format!(
+            "The program {name} did not read, write or subscribe, so there is nothing to judge. Point it at REBOUND_HOST and REBOUND_PORT, or name it {OPERATOR} if it only administers the servers."
+        );
+        RawFinding::of_nodes(Cause::NoCommands, Time::ZERO, why)
+    };
+    names.map(describe).collect()
+}
+
+/// Returns the reason why the clients did not see the whole scenario, if there is one.
+pub(super) fn describe_early_end(config: &SessionConfig, all: &ClientCommands) -> Option<String> {
+    let (plan, servers) = (&config.plan, &all.facts.servers);
+    if all.facts.end == Some(ServeEndReason::Full) {
+        return Some(format!(
+            "requests and values took more than {} bytes, a third of budget.max_memory",
+            config.memory_limit()
+        ));
+    }
+    // Modelled clients beside the programs stay until the end.
+    if plan.programs().is_some() && plan.modelled_clients() > 0 {
+        return None;
+    }
+    let left = all.departures.iter().map(|departure| departure.at).max()?;
+    let (at, what) = match servers.last_promotion {
+        Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
+        None => (
+            servers.disturbed_at?,
+            "the first fault or operator command occurred".to_owned(),
+        ),
+    };
+    (left < at).then(|| format!("no client was connected after {left}, and {what} at {at}"))
+}
+
+/// Returns for each client the most connections that it opened successfully, and outside of its
+/// outages, within the interval of `connection-storm`.
+pub(super) fn ordinary_dial_counts(
+    plan: &Plan,
+    all: &ClientCommands,
+    outages: &[ClientOutage],
+) -> Vec<u32> {
+    let facts = &all.facts;
+    let mut periods = Vec::from_iter(
+        outages
+            .iter()
+            .map(|outage| (outage.since, outage.until, outage.client)),
+    );
+    periods.sort_unstable();
+    let mut periods = periods.into_iter().peekable();
+    let failed = facts.attempts.iter().filter(|attempt| attempt.has_failed());
+    let failed: BTreeSet<u32> = failed.map(|attempt| attempt.connection).collect();
+    let mut unserved_until = vec![Time::ZERO; all.clients.count()];
+    let mut windows = vec![VecDeque::new(); all.clients.count()];
+    let mut peaks = vec![0; all.clients.count()];
+    let mut has_served = vec![false; facts.connections.len()];
+    for attempt in facts.attempts.iter().filter(|attempt| attempt.is_served()) {
+        has_served[attempt.connection as usize] = true;
+    }
+    for ((number, connection), &owner) in (0..).zip(&facts.connections).zip(&all.clients.owners) {
+        let now = connection.opened_at;
+        while let Some((_, until, client)) = periods.next_if(|(since, ..)| *since <= now) {
+            let latest = &mut unserved_until[(client.0 - all.client_id(0).0) as usize];
+            *latest = until.max(*latest);
+        }
+        // A client without a slot map is redirected in a healthy cluster too.
+        let is_undisturbed = facts.servers.disturbed_at.is_none_or(|at| now < at);
+        let is_useful = now >= unserved_until[owner] && !failed.contains(&number);
+        if connection.failure.is_none()
+            && (is_undisturbed || is_useful || has_served[number as usize])
+        {
+            let window = &mut windows[owner];
+            window.drain(
+                ..window
+                    .partition_point(|at| now.since(*at) >= plan.checks.connection_storm.within),
+            );
+            window.push_back(now);
+            peaks[owner] = peaks[owner].max(window.len() as u32);
+        }
+    }
+    peaks
+}

@@ -1,0 +1,29 @@
+//! Draws conclusions from the facts that the [observer](crate::observer) has recorded.
+//!
+//! | Module | Conclusion |
+//! |---|---|
+//! | `unanswered` | The outcome of each attempt that got no reply |
+//! | `senders`, `clients` | The connections that belong to one client |
+//! | `resends`, `commands` | The attempts that belong to one command, and its hops |
+//! | `outages`, `consumers` | The periods without service |
+//! | `duplicates`, `messages` | Repeated writes, lost pops and lost messages |
+//! | `history` | The operations for `stale-read` and `linearizability` |
+//! | `coverage` | The counts of failures, and what the run cannot show |
+//! | `recording` | All of these, in the form that the checks and the views read |
+
+mod clients;
+mod commands;
+mod consumers;
+mod coverage;
+mod duplicates;
+mod history;
+mod messages;
+mod outages;
+mod recording;
+mod resends;
+mod senders;
+mod unanswered;
+
+pub(crate) use clients::name;
+pub(crate) use commands::ClientCommands;
+pub(crate) use recording::JudgedRecording;

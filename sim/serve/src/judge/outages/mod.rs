@@ -1,0 +1,295 @@
+//! Finds the outages of real clients, for each shard and for reads and writes apart.
+//!
+//! An outage begins with a *setback*: a lookup, a dial, a handshake or a command that failed or was
+//! slow. It ends when the shard serves that kind of command again. This module collects the
+//! setbacks and the served commands, and `periods` joins them into outages.
+
+mod periods;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{CompactSort, Time};
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::NodeId;
+
+use self::periods::{OutagePeriodFinder, UnservedPeriod};
+use super::commands::ClientCommands;
+use super::resends::MAX_RESEND_DELAY;
+use super::unanswered::unserved_since;
+use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
+use crate::step::ServeEndReason;
+
+/// The evidence behind a [`Setback`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum SetbackKind {
+    /// This attempt failed or was slow.
+    Command(AttemptId),
+    /// A lookup, a dial or a housekeeping request did. It may have been background work.
+    Connecting,
+    /// A server closed an idle connection, as healthy ones do too.
+    IdleClose,
+}
+
+#[derive(Copy, Clone, Debug)]
+struct Setback {
+    kind: SetbackKind,
+    /// `None` for a lookup.
+    connection: Option<u32>,
+    since: Time,
+    until: Time,
+}
+
+/// One client's commands for one shard.
+#[derive(Default)]
+struct ShardCommands {
+    /// The attempts that were served, in that order.
+    served: Vec<AttemptId>,
+    /// By [`ReadOrWrite`].
+    setbacks: [Vec<Setback>; 2],
+}
+
+/// One client's connections, with the setbacks that may have held up any of its commands.
+#[derive(Clone, Default)]
+struct ClientDialHistory {
+    /// The time and the number of each established connection, in order of time.
+    established: Vec<(Time, u32)>,
+    setbacks: Vec<Setback>,
+}
+
+/// Returns the time at which an attempt was served. A pop is served once a node blocks it.
+fn served_at(attempt: &RequestAttempt) -> Option<Time> {
+    if attempt.kind.is_blocking_pop() && attempt.executed <= attempt.ended {
+        Some(attempt.executed)
+    } else {
+        attempt.is_served().then_some(attempt.ended)
+    }
+}
+
+/// Returns the first owner of an attempt's slot, or `None` if any node of a cluster can serve it.
+pub(super) fn shard_of(plan: &Plan, attempt: &RequestAttempt) -> Option<NodeId> {
+    match &plan.cluster {
+        Some(cluster) => cluster.initial_owner(attempt.slot?),
+        None => Some(NodeId(0)),
+    }
+}
+
+/// Returns all outages, and the stalls among them that `stuck-client` judges.
+pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec<ClientStall>) {
+    let dials = collect_dials(all);
+    let (mut outages, mut stalls) = (Vec::new(), Vec::new());
+    for ((client, shard), commands) in &collect_commands(plan, all) {
+        // Reports lead with writes.
+        for kind in [ReadOrWrite::Write, ReadOrWrite::Read] {
+            let finder = OutagePeriodFinder {
+                plan,
+                all,
+                shard: *shard,
+                kind,
+                commands,
+                dials: &dials[*client],
+            };
+            for period in finder.find() {
+                let times = [period.since, period.until];
+                outages.push(ClientOutage::new(
+                    all.client_id(*client),
+                    kind,
+                    *shard,
+                    times,
+                    period.has_ended,
+                ));
+                stalls.extend(to_stall(&finder, &period));
+            }
+        }
+    }
+    (outages, stalls)
+}
+
+fn collect_commands(
+    plan: &Plan,
+    all: &ClientCommands,
+) -> BTreeMap<(usize, Option<NodeId>), ShardCommands> {
+    let facts = &all.facts;
+    let mut by_shard: BTreeMap<_, ShardCommands> = BTreeMap::new();
+    for (id, attempt) in (0..).zip(&facts.attempts) {
+        let Some(command) = all.command_of(id) else {
+            continue;
+        };
+        let [first, last] = [command.first, command.last].map(|id| facts.attempt(id));
+        let own = by_shard
+            .entry((all.owner_of(attempt), shard_of(plan, last)))
+            .or_default();
+        let mut add_setback = |since, until| {
+            let (kind, connection) = (SetbackKind::Command(id), Some(attempt.connection));
+            own.setbacks[ReadOrWrite::of(attempt.kind) as usize].push(Setback {
+                kind,
+                connection,
+                since,
+                until,
+            });
+        };
+        if attempt.has_failed() || attempt.outcome == AttemptOutcome::Unanswered {
+            add_setback(unserved_since(facts, attempt), attempt.ended);
+        }
+        let Some(at) = served_at(attempt) else {
+            continue;
+        };
+        if attempt.kind.is_blocking_pop() {
+            if at.since(attempt.begun) > facts.healthy_latency(attempt.connection) {
+                add_setback(attempt.begun, at);
+            }
+        } else if first.has_failed() {
+            add_setback(first.begun, at);
+        } else if let Some(since) = facts.delays.get(&id) {
+            add_setback(*since, at);
+        }
+        own.served.push(id);
+    }
+    for own in by_shard.values_mut() {
+        own.served
+            .sort_unstable_by_key(|id| (served_at(facts.attempt(*id)), *id));
+    }
+    by_shard
+}
+
+fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
+    let facts = &all.facts;
+    let mut with_commands = vec![false; facts.connections.len()];
+    // The clients of each process, and under `None` those of each whole program.
+    let mut residents: BTreeMap<(Option<usize>, Option<u32>), BTreeSet<usize>> = BTreeMap::new();
+    for attempt in &facts.attempts {
+        if !std::mem::replace(&mut with_commands[attempt.connection as usize], true) {
+            let connection = all.connection_of(attempt);
+            for process in [connection.process, None] {
+                residents
+                    .entry((connection.program, process))
+                    .or_default()
+                    .insert(all.owner_of(attempt));
+            }
+        }
+    }
+    // A connection that fails before its handshake has declared no client.
+    let clients_of = |number: u32| -> Vec<usize> {
+        let connection = facts.connection(number);
+        if with_commands[number as usize] || connection.program.is_none() {
+            return vec![all.clients.owners[number as usize]];
+        }
+        let [own, any] =
+            [connection.process, None].map(|process| residents.get(&(connection.program, process)));
+        own.or(any).into_iter().flatten().copied().collect()
+    };
+    let mut dials = vec![ClientDialHistory::default(); all.clients.count()];
+    let mut add = |kind, number: u32, since, until| {
+        for client in clients_of(number) {
+            dials[client].setbacks.push(Setback {
+                kind,
+                connection: Some(number),
+                since,
+                until,
+            });
+        }
+    };
+    for setback in &facts.setbacks {
+        add(
+            SetbackKind::Connecting,
+            setback.connection,
+            setback.since,
+            setback.until,
+        );
+    }
+    for lost in facts
+        .pubsub
+        .subscriptions
+        .iter()
+        .filter(|subscription| subscription.is_lost)
+    {
+        add(
+            SetbackKind::Connecting,
+            facts.attempt(lost.attempt).connection,
+            lost.until,
+            lost.until,
+        );
+    }
+    for (number, connection) in (0..).zip(&facts.connections) {
+        if let Some(at) = connection
+            .lost_at()
+            .filter(|_| with_commands[number as usize])
+        {
+            add(SetbackKind::IdleClose, number, at, at);
+        }
+    }
+    for &(program, at) in &facts.servers.failed_lookups {
+        for client in residents.get(&(Some(program), None)).into_iter().flatten() {
+            dials[*client].setbacks.push(Setback {
+                kind: SetbackKind::Connecting,
+                connection: None,
+                since: at,
+                until: at,
+            });
+        }
+    }
+    for (number, connection) in (0..).zip(&facts.connections) {
+        if let (Some(at), Some(_)) = (connection.connected_at, connection.node) {
+            clients_of(number)
+                .into_iter()
+                .for_each(|client| dials[client].established.push((at, number)));
+        }
+    }
+    dials
+        .iter_mut()
+        .for_each(|own| own.established.compact_sort_by_key(|(at, _)| *at));
+    dials
+}
+
+/// Describes an outage that no command's duration shows: one without an end, or without a command.
+fn to_stall(finder: &OutagePeriodFinder<'_>, period: &UnservedPeriod) -> Option<ClientStall> {
+    let (plan, all) = (finder.plan, finder.all);
+    let UnservedPeriod {
+        since,
+        until,
+        has_ended,
+        ..
+    } = *period;
+    let length = until.since(since);
+    // `serve` may have been stopped while its client was about to retry.
+    let is_cut_off = plan.programs().is_none()
+        && all.facts.end != Some(ServeEndReason::Left)
+        && length < MAX_RESEND_DELAY;
+    if is_cut_off || (has_ended && period.failed_attempts > 0) {
+        return None;
+    }
+    let noun = match finder.kind {
+        ReadOrWrite::Read => "read",
+        ReadOrWrite::Write => "write",
+    };
+    let shard = finder.shard.filter(|_| plan.cluster.is_some());
+    let scope = shard.map_or(String::new(), |node| {
+        format!(" for the shard of {}", plan.node_name(node))
+    });
+    let end = if has_ended {
+        ""
+    } else {
+        " The outage never ended."
+    };
+    let (reason, start) = match period.failed_attempts {
+        0 => (
+            StallReason::NoConnection,
+            format!("The client had no working connection from {since}"),
+        ),
+        1 => (
+            StallReason::NeverRecovered,
+            format!("One attempt did not succeed from {since}"),
+        ),
+        count => (
+            StallReason::NeverRecovered,
+            format!("{count} attempts did not succeed from {since}"),
+        ),
+    };
+    let description = format!("{start} on, and no {noun}{scope} was served for {length}.{end}");
+    let command = all.identify(all.command_of(period.example)?);
+    let mut stall = ClientStall::new(reason, command, [since, until], description);
+    stall.has_ended = has_ended;
+    Some(stall)
+}

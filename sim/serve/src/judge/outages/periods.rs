@@ -1,0 +1,309 @@
+//! Joins the setbacks of one client's reads or writes for one shard into outages.
+//!
+//! Two things make that harder than for a modelled client, whose wishes are known. A library dials
+//! dead nodes in the background, so a failed dial counts only if the commands then moved to another
+//! connection. And a client may be idle, so an outage also ends when the client has a working
+//! connection again and leaves it unused.
+
+use rebound_engine::{CompactSort, Duration, Time};
+use rebound_sim::client::CommandOutcome;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::NodeId;
+
+use super::{ClientDialHistory, Setback, SetbackKind, ShardCommands, served_at};
+use crate::judge::commands::ClientCommands;
+use crate::judge::resends::MAX_RESEND_DELAY;
+use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
+
+/// An outage, or its part so far.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct UnservedPeriod {
+    pub since: Time,
+    pub until: Time,
+    pub has_ended: bool,
+    /// The attempts in it that failed or were slow.
+    pub failed_attempts: u64,
+    /// The first of those, or else the nearest attempt that was served.
+    pub example: AttemptId,
+    /// The node that answered the last attempt with an error or a redirect.
+    refused_by: Option<NodeId>,
+    /// The longest time between two of its setbacks.
+    retry_interval: Duration,
+}
+
+/// The time between two served commands.
+struct ServiceGap<'a> {
+    previous: Option<&'a RequestAttempt>,
+    next: Option<&'a RequestAttempt>,
+    /// One of those two, or else an attempt that failed.
+    neighbour: AttemptId,
+    since: Time,
+    /// [`Time::NEVER`] if there is no next command.
+    until: Time,
+    /// Twice the longest earlier gap without a setback.
+    usual_length: Duration,
+}
+
+impl ServiceGap<'_> {
+    /// Returns true if the client was sending commands regularly until `at`.
+    fn was_active_at(&self, at: Time) -> bool {
+        self.usual_length > Duration::ZERO && at.since(self.since) <= self.usual_length
+    }
+}
+
+pub(super) struct OutagePeriodFinder<'a> {
+    pub plan: &'a Plan,
+    pub all: &'a ClientCommands,
+    pub shard: Option<NodeId>,
+    pub kind: ReadOrWrite,
+    pub commands: &'a ShardCommands,
+    pub dials: &'a ClientDialHistory,
+}
+
+impl OutagePeriodFinder<'_> {
+    pub(super) fn find(&self) -> Vec<UnservedPeriod> {
+        let facts = &self.all.facts;
+        let own = &self.commands.setbacks[self.kind as usize];
+        let mut setbacks = [&own[..], &self.dials.setbacks].concat();
+        setbacks.compact_sort_by_key(|setback| setback.until);
+        let first_failure = own.first().and_then(|setback| match setback.kind {
+            SetbackKind::Command(id) => Some(id),
+            SetbackKind::Connecting | SetbackKind::IdleClose => None,
+        });
+        let served = self.commands.served.iter().copied();
+        let served = served.filter(|id| ReadOrWrite::of(facts.attempt(*id).kind) == self.kind);
+        let (mut periods, mut remaining) = (Vec::new(), &setbacks[..]);
+        let (mut previous_id, mut usual_length) = (None, Duration::ZERO);
+        for next_id in served.map(Some).chain([None]) {
+            let Some(neighbour) = previous_id.or(next_id).or(first_failure) else {
+                break;
+            };
+            let [previous, next] = [previous_id, next_id].map(|id| Some(facts.attempt(id?)));
+            let gap = ServiceGap {
+                previous,
+                next,
+                neighbour,
+                since: previous.and_then(served_at).unwrap_or(Time::ZERO),
+                until: next.and_then(served_at).unwrap_or(Time::NEVER),
+                usual_length,
+            };
+            let count = remaining.partition_point(|setback| setback.until <= gap.until);
+            if count > 0 {
+                self.split_gap(&gap, &remaining[..count], &mut periods);
+            } else if previous.is_some() && next.is_some() {
+                usual_length = usual_length.max(gap.until.since(gap.since).times(2));
+            }
+            (previous_id, remaining) = (next_id, &remaining[count..]);
+        }
+        periods.retain(|period| {
+            let healthy = facts.healthy_latency(facts.attempt(period.example).connection);
+            (period.has_ended && period.failed_attempts > 0)
+                || period.until.since(period.since) > healthy
+        });
+        periods
+    }
+
+    /// Adds the outages that end within a gap or with it.
+    fn split_gap(
+        &self,
+        gap: &ServiceGap<'_>,
+        setbacks: &[Setback],
+        periods: &mut Vec<UnservedPeriod>,
+    ) {
+        let mut setbacks = setbacks.to_vec();
+        setbacks.compact_sort_by_key(|setback| setback.since);
+        let mut open: Option<UnservedPeriod> = None;
+        for setback in &setbacks {
+            if !self.held_up_commands(gap, setback, open.is_some()) {
+                continue;
+            }
+            if let Some(ended) = open
+                .and_then(|period| self.end_if_idle(gap, period, setback.since, MAX_RESEND_DELAY))
+            {
+                periods.push(ended);
+                open = None;
+            }
+            open = Some(self.extend(gap, open, setback));
+        }
+        let Some(mut period) = open else { return };
+        let ended = if let Some(next) = gap.next {
+            let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
+            (period.until, period.has_ended) = (gap.until, true);
+            ended
+        } else {
+            let example = self.all.facts.attempt(period.example);
+            let mut left = self.all.departures[self.all.owner_of(example)]
+                .at
+                .max(period.until);
+            if self.has_given_up(gap, &period) {
+                left = left.max(self.all.present_until(example));
+            }
+            // A client that reconnects before each failed attempt has not recovered by reconnecting.
+            let quiet = period
+                .retry_interval
+                .times(2 * period.failed_attempts.min(1));
+            let ended = self.end_if_idle(gap, period, left, quiet);
+            period.until = left;
+            ended
+        };
+        periods.push(ended.unwrap_or(period));
+    }
+
+    /// Returns true if a busy client stayed silent after a period, although the load went on.
+    fn has_given_up(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod) -> bool {
+        let present = self
+            .all
+            .present_until(self.all.facts.attempt(period.example));
+        let silence = present.min(self.plan.limits.load_until).since(period.until);
+        gap.was_active_at(period.since) && silence > gap.usual_length + MAX_RESEND_DELAY
+    }
+
+    fn extend(
+        &self,
+        gap: &ServiceGap<'_>,
+        period: Option<UnservedPeriod>,
+        setback: &Setback,
+    ) -> UnservedPeriod {
+        // Commands that were served during a dial did not wait for it, unless they were another thread's.
+        let is_awaited = matches!(setback.kind, SetbackKind::Command(_))
+            || gap
+                .next
+                .is_some_and(|next| Some(next.connection) == setback.connection);
+        let since = if is_awaited {
+            setback.since
+        } else {
+            setback.since.max(gap.since)
+        };
+        let mut period = period.unwrap_or(UnservedPeriod {
+            since,
+            until: since,
+            has_ended: false,
+            failed_attempts: 0,
+            example: gap.neighbour,
+            refused_by: None,
+            retry_interval: Duration::ZERO,
+        });
+        period.retry_interval = period.retry_interval.max(since.since(period.until));
+        (period.since, period.until) = (period.since.min(since), period.until.max(setback.until));
+        if let SetbackKind::Command(id) = setback.kind {
+            let attempt = self.all.facts.attempt(id);
+            let is_refusal = matches!(
+                attempt.outcome,
+                AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
+            );
+            period.refused_by = self.all.connection_of(attempt).node.filter(|_| is_refusal);
+            if period.failed_attempts == 0 {
+                period.example = id;
+            }
+            period.failed_attempts += 1;
+        }
+        period
+    }
+
+    fn is_in_shard(&self, node: NodeId) -> bool {
+        self.plan.cluster.is_none()
+            || self
+                .shard
+                .is_none_or(|shard| self.plan.root_of(node) == shard)
+    }
+
+    fn can_serve(&self, node: NodeId, at: Time) -> bool {
+        self.is_in_shard(node)
+            && (self.kind == ReadOrWrite::Read || self.all.facts.servers.was_primary(node, at))
+    }
+
+    /// Returns false if a setback concerned another shard, or only a library's background work.
+    fn held_up_commands(
+        &self,
+        gap: &ServiceGap<'_>,
+        setback: &Setback,
+        is_in_outage: bool,
+    ) -> bool {
+        let facts = &self.all.facts;
+        let is_used_by = |attempt: &RequestAttempt| Some(attempt.connection) == setback.connection;
+        let node_of = |attempt: &RequestAttempt| self.all.connection_of(attempt).node;
+        match setback.kind {
+            SetbackKind::Command(_) => return true,
+            SetbackKind::IdleClose => {
+                // A library that queues commands during its backoff shows only an unusual silence.
+                let is_silent = match gap.next {
+                    Some(_) => gap.until.since(gap.since) > gap.usual_length,
+                    None => self.has_given_up(gap, &self.extend(gap, None, setback)),
+                };
+                return is_silent
+                    && gap.was_active_at(setback.since)
+                    && gap.previous.is_some_and(is_used_by);
+            }
+            SetbackKind::Connecting => {}
+        }
+        let node = setback
+            .connection
+            .and_then(|number| facts.connection(number).node);
+        let is_at_last_node = node.is_some() && node == gap.previous.and_then(node_of);
+        let is_foreign = !is_at_last_node && node.is_some_and(|node| !self.is_in_shard(node));
+        if let Some(next) = gap.next {
+            let has_reconnected = self.all.connection_of(next).opened_at >= setback.since;
+            return is_used_by(next)
+                || (!is_foreign
+                    && (has_reconnected || (is_at_last_node && node != node_of(next))));
+        }
+        let has_working_connection = || {
+            self.dials.established.iter().rev().any(|&(since, number)| {
+                let connection = facts.connection(number);
+                (since..=facts.end_of(connection)).contains(&setback.until)
+                    && connection.node.is_some_and(|other| {
+                        Some(other) != node && self.can_serve(other, setback.until)
+                    })
+            })
+        };
+        let is_needed = is_at_last_node || node.is_none();
+        !is_foreign
+            && (is_in_outage
+                || (is_at_last_node && gap.was_active_at(setback.since))
+                || (is_needed && !has_working_connection()))
+    }
+
+    /// Ends a period at the first sign that a command would have been served, if the client then
+    /// sent none for `quiet` before `next_activity`.
+    fn end_if_idle(
+        &self,
+        gap: &ServiceGap<'_>,
+        period: UnservedPeriod,
+        next_activity: Time,
+        quiet: Duration,
+    ) -> Option<UnservedPeriod> {
+        let facts = &self.all.facts;
+        let works = |(at, number): &(Time, u32)| {
+            let node = facts.connection(*number).node;
+            node != period.refused_by && node.is_some_and(|node| self.can_serve(node, *at))
+        };
+        let is_before = |(at, _): &(Time, u32)| *at <= next_activity;
+        let served = &self.commands.served;
+        let first = served.partition_point(|id| served_at(facts.attempt(*id)) < Some(period.until));
+        let attempts = served[first..].iter().map(|id| facts.attempt(*id));
+        let uses = attempts
+            .filter_map(|attempt| Some(((served_at(attempt)?, attempt.connection), attempt.kind)));
+        let other_command = uses
+            .take_while(|(used, _)| is_before(used))
+            .find(|(used, kind)| works(used) || ReadOrWrite::of(*kind) == ReadOrWrite::Write)
+            .map(|((at, _), _)| at);
+        let established = &self.dials.established;
+        let later = &established[established.partition_point(|(at, _)| *at < period.until)..];
+        let dial = later
+            .iter()
+            .copied()
+            .take_while(is_before)
+            .find(works)
+            .map(|(at, _)| at);
+        let until = other_command.into_iter().chain(dial).min()?;
+        let is_unused = other_command.is_some()
+            && period.failed_attempts == 0
+            && !gap.was_active_at(period.since);
+        (is_unused || next_activity.since(until) >= quiet).then_some(UnservedPeriod {
+            until,
+            has_ended: true,
+            ..period
+        })
+    }
+}

@@ -1,0 +1,216 @@
+//! An executed run of real clients with all conclusions about it, in the form that a plan holds.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_sim::client::ClientId;
+use rebound_sim::observed::{ObservedRun, UnjudgedRun};
+use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
+use rebound_sim::scenario::wire_evidence::ClientStall;
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, WriteId};
+
+use super::commands::ClientCommands;
+use super::duplicates::SurvivingWrites;
+use super::history::SessionOperationHistory;
+use super::{consumers, coverage, messages, outages};
+use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
+use crate::config::SessionConfig;
+use crate::observer::{AttemptId, RequestAttempt, TrafficObserver};
+use crate::step::TimedClientSocketAction;
+
+/// A run of real clients that has been executed and observed.
+#[derive(Debug)]
+pub(crate) struct JudgedRecording {
+    config: SessionConfig,
+    /// The path and the steps of a session of `serve`. Programs have neither.
+    pub session: (String, Vec<TimedClientSocketAction>),
+    /// See [`RecordedClients::program_digest`].
+    pub program_digest: Option<String>,
+    pub cut_short: Option<String>,
+    pub commands: Arc<ClientCommands>,
+    observed: ObservedRun,
+    stalls: Vec<ClientStall>,
+    /// See [`confirmations`].
+    confirmations: BTreeMap<(u32, AttemptId), bool>,
+    ordinary_dial_counts: Vec<u32>,
+    channels: BTreeMap<u32, String>,
+    unmodelled_commands: Option<String>,
+}
+
+/// Returns whether the writes before each `WAIT` were confirmed, by its connection and the number of
+/// attempts before it.
+///
+/// A wait covers all earlier writes of its connection, so a retry can make up for a timeout. It
+/// cannot after an error, which means that the node has been a replica in between.
+fn confirmations(facts: &TrafficObserver) -> BTreeMap<(u32, AttemptId), bool> {
+    let (mut by_connection, mut by_wait) = (BTreeMap::new(), BTreeMap::new());
+    for wait in facts.waits.values().rev() {
+        let later = by_connection.entry(wait.connection).or_insert(false);
+        *later = wait
+            .is_satisfied
+            .is_some_and(|is_satisfied| is_satisfied || *later);
+        by_wait.insert((wait.connection, wait.attempts_before), *later);
+    }
+    by_wait
+}
+
+impl JudgedRecording {
+    pub(crate) fn new(
+        config: &SessionConfig,
+        facts: TrafficObserver,
+        model: &ModelledRequestState,
+        run: UnjudgedRun,
+    ) -> JudgedRecording {
+        let (plan, mut all) = (&*config.plan, ClientCommands::of(config, facts));
+        // A history renumbers keys and writes, which would collide with those of modelled clients.
+        if all.client_id(0) == ClientId(0) {
+            all.history = SessionOperationHistory::of(&all, &model.store);
+        }
+        let mut findings = coverage::find_idle_programs(config, &all);
+        let writes = SurvivingWrites::new(plan, &all, &run);
+        let repetitions = writes.find_duplicates(&mut findings);
+        findings.extend(writes.find_lost_pops());
+        all.add_records(repetitions);
+        let missed = messages::find_missed(plan, &all);
+        findings.extend(missed.findings);
+        // A stalled consumer comes first, because it explains the most.
+        let (mut outages, mut stalls): (Vec<_>, Vec<_>) =
+            consumers::find_stalled(plan, &all).into_iter().unzip();
+        let (other_outages, other_stalls) = outages::find(plan, &all);
+        outages.extend(other_outages.into_iter().chain(missed.outages));
+        stalls.extend(other_stalls);
+        let commands = Arc::new(all);
+        JudgedRecording {
+            config: config.clone(),
+            session: Default::default(),
+            program_digest: None,
+            cut_short: coverage::describe_early_end(config, &commands),
+            stalls,
+            confirmations: confirmations(&commands.facts),
+            ordinary_dial_counts: coverage::ordinary_dial_counts(plan, &commands, &outages),
+            channels: model
+                .store
+                .channels()
+                .map(|(number, name)| (number, name.to_string()))
+                .collect(),
+            unmodelled_commands: model.list_unmodelled(),
+            observed: ObservedRun {
+                run,
+                commands: commands.clone(),
+                outages,
+                findings,
+                traffic: coverage::count_traffic(plan, &commands, &missed.unjudged),
+            },
+            commands,
+        }
+    }
+
+    fn last_attempt(&self, client: ClientId, command: u32) -> Option<&RequestAttempt> {
+        Some(
+            self.commands
+                .facts
+                .attempt(self.commands.numbered(client, command)?.last),
+        )
+    }
+}
+
+impl RecordedClients for JudgedRecording {
+    fn guests(&self) -> Box<dyn ExternalClients + '_> {
+        Box::new(RealClientBridge::new(
+            &self.config,
+            ReplayClientIo::of(&self.session.1),
+        ))
+    }
+
+    fn observed_run(&self) -> Option<&dyn Any> {
+        Some(&self.observed)
+    }
+
+    fn program_digest(&self) -> Option<&str> {
+        self.program_digest.as_deref()
+    }
+
+    fn file(&self) -> &str {
+        &self.session.0
+    }
+
+    fn request(&self, call: ExternalRequestId) -> Option<&str> {
+        self.commands.facts.texts.request(call)
+    }
+
+    fn reply(&self, call: ExternalRequestId) -> Option<&str> {
+        self.commands.facts.texts.reply(call)
+    }
+
+    fn stored(&self, write: WriteId) -> Option<WriteId> {
+        self.commands.history.to_server_write_id(write)
+    }
+
+    fn is_confirmed_by_wait(&self, client: ClientId, command: u32) -> Option<bool> {
+        let id = self.commands.numbered(client, command)?.last;
+        let connection = self.commands.facts.attempt(id).connection;
+        let mut later = self
+            .confirmations
+            .range((connection, id + 1)..=(connection, AttemptId::MAX));
+        later.next().map(|(_, is_confirmed)| *is_confirmed)
+    }
+
+    fn command_name(&self, client: ClientId, command: u32) -> Option<&str> {
+        let attempt = self.last_attempt(client, command)?;
+        let name = self.request(attempt.request)?.split(' ').next();
+        name.filter(|_| {
+            matches!(
+                attempt.kind,
+                CommandKind::OtherRead | CommandKind::OtherWrite
+            )
+        })
+    }
+
+    fn command_key(&self, client: ClientId, command: u32) -> Option<&str> {
+        let attempt = self.last_attempt(client, command)?;
+        let is_key = attempt.slot.is_some() && !attempt.kind.is_sharded_pubsub();
+        self.commands
+            .facts
+            .texts
+            .key(attempt.request)
+            .filter(|_| is_key)
+    }
+
+    fn command_slot(&self, client: ClientId, command: u32) -> Option<HashSlot> {
+        self.last_attempt(client, command)?.slot
+    }
+
+    fn ordinary_dial_count(&self, client: ClientId) -> u32 {
+        let index = client.0.checked_sub(self.commands.client_id(0).0);
+        index.map_or(0, |index| self.ordinary_dial_counts[index as usize])
+    }
+
+    fn stalls(&self) -> &[ClientStall] {
+        &self.stalls
+    }
+
+    fn unmodelled_commands(&self) -> Option<&str> {
+        self.unmodelled_commands.as_deref()
+    }
+
+    fn key(&self, key: u32) -> Option<&str> {
+        self.commands
+            .history
+            .keys
+            .get(key as usize)
+            .map(String::as_str)
+    }
+
+    fn channel(&self, channel: u32) -> Option<&str> {
+        self.channels.get(&channel).map(String::as_str)
+    }
+
+    fn departures(&self) -> &[ClientExitState] {
+        &self.commands.departures
+    }
+
+    fn cut_short(&self) -> Option<&str> {
+        self.cut_short.as_deref()
+    }
+}
