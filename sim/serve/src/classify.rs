@@ -1,7 +1,8 @@
 //! Classification of requests by their words, including the commands that only real servers have.
 
 use rebound_engine::Duration;
-use rebound_sim::valkey::CommandKind;
+use rebound_sim::scenario::wire_evidence::CommandCatalog;
+use rebound_sim::valkey::{CommandKind, Flags};
 
 use crate::resp::Arg;
 
@@ -23,10 +24,67 @@ const WRITES: &str = "append bitfield bitop copy delex delifeq geoadd georadius 
     xgroup xreadgroup xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin \
     zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore";
 
-/// The commands with arguments that neither read nor write an application's data.
-const ADMINISTRATIVE: &str = "acl bgsave client cluster command commandlog config debug failover \
-    function latency lolwut memory migrate module psync pubsub replconf replicaof script sentinel \
-    shutdown slaveof slowlog";
+/// The commands that remove the element which they return.
+const POPS: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop \
+    zpopmax zpopmin";
+
+/// The commands that return the next element, and keep it on the server.
+const CLAIMS: &str = "blmove brpoplpush lmove rpoplpush xread xreadgroup";
+
+/// The writes whose result does not depend on how often they run.
+const OVERWRITES: &str = "del exec expire expireat hdel hmset hset lset mset persist pexpire \
+    pexpireat psetex sadd set setbit setex setnx setrange srem unlink zrem";
+
+/// The effect of executing a command a second time. That of a transaction is the highest of its own.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RepeatEffect {
+    /// It stores the same value again, or only reads.
+    Overwrites,
+    /// It returns the next element, which stays on the server.
+    Claims,
+    /// It removes and returns the next element.
+    Removes,
+    /// It may change the data again, as `INCR` and scripts do.
+    Accumulates,
+}
+
+impl RepeatEffect {
+    pub(crate) fn of(kind: CommandKind, args: &[Arg]) -> RepeatEffect {
+        let is_in = |list| args.first().is_some_and(|name| is_listed(list, name));
+        if is_in(CLAIMS) {
+            RepeatEffect::Claims
+        } else if !kind.may_change_data() || is_in(OVERWRITES) {
+            RepeatEffect::Overwrites
+        } else if is_in(POPS) {
+            RepeatEffect::Removes
+        } else {
+            RepeatEffect::Accumulates
+        }
+    }
+
+    pub(crate) fn consumes(self) -> bool {
+        matches!(self, RepeatEffect::Claims | RepeatEffect::Removes)
+    }
+}
+
+/// Returns true for a data command. Only these count as the application's, not the library's.
+pub(crate) fn is_data_command(kind: CommandKind) -> bool {
+    let data = Flags::READ.with(Flags::WRITE).with(Flags::MAY_REPLICATE);
+    kind.flags().any(data) || kind == CommandKind::EvalNoWrites
+}
+
+pub(crate) fn is_subscription(kind: CommandKind) -> bool {
+    kind.subscribes() || kind == CommandKind::PSubscribe
+}
+
+/// Returns the channels or patterns of a request that publishes or subscribes.
+pub(crate) fn channels_of(kind: CommandKind, args: &[Arg]) -> Option<&[Arg]> {
+    if matches!(kind, CommandKind::Publish | CommandKind::SPublish) {
+        args.get(1..2)
+    } else {
+        args.get(1..).filter(|_| is_subscription(kind))
+    }
+}
 
 fn is_listed(list: &str, name: &Arg) -> bool {
     list.split(' ').any(|listed| name.is_keyword(listed))
@@ -58,13 +116,30 @@ pub(crate) fn unmodelled_kind(args: &[Arg]) -> Option<CommandKind> {
     })
 }
 
-/// Returns the kind of a request to a real node that the model lacks. An unfamiliar command counts
-/// as a write, and the node's change count decides whether it was one.
-pub(crate) fn kind_at_real_node(args: &[Arg]) -> CommandKind {
-    unmodelled_kind(args).unwrap_or(match args {
-        [name, _, ..] if !is_listed(ADMINISTRATIVE, name) => CommandKind::OtherWrite,
-        _ => CommandKind::Unknown,
-    })
+/// Returns the kind and the keys of a request to a real node, by that server's own command table.
+/// `modelled` is its kind if the model has the command.
+pub(crate) fn describe_at_real_node<'a>(
+    catalog: Option<&dyn CommandCatalog>,
+    modelled: Option<CommandKind>,
+    args: &'a [Arg],
+) -> (CommandKind, Vec<&'a Arg>) {
+    let words = Vec::from_iter(args.iter().map(|arg| &**arg));
+    let entry = catalog.and_then(|catalog| catalog.describe(&words));
+    let is_specific =
+        |kind: &CommandKind| !matches!(kind, CommandKind::OtherRead | CommandKind::OtherWrite);
+    let kind = modelled.or_else(|| unmodelled_kind(args).filter(is_specific));
+    let kind = kind.unwrap_or(match &entry {
+        Some(entry) if entry.is_write => CommandKind::OtherWrite,
+        Some(entry) if entry.is_read => CommandKind::OtherRead,
+        // The table lacks renamed commands. The node's change count decides whether one wrote.
+        None if args.len() > 1 => CommandKind::OtherWrite,
+        Some(_) | None => CommandKind::Unknown,
+    });
+    let keys = match entry.and_then(|entry| entry.keys) {
+        Some(positions) => positions.into_iter().map(|index| &args[index]).collect(),
+        None => Vec::from_iter(first_key(args).filter(|_| is_data_command(kind))),
+    };
+    (kind, keys)
 }
 
 /// Returns the word after an option of `XREAD` or `XREADGROUP`.
@@ -81,14 +156,14 @@ fn stream_option<'a>(args: &'a [Arg], wanted: &str) -> Option<&'a Arg> {
     args.get(index + 1)
 }
 
-/// Returns the first key or channel of a data command.
-pub(crate) fn first_key(args: &[Arg]) -> Option<&Arg> {
+/// Returns the first key of a command whose keys the table does not locate, as in Redis 6.2.
+fn first_key(args: &[Arg]) -> Option<&Arg> {
     match &*args.first()?.to_keyword() {
         "xread" | "xreadgroup" => stream_option(args, "streams"),
         "blmpop" | "bzmpop" | "eval" | "evalsha" | "fcall" => {
             args.get(3).filter(|_| args[2].to_integer() != Some(0))
         }
-        "bitop" | "lmpop" | "msetex" | "xgroup" | "zmpop" => args.get(2),
+        "bitop" | "lmpop" | "zdiff" | "zinter" | "zmpop" | "zunion" => args.get(2),
         _ => args.get(1),
     }
 }
@@ -134,7 +209,7 @@ mod tests {
             ("JSON.SET q $ 1", Some(0)),
         ] {
             let args = Vec::from_iter(request.split(' ').map(Arg::new));
-            let limit = blocking_limit(kind_at_real_node(&args), &args);
+            let limit = blocking_limit(describe_at_real_node(None, None, &args).0, &args);
             assert_eq!(limit, millis.map(Duration::millis), "{request}");
             assert_eq!(first_key(&args), Some(&Arg::new("q")), "{request}");
         }

@@ -3,16 +3,15 @@
 //!
 //! ```text
 //! sockets ─► steps ─► bridge ─► the model's network and servers ─► commands
-//!              │         └────► transcript ─► reconstruct ─► the model's checks
+//!              │         └────► observer ─► judge ─► the model's checks
 //!              └─► session file
 //! ```
 //!
 //! The only nondeterministic input is the sequence of [`TimedClientSocketAction`]s, which is recorded.
 //! Everything else follows from the seed, so a [`RealClientRecording`] gives the same replies in every replay.
 //!
-//! The checks rely on this. While a client runs, it is not known whether it will follow a redirect
-//! or give up. The complete transcript shows that, so a second pass replays the session with the
-//! trace events that simulated clients would have emitted.
+//! While a client runs, it is not known whether it will follow a redirect or give up. A passive
+//! observer therefore records the facts, and the run is judged from them once it has ended.
 //!
 //! A [`ProgramSet`] takes its steps from programs that run in virtual time, instead of sockets.
 //!
@@ -39,14 +38,14 @@ mod classify;
 mod commands;
 mod compat;
 mod config;
+mod judge;
 mod live;
+mod observer;
 mod programs;
-mod reconstruct;
 mod report;
 mod resp;
 mod session;
 mod step;
-mod transcript;
 
 pub use addresses::{NamedListenAddress, ServerAddresses};
 #[doc(hidden)]

@@ -4,15 +4,13 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::scenario::external_clients::ExternalClientIdentity;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
-use crate::reconstruct::ReconstructedCommands;
-use crate::transcript::ClientTrafficTranscript;
+use crate::judge::ClientCommands;
 
 /// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -58,17 +56,19 @@ pub struct RealClientStats {
 impl WireTrafficReport {
     pub(crate) fn of(
         config: &SessionConfig,
-        transcript: &ClientTrafficTranscript,
-        reconstruction: &ReconstructedCommands,
+        all: &ClientCommands,
+        unknown_commands: BTreeMap<String, u64>,
     ) -> WireTrafficReport {
         let named = |identity: &ExternalClientIdentity| RealClientStats {
             name: identity.name.clone(),
             ..RealClientStats::default()
         };
         let mut clients: Vec<RealClientStats> =
-            reconstruction.identities.iter().map(named).collect();
-        for (conn, connection) in (0..).zip(&transcript.connections) {
-            let client = &mut clients[reconstruction.owner(conn).0 as usize];
+            all.clients.by_program.iter().flatten().map(named).collect();
+        for (connection, owner) in all.facts.connections.iter().zip(&all.clients.owners) {
+            let client = &mut clients[*owner];
+            client.requests += u64::from(connection.requests);
+            client.redirects += u64::from(connection.redirects);
             match connection.server_kind {
                 ServerKind::Node => client.connections += 1,
                 ServerKind::Sentinel => client.sentinel_connections += 1,
@@ -79,32 +79,23 @@ impl WireTrafficReport {
                 client.library.get_or_insert(format!("{library}{version}"));
             }
         }
-        for exchange in &transcript.exchanges {
-            let client = &mut clients[reconstruction.owner(exchange.connection).0 as usize];
-            client.requests += 1;
-            if matches!(exchange.answer, Some((_, reply)) if reply.is_redirect()) {
-                client.redirects += 1;
-            } else if let Some(code) = exchange.error_code() {
-                *client.error_replies.entry(code.to_owned()).or_default() += 1;
-            }
+        for ((connection, code), count) in &all.facts.error_replies {
+            let client = &mut clients[all.clients.owners[*connection as usize]];
+            *client.error_replies.entry(code.clone()).or_default() += count;
         }
         let mut served: Vec<Vec<Time>> = vec![Vec::new(); clients.len()];
-        for (moment, id, event) in &reconstruction.events {
-            let client = &mut clients[id.0 as usize];
-            if let ClientEvent::Hop { hops, .. } = event {
-                client.hops += 1;
-                client.longest_chain = client.longest_chain.max(*hops);
-            } else if let ClientEvent::Ended {
-                outcome: CommandOutcome::Served,
-                ..
-            } = event
-            {
-                served[id.0 as usize].push(moment.at);
-            }
+        for command in &all.commands {
+            let last = all.facts.attempt(command.last);
+            let client = &mut clients[all.owner_of(last)];
+            let [hops, _] = all.chains.get(&command.last).copied().unwrap_or_default();
+            client.hops += u64::from(hops);
+            client.longest_chain = client.longest_chain.max(hops);
+            served[all.owner_of(last)].extend(last.is_served().then_some(last.ended));
         }
-        let histories = served.into_iter().zip(&reconstruction.departures);
+        let histories = served.into_iter().zip(&all.departures);
         for (client, (mut times, left)) in clients.iter_mut().zip(histories) {
             times.push(left.at);
+            times.sort_unstable();
             let gaps = times
                 .windows(2)
                 .map(|pair| pair[1].since(pair[0]).as_nanos());
@@ -114,12 +105,8 @@ impl WireTrafficReport {
         let is_on = checks.stale_read.enabled || checks.linearizability.enabled;
         WireTrafficReport {
             clients,
-            unknown_commands: transcript.unknown.clone(),
-            keys_not_judged: if is_on {
-                reconstruction.history.left_out
-            } else {
-                0
-            },
+            unknown_commands,
+            keys_not_judged: if is_on { all.history.left_out } else { 0 },
         }
     }
 }

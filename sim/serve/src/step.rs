@@ -62,6 +62,19 @@ pub(crate) enum BridgeStep {
     Client(ClientAction),
     /// A program opens a connection.
     Open(Addr, ProgramConnection),
+    /// A thread of a program writes to a connection.
+    Write {
+        conn: u32,
+        thread: u32,
+        bytes: Vec<u8>,
+    },
+    /// A program reads this many bytes from a connection.
+    Read {
+        conn: u32,
+        count: usize,
+    },
+    /// A program ends its own direction of a connection.
+    HalfClose(u32),
     /// A connection closes because its program has ended.
     Abandon(u32),
     /// The program with this index does something other than RESP traffic.

@@ -1,5 +1,7 @@
 //! Executes a real client's request once it reaches a simulated node or Sentinel.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use rebound_sim::scenario::programs::OPERATOR;
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
@@ -8,14 +10,36 @@ use rebound_sim::valkey::{
 };
 
 use super::{RealClientBridge, RealClientIo};
+use crate::classify::{is_data_command, unmodelled_kind};
 use crate::commands::{
     CommandCall, CommandError, CommandTableEntry, ExecutingServerInfo, HandlerResult,
-    ProtocolAndSubscriptions,
+    KeyspaceForRealClients, ProtocolAndSubscriptions, ServerKind,
 };
 use crate::resp::{RespFrame, RespVersion};
 
 /// The limit on distinct unknown commands that are counted by name.
 const MAX_UNKNOWN_COMMANDS: usize = 100;
+
+/// The data that real clients have given to the model, and the requests that it lacks.
+#[derive(Debug, Default)]
+pub(crate) struct ModelledRequestState {
+    pub store: KeyspaceForRealClients,
+    /// The number of requests for each command that Rebound does not implement.
+    pub unknown: BTreeMap<String, u64>,
+    /// Those of them whose rejection changes what the application does.
+    unmodelled: BTreeSet<String>,
+}
+
+impl ModelledRequestState {
+    /// Lists the commands that need a real server, with their counts.
+    pub(crate) fn list_unmodelled(&self) -> Option<String> {
+        let counted = self.unmodelled.iter().map(|name| match self.unknown[name] {
+            1 => format!("{name} (once)"),
+            count => format!("{name} ({count} times)"),
+        });
+        counted.reduce(|list, next| format!("{list}, {next}"))
+    }
+}
 
 /// The content of a reply. The model's `Reply` only refers to it while it crosses the network.
 #[derive(Debug, Default)]
@@ -45,29 +69,39 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         call: ExternalRequestId,
         server: ExecutingServerInfo,
     ) -> (CommandCall<'_>, Option<&'static CommandTableEntry>) {
-        let exchange = &self.transcript.exchanges[call.0 as usize];
+        let request = &self.requests[&call];
         let call = CommandCall {
-            args: &exchange.args,
-            client: &mut self.transcript.connections[exchange.connection as usize].client,
-            store: &mut self.transcript.store,
+            args: &request.args,
+            client: &mut self.connections[request.connection as usize].client,
+            store: &mut self.model.store,
             config: self.config,
             server,
         };
-        (call, exchange.spec)
+        (call, request.spec)
+    }
+
+    /// Returns true if the model's rejection of this request changes what the application does.
+    /// Libraries carry on without housekeeping such as `CLIENT TRACKING`, but not without their data.
+    fn needs_real_server(&self, call: ExternalRequestId) -> bool {
+        let request = &self.requests[&call];
+        self.observer.connection(request.connection).server_kind == ServerKind::Node
+            && (is_data_command(request.kind)
+                || request.kind == CommandKind::Script
+                || unmodelled_kind(&request.args).is_some())
     }
 
     /// Returns true for a request of an operator program, other than a library's handshake.
     fn is_operator_action(&self, call: ExternalRequestId) -> bool {
-        let exchange = self.transcript.exchange(call);
-        let program = self.transcript.connection(exchange.connection).program;
+        let request = &self.requests[&call];
+        let program = self.observer.connection(request.connection).program;
         let has = |index: usize, names: &[&str]| {
-            let word = exchange.args.get(index);
+            let word = request.args.get(index);
             word.is_some_and(|word| names.iter().any(|name| word.is_keyword(name)))
         };
         let is_handshake = has(0, &["client", "command", "hello"])
             && !has(1, &["kill", "pause", "unblock", "unpause"]);
         !is_handshake
-            && program.is_some_and(|it| self.config.plan.program_name(it.index) == OPERATOR)
+            && program.is_some_and(|index| self.config.plan.program_name(index) == OPERATOR)
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
@@ -83,12 +117,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 (RespFrame::Error(text), Reply::Error(error))
             }
             Err(CommandError::Unknown { what, text }) => {
-                let unknown = &mut self.transcript.unknown;
+                let unknown = &mut self.model.unknown;
                 let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
                 *unknown.entry(name.clone()).or_default() += 1;
-                if self.transcript.needs_real_server(call) || self.is_operator_action(call) {
-                    self.transcript.unmodelled.insert(name);
+                if self.needs_real_server(call) || self.is_operator_action(call) {
+                    self.model.unmodelled.insert(name);
                 }
                 (
                     RespFrame::Error(text),
@@ -163,7 +197,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
 impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
     fn keys(&self, call: ExternalRequestId) -> &[u32] {
-        &self.transcript.exchange(call).keys
+        self.requests
+            .get(&call)
+            .map_or(&[], |request| &request.keys)
     }
 
     fn refuses(
@@ -171,9 +207,6 @@ impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
         call: ExternalRequestId,
         node: &mut ExternalCommandContext,
     ) -> Option<ErrorKind> {
-        self.transcript.exchanges[call.0 as usize].has_reached_server = true;
-        let conn = self.transcript.exchange(call).connection;
-        self.transcript.connections[conn as usize].node = Some(node.connection().0);
         self.check_admission(call, ExecutingServerInfo::of(node))
     }
 
@@ -182,33 +215,24 @@ impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
         id: ExternalRequestId,
         node: &mut ExternalCommandContext,
     ) -> ExternalCommandOutcome {
-        if self.transcript.exchange(id).kind == CommandKind::Exec {
+        if self.requests[&id].kind == CommandKind::Exec {
             self.prepared_replies.entry(id).or_default().queued = node.queued();
         }
-        let first = self.transcript.store.next_write();
-        let changes = self.transcript.store.changes;
+        let first = self.model.store.next_write();
         let (outcome, mode) = self.execute(id, ExecutingServerInfo::of(node), |call, spec| {
             call.on_node(spec, node)
         });
-        let store = &mut self.transcript.store;
+        let store = &mut self.model.store;
         if let Some(mode) = mode {
             node.set_mode(mode.protocol == RespVersion::Resp3, mode.is_subscriber());
             store.subscribers.insert(node.connection(), mode);
         }
-        let writes = first.0..store.next_write().0;
-        if let Some(repeat) = self.reconstruction.repeats.get(&id)
-            && !writes.is_empty()
-            && repeat
-                .earlier
-                .iter()
-                .any(|write| node.server().data().has(*write))
-        {
-            node.repeated(repeat.known_as, store.changes > changes);
-        }
+        self.observer.on_write(id, first.0..store.next_write().0);
         let (mut call, _) = self.context_of(id, ExecutingServerInfo::of(node));
         let subject = call.subject(node);
-        let exchange = &mut self.transcript.exchanges[id.0 as usize];
-        (exchange.writes, exchange.subject) = (writes, subject);
+        self.observer
+            .subjects
+            .extend(self.observer.texts.attempt_of(id).zip(subject));
         outcome
     }
 }

@@ -1,48 +1,48 @@
 //! Connects real clients to the simulated network and servers.
 //!
 //! It turns session steps into simulated dials and requests, and simulated replies into bytes. It
-//! does no I/O and reads no clock.
+//! shows both to the observer, does no I/O and reads no clock.
 
 mod evidence;
 mod execution;
+mod loopback;
 mod relay;
 mod replay;
 mod replies;
+mod requests;
 
-pub(crate) use replay::{ClientRecordingReplayer, RecordedSteps, ReplayClientIo};
+pub(crate) use execution::ModelledRequestState;
+pub(crate) use replay::{ReplayClientIo, execution_plan};
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::{ClientId, ConnSlot, Effect, Input};
+use rebound_sim::observed::UnjudgedRun;
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
-use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
-use rebound_sim::scenario::wire_evidence::PossibleWrite;
+use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput, RunChoices};
+use rebound_sim::scenario::wire_evidence::{CommandCatalog, PossibleWrite};
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::{
-    Addr, Command, CommandKind, ExternalRequestId, Request, RequestTag, WriteId,
+    Addr, CommandKind, ExternalRequestId, Message, Reply, Request, RequestTag, WriteId,
 };
 use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::InFlightReplyContent;
 use self::relay::RealServerConnectionState;
-use crate::classify::kind_at_real_node;
-use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState, lookup};
-use crate::reconstruct::ReconstructedCommands;
-use crate::resp::{Arg, RespFrame};
-
+use self::requests::{OpenRequest, ReplyMode};
+use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState};
 use crate::config::SessionConfig;
+use crate::observer::{ConnectionCloseCause, ObservedConnection, TrafficObserver};
+use crate::resp::{Arg, RequestReader, RespFrame};
 use crate::step::{BridgeStep, ClientAction, ProgramConnection};
-use crate::transcript::{
-    ClientTrafficTranscript, ConnectionCloseCause, DeclaredIdentity, RequestReplyExchange,
-    SubscriptionEvent, TranscriptConnection, TranscriptPosition,
-};
 
 /// Returns true if a request looks like HTTP. The server then closes the connection without a reply
 /// (8.0.1, server.c:3829, `processCommand`).
@@ -77,7 +77,17 @@ pub(crate) trait RealClientIo {
     fn control_program(&mut self, _now: Time, _program: usize, _input: ProgramInput) {}
 
     /// Reports that a request has received its reply.
-    fn on_reply(&mut self, _: &TranscriptConnection, _: &RequestReplyExchange) {}
+    fn on_reply(&mut self, _: &TrafficObserver, _: &DeliveredReply) {}
+}
+
+/// A reply that has reached its client.
+pub(crate) struct DeliveredReply {
+    pub connection: u32,
+    pub call: ExternalRequestId,
+    pub kind: CommandKind,
+    pub reply: Reply,
+    /// True if the connection has no other open request.
+    pub is_last: bool,
 }
 
 /// The state of the simulation that a [`RealClientIo`] needs.
@@ -90,18 +100,44 @@ pub(crate) struct SimStateForClientIo<'a> {
     pub is_full: bool,
 }
 
-/// The real clients of a run, as the model sees them.
+/// The transport's state of one connection.
+#[derive(Debug)]
+struct BridgedConnection {
+    /// True if it leads to a server's own address, and not to a loopback port.
+    is_direct: bool,
+    /// The parser of a program's bytes, until its last request.
+    reader: Option<RequestReader>,
+    /// True if the connection closes after the reply to its last request.
+    is_quitting: bool,
+    /// The messages that a client of `serve` has sent before the simulated handshake.
+    unsent: Vec<Message>,
+    /// Requests without a reply, in order.
+    unanswered: VecDeque<ExternalRequestId>,
+    reply_mode: ReplyMode,
+    relay: RealServerConnectionState,
+    /// The modelled server's state for the connection.
+    client: ServerSideClientState,
+    /// The mode as of the model's replies that have been delivered.
+    mode: ProtocolAndSubscriptions,
+    /// The model's messages that the client gets after the next reply.
+    postponed: Vec<RespFrame>,
+}
+
+/// The real clients of a run, as the world sees them.
 pub(crate) struct RealClientBridge<'a, O> {
     config: &'a SessionConfig,
-    reconstruction: &'a ReconstructedCommands,
     pub frontend: O,
-    pub transcript: ClientTrafficTranscript,
-    /// Replies that are crossing the simulated network.
+    pub observer: TrafficObserver,
+    pub model: ModelledRequestState,
+    connections: Vec<BridgedConnection>,
+    requests: BTreeMap<ExternalRequestId, OpenRequest>,
+    /// The model's replies that are crossing the simulated network.
     prepared_replies: BTreeMap<ExternalRequestId, InFlightReplyContent>,
-    /// The connections to real servers.
-    relays: BTreeMap<u32, RealServerConnectionState>,
+    /// The messages of the last step, until the world takes them.
+    outbox: VecDeque<(ConnSlot, Message)>,
     /// True if the servers are real binaries.
     is_real: bool,
+    catalog: Option<Arc<dyn CommandCatalog>>,
     /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
     /// The number of requests that make the session [busy](SimStateForClientIo::is_busy).
@@ -112,19 +148,18 @@ pub(crate) struct RealClientBridge<'a, O> {
 }
 
 impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
-    pub(crate) fn new(
-        config: &'a SessionConfig,
-        reconstruction: &'a ReconstructedCommands,
-        frontend: O,
-    ) -> Self {
+    pub(crate) fn new(config: &'a SessionConfig, frontend: O) -> Self {
         RealClientBridge {
             config,
-            reconstruction,
             frontend,
-            transcript: ClientTrafficTranscript::default(),
+            observer: TrafficObserver::new(config),
+            model: ModelledRequestState::default(),
+            connections: Vec::new(),
+            requests: BTreeMap::new(),
             prepared_replies: BTreeMap::new(),
-            relays: BTreeMap::new(),
+            outbox: VecDeque::new(),
             is_real: config.behaviour.binaries().is_some(),
+            catalog: None,
             size: 0,
             awaited_requests: 0,
             digest: Xxh3::new(),
@@ -132,189 +167,125 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         }
     }
 
-    /// Runs the first pass, in which nothing is known about the clients' commands.
+    /// Runs a session without keeping its trace.
     pub(crate) fn run(config: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
-        static EMPTY: LazyLock<ReconstructedCommands> = LazyLock::new(Default::default);
-        let mut bridge = RealClientBridge::new(config, &EMPTY, frontend);
-        let mut runner = ScenarioRunner::new(
-            ClientRecordingReplayer::empty_plan(config),
-            config.behaviour,
-        );
+        let mut bridge = RealClientBridge::new(config, frontend);
+        let mut runner = ScenarioRunner::new(execution_plan(config), config.behaviour);
         runner.run_with_external(config.seed, &mut bridge, sink);
         bridge
     }
 
-    /// Returns a hash of all bytes sent to clients, with their times.
+    /// Executes the run, and completes the observer's facts.
+    ///
+    /// # Errors
+    /// If a real server cannot continue.
+    pub(crate) fn execute_run(
+        &mut self,
+        choices: RunChoices<'_>,
+    ) -> Result<UnjudgedRun, ServerError> {
+        let plan = execution_plan(self.config);
+        let run = ScenarioRunner::try_new(Arc::clone(&plan), self.config.behaviour)?
+            .execute(choices, self)?;
+        self.observer.finish(&plan, &run);
+        Ok(run)
+    }
+
+    /// Returns a hash of all bytes that clients received and programs sent, with their times.
+    pub(crate) fn traffic_hash(&self) -> u128 {
+        self.digest.digest128()
+    }
+
+    /// Returns the [hash](Self::traffic_hash) as a session file stores it.
     pub(crate) fn digest(&self) -> String {
-        format!("{:032x}", self.digest.digest128())
+        format!("{:032x}", self.traffic_hash())
+    }
+
+    fn hash_bytes(&mut self, conn: u32, bytes: &[u8]) {
+        self.digest.update(&self.observer.now.nanos().to_le_bytes());
+        self.digest.update(&conn.to_le_bytes());
+        self.digest.update(bytes);
     }
 
     fn is_full(&self) -> bool {
-        self.size + self.transcript.store.size() > self.config.memory_limit()
+        self.size + self.model.store.size() > self.config.memory_limit()
     }
 
-    /// Adds an effect on behalf of the client that owns `conn`.
+    /// Adds an effect of the machine that `conn` belongs to.
     fn emit(&self, conn: u32, effect: Effect, effects: &mut Effects) {
-        let owner = match self.transcript.connection(conn).program {
-            // In the first pass, each program is one client.
-            Some(program) if self.reconstruction.digest.is_none() => ClientId(program.index as u32),
-            Some(_) | None => self.reconstruction.owner(conn),
-        };
-        effects.push((owner, effect));
-    }
-
-    /// Starts a new moment, and emits the client events reconstructed for it.
-    fn advance(&mut self, at: Time, effects: &mut Effects) {
-        let number = self.transcript.latest.number + 1;
-        self.transcript.latest = TranscriptPosition { number, at };
-        let events = self.reconstruction.events_of_moment(number);
-        effects.extend(events.map(|(client, event)| (client, Effect::Note(event))));
+        let machine = self.observer.connection(conn).program.unwrap_or(0);
+        effects.push((ClientId(machine as u32), effect));
     }
 
     fn open(
         &mut self,
         address: Addr,
         port: u16,
-        program: Option<ProgramConnection>,
+        origin: Option<ProgramConnection>,
         effects: &mut Effects,
     ) {
-        let conn = self.transcript.connections.len() as u32;
+        let conn = self.connections.len() as u32;
         let sentinel = self.config.plan.sentinel_listening(address);
-        self.transcript.connections.push(TranscriptConnection {
+        let server_kind = sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel);
+        let (program, process) = origin.map(|origin| (origin.index, origin.process)).unzip();
+        let process = process.or_else(|| *self.config.processes.get(conn as usize)?);
+        self.observer
+            .on_dial((address, server_kind), port, program, process);
+        let is_direct = origin.is_some_and(|origin| origin.is_direct);
+        let mut reader = RequestReader::new(self.config.behaviour);
+        if self.is_real && is_direct {
+            reader.accept_any_length();
+        }
+        self.connections.push(BridgedConnection {
+            is_direct,
+            reader: Some(reader),
+            is_quitting: false,
+            unsent: Vec::new(),
+            unanswered: VecDeque::new(),
+            reply_mode: ReplyMode::default(),
+            relay: RealServerConnectionState::default(),
             client: ServerSideClientState::new(conn + 1, address, port),
             mode: ProtocolAndSubscriptions::default(),
-            server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
-            identity: DeclaredIdentity::default(),
-            process: program
-                .map(|it| it.process)
-                .or_else(|| *self.config.processes.get(conn as usize)?),
-            program,
-            node: None,
-            is_connected: false,
-            is_quitting: false,
-            opened_at: self.transcript.latest.at,
-            closed: None,
-            unanswered: [].into(),
             postponed: Vec::new(),
         });
-        self.size += 2 * size_of::<TranscriptConnection>();
+        self.size += size_of::<(BridgedConnection, ObservedConnection)>();
         self.emit(conn, Effect::Dial(ConnSlot(conn), address), effects);
     }
 
-    /// Records and forwards a client's request. Returns `None` if the connection is closing.
-    fn request(
-        &mut self,
-        conn: u32,
-        args: Vec<Arg>,
-        effects: &mut Effects,
-    ) -> Option<ExternalRequestId> {
-        self.size +=
-            2 * size_of::<RequestReplyExchange>() + args.iter().map(Arg::size).sum::<usize>();
-        let ClientTrafficTranscript {
-            connections,
-            exchanges,
-            store,
-            latest,
-            ..
-        } = &mut self.transcript;
-        let connection = &mut connections[conn as usize];
-        if connection.closed.is_some() || connection.is_quitting {
-            return None;
-        }
-        let spec = lookup(&args, connection.server_kind);
-        let kind = match spec {
-            Some(spec) => store.request_kind(spec, &args),
-            None if self.is_real && connection.server_kind == ServerKind::Node => {
-                kind_at_real_node(&args)
-            }
-            None => CommandKind::Unknown,
-        };
-        let routed = spec.filter(|_| self.config.plan.cluster.is_some());
-        let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
-        let keys = keys.filter_map(|key| store.key(0, key)).collect();
-        let call = ExternalRequestId(exchanges.len() as u32);
-        connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
-        connection.unanswered.push_back(call);
-        connection.identity.observe(&args);
-        exchanges.push(RequestReplyExchange {
-            has_reached_server: false,
-            possible_write: None,
-            is_wait_satisfied: false,
-            connection: conn,
-            args,
-            spec,
-            kind,
-            keys,
-            sent: *latest,
-            writes: 0..0,
-            subject: None,
-            answer: None,
-            reply_summary: String::new(),
-        });
-        if connection.is_connected {
-            self.forward(call, effects);
-        }
-        self.awaited_requests += usize::from(self.is_awaited(call));
-        Some(call)
-    }
-
-    fn is_awaited(&self, call: ExternalRequestId) -> bool {
-        let exchange = self.transcript.exchange(call);
-        exchange.sent.at < self.config.plan.limits.load_until && !exchange.kind.is_blocking_pop()
-    }
-
-    /// Sends a request over the simulated network.
-    fn forward(&self, call: ExternalRequestId, effects: &mut Effects) {
-        let exchange = self.transcript.exchange(call);
-        let request = Request {
-            tag: self.reconstruction.tag(call),
-            command: Command::Module(exchange.kind, call),
-        };
-        let conn = exchange.connection;
-        self.emit(conn, Effect::Send(ConnSlot(conn), request), effects);
-    }
-
     fn close(&mut self, conn: u32, by: ConnectionCloseCause, effects: &mut Effects) {
-        let transcript = &mut self.transcript;
-        let connection = &mut transcript.connections[conn as usize];
-        if connection.closed.is_some() {
+        if self.observer.connection(conn).closed.is_some() {
             return;
         }
-        connection.closed = Some((transcript.latest, by));
-        let unanswered = std::mem::take(&mut connection.unanswered);
+        self.observer.on_close(conn, by);
         self.emit(conn, Effect::Close(ConnSlot(conn)), effects);
-        for call in unanswered {
+        // The requests stay, because a server may still execute them.
+        for call in std::mem::take(&mut self.connections[conn as usize].unanswered) {
             self.awaited_requests -= usize::from(self.is_awaited(call));
             self.take_prepared(call);
         }
-        let gone = match by {
-            ConnectionCloseCause::Server => SubscriptionEvent::Lost,
-            ConnectionCloseCause::Client | ConnectionCloseCause::End => SubscriptionEvent::Left,
-        };
-        let before = self.transcript.connection(conn).mode.clone();
-        self.record_channel_changes(conn, (&before, &ProtocolAndSubscriptions::default()), gone);
     }
 
     fn hang_up(&mut self, conn: u32, how: CloseReason, effects: &mut Effects) {
         self.frontend.hang_up(conn, how);
-        self.close(conn, ConnectionCloseCause::Server, effects);
+        let connection = &self.connections[conn as usize];
+        let by = if connection.is_quitting && connection.unanswered.is_empty() {
+            ConnectionCloseCause::Client
+        } else {
+            ConnectionCloseCause::Server
+        };
+        self.close(conn, by, effects);
     }
 
-    /// Records an event for each channel that `one` subscribes to and `other` does not.
-    fn record_channel_changes(
-        &mut self,
-        conn: u32,
-        (one, other): (&ProtocolAndSubscriptions, &ProtocolAndSubscriptions),
-        what: impl Fn(u32) -> SubscriptionEvent,
-    ) {
-        let transcript = &mut self.transcript;
-        if transcript.connection(conn).server_kind == ServerKind::Node {
-            let channels = one.channels.iter();
-            for channel in channels.filter(|it| !other.channels.contains(*it)) {
-                let what = what(transcript.store.intern_channel(channel));
-                transcript
-                    .subscriptions
-                    .push((transcript.latest, conn, what));
+    fn apply_action(&mut self, action: ClientAction, effects: &mut Effects) {
+        match action {
+            ClientAction::Open { to, port } => self.open(Addr(to), port, None, effects),
+            ClientAction::Send { on, words } => self.request(on, 0, Ok(words), None),
+            ClientAction::Garble { on, error } => self.request(on, 0, Err(error), None),
+            ClientAction::Close { on } => self.close(on, ConnectionCloseCause::Client, effects),
+            ClientAction::End(end) => {
+                self.observer.end = Some(end);
+                for conn in 0..self.connections.len() as u32 {
+                    self.close(conn, ConnectionCloseCause::End, effects);
+                }
             }
         }
     }
@@ -322,7 +293,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
 
 impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
-        self.transcript.latest.at = now;
+        self.observer.now = now;
         let status = SimStateForClientIo {
             listening,
             is_busy: self.awaited_requests > 0,
@@ -332,65 +303,50 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn step(&mut self, now: Time, effects: &mut Effects) {
-        let step = self.frontend.take_step(now);
-        if !matches!(step, BridgeStep::Idle) {
-            self.advance(now, effects);
-        }
-        let action = match step {
-            BridgeStep::Client(action) => action,
-            BridgeStep::Open(to, origin) => {
-                return self.open(to, origin.port, Some(origin), effects);
+        self.observer.now = now;
+        match self.frontend.take_step(now) {
+            BridgeStep::Client(action) => self.apply_action(action, effects),
+            BridgeStep::Open(to, origin) => self.open(to, origin.port, Some(origin), effects),
+            BridgeStep::Write {
+                conn,
+                thread,
+                bytes,
+            } => {
+                self.hash_bytes(conn, &bytes);
+                self.write(conn, thread, &bytes);
             }
-            BridgeStep::Abandon(conn) => {
-                return self.close(conn, ConnectionCloseCause::End, effects);
+            BridgeStep::Read { conn, count } => self.observer.on_read(conn, count),
+            BridgeStep::HalfClose(conn) => {
+                // The FIN waits for the last reply, because the network has no half-closed connections.
+                let connection = &mut self.connections[conn as usize];
+                connection.is_quitting = true;
+                if connection.unanswered.is_empty() {
+                    self.hang_up(conn, CloseReason::Fin, effects);
+                }
             }
+            BridgeStep::Abandon(conn) => self.close(conn, ConnectionCloseCause::End, effects),
             BridgeStep::Event(program, event) => {
                 if matches!(event, ProgramEvent::Exited) {
-                    self.transcript.program_exits.push((program, now));
+                    self.observer.program_exits.push((program, now));
                 }
                 self.program_event = Some((program, event));
-                return;
             }
-            BridgeStep::Idle => return,
-        };
-        match action {
-            ClientAction::Open { to, port } => self.open(Addr(to), port, None, effects),
-            ClientAction::Send {
-                on: conn,
-                words: args,
-            } => drop(self.request(conn, args, effects)),
-            ClientAction::Garble { on: conn, error } => {
-                if let Some(call) = self.request(conn, Vec::new(), effects) {
-                    let text = format!("ERR Protocol error: {error}");
-                    self.prepare(call, RespFrame::Error(text));
-                }
-            }
-            ClientAction::Close { on: conn } => {
-                self.close(conn, ConnectionCloseCause::Client, effects)
-            }
-            ClientAction::End(end) => {
-                self.transcript.end = Some(end);
-                for conn in 0..self.transcript.connections.len() as u32 {
-                    self.close(conn, ConnectionCloseCause::End, effects);
-                }
-                if let Some(first) = &self.reconstruction.digest {
-                    assert_eq!(*first, self.digest(), "the second pass changes no reply");
-                }
-            }
+            BridgeStep::Idle => {}
         }
     }
 
     fn handle(&mut self, now: Time, input: Input, effects: &mut Effects) {
-        self.advance(now, effects);
+        self.observer.now = now;
         match input {
             Input::Connected(ConnSlot(conn)) => {
-                self.transcript.connections[conn as usize].is_connected = true;
+                self.observer.on_connect(conn, Ok(()));
                 self.frontend.on_connect(conn, Ok(()));
-                for call in &self.transcript.connection(conn).unanswered {
-                    self.forward(*call, effects);
+                for message in std::mem::take(&mut self.connections[conn as usize].unsent) {
+                    self.forward(conn, message);
                 }
             }
             Input::ConnectFailed(ConnSlot(conn), why) => {
+                self.observer.on_connect(conn, Err(why));
                 self.frontend.on_connect(conn, Err(why));
                 self.close(conn, ConnectionCloseCause::Server, effects);
             }
@@ -410,10 +366,13 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn are_gone(&self) -> bool {
-        self.transcript.end.is_some()
+        self.observer.end.is_some()
     }
 
     fn control_program(&mut self, now: Time, program: usize, input: ProgramInput) {
+        if input == ProgramInput::Kill {
+            self.observer.program_exits.push((program, now));
+        }
         self.frontend.control_program(now, program, input);
     }
 
@@ -422,7 +381,28 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
-        self.transcript.store.skip_write_ids(next)
+        self.model.store.skip_write_ids(next)
+    }
+
+    fn take_message(&mut self) -> Option<(ConnSlot, Message)> {
+        self.outbox.pop_front()
+    }
+
+    fn set_command_catalog(&mut self, catalog: Arc<dyn CommandCatalog>) {
+        self.catalog = Some(catalog);
+    }
+
+    fn opaque_bytes(&mut self, conn: ConnSlot) -> Vec<u8> {
+        self.relay_piece(conn.0)
+    }
+
+    fn take_partial_reply(&mut self, conn: ConnSlot) -> Option<Message> {
+        self.relay_partial_output(conn.0)
+    }
+
+    fn deliver_partial_reply(&mut self, now: Time, conn: ConnSlot) {
+        self.observer.now = now;
+        self.deliver_relayed(conn.0);
     }
 
     fn request_bytes(&mut self, request: Request) -> Vec<u8> {
@@ -439,11 +419,11 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn possible_write(&self, call: ExternalRequestId) -> Option<PossibleWrite> {
-        self.transcript.exchange(call).possible_write
+        self.requests.get(&call)?.possible_write
     }
 
     fn record_write(&mut self, call: ExternalRequestId, write: WriteId) {
-        self.transcript.exchanges[call.0 as usize].writes = write.0..write.0 + 1;
+        self.observer.on_write(call, write.0..write.0 + 1);
     }
 
     fn wall_clock(&self) -> Option<Duration> {

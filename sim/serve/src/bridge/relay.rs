@@ -1,42 +1,64 @@
-//! Relays bytes between real clients and real servers, rewriting only the addresses in them.
+//! Carries bytes between real clients and real servers.
 //!
-//! Replies are paired with requests only to judge the session. If a pairing is wrong, as after
-//! `CLIENT REPLY OFF`, the client still gets every byte in order.
+//! As between servers, the simulated network carries a small message for each piece of a stream,
+//! and the bytes are released as the messages arrive. A piece that completes a request or a reply is
+//! described as one, for the trace and the observer. That never changes or holds back a byte,
+//! except behind a loopback port (`loopback`).
 
-use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
-use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::external_clients::{RealReply, ReplyingRealServer};
 use rebound_sim::scenario::wire_evidence::PossibleWrite;
-use rebound_sim::valkey::{Command, CommandKind, ExternalRequestId, HashSlot, Reply, Request};
+use rebound_sim::valkey::{
+    Command, CommandKind, ExternalRequestId, HashSlot, Message, Reply, Request,
+};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::evidence::{is_wait_satisfied, write_evidence};
-use super::{RealClientBridge, RealClientIo};
-use crate::classify::first_key;
+use super::{RealClientBridge, RealClientIo, loopback};
 use crate::commands::ServerKind;
-use crate::config::{HOST, SessionConfig};
-use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
-use crate::resp::{Arg, RespFrame, RespVersion};
+use crate::resp::tokens::{RespToken, join, split_reply};
+use crate::resp::{Arg, RespFrame};
+
+/// A piece of a server's output on its way to the client.
+#[derive(Debug)]
+struct OutputPiece {
+    bytes: Vec<u8>,
+    /// The first tokens of the frame that it completes, if any.
+    frame: Vec<RespToken>,
+}
+
+/// The number of tokens in the longest frame that the observer reads, a `pmessage`.
+const KEPT_TOKENS: usize = 5;
 
 /// The state of one connection to a real server.
 #[derive(Debug, Default)]
 pub(super) struct RealServerConnectionState {
+    /// The pieces on their way to the server.
+    pub outgoing: VecDeque<Vec<u8>>,
     /// The requests that have reached the server and await a reply.
     pending: VecDeque<(Request, ExternalRequestId)>,
     /// The start of an incomplete reply.
     partial: Vec<u8>,
+    /// The number of bytes of `partial` that have been sent on.
+    sent_ahead: usize,
     /// True if the connection has ever subscribed, so that arrays may be messages.
     is_subscriber: bool,
     /// In a cluster, the slot of the last write, which is also that of an `EXEC` after it.
     last_slot: Option<HashSlot>,
-    /// The replies on their way through the simulated network, each with its summary.
-    in_flight: VecDeque<(Vec<u8>, String)>,
+    incoming: VecDeque<OutputPiece>,
 }
 
-fn summary(tokens: &[RespToken]) -> String {
-    let first = &tokens[0];
+/// Returns the message for a piece that completes no request or reply.
+pub(super) fn opaque_message(bytes: &[u8]) -> Message {
+    Message::Bytes {
+        len: bytes.len() as u32,
+        sum: xxh3_64(bytes) as u32,
+    }
+}
+
+pub(super) fn summary(first: &RespToken) -> String {
     let text = Arg::new(&first.text);
     match first.kind {
         b'-' | b'!' => RespFrame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
@@ -49,27 +71,26 @@ fn summary(tokens: &[RespToken]) -> String {
 }
 
 impl<O: RealClientIo> RealClientBridge<'_, O> {
-    /// Returns the bytes of a request that has reached a real server.
+    /// Returns the bytes of the next piece that has reached a real server.
+    pub(super) fn relay_piece(&mut self, conn: u32) -> Vec<u8> {
+        self.connections[conn as usize]
+            .relay
+            .outgoing
+            .pop_front()
+            .unwrap_or_default()
+    }
+
+    /// Like [`relay_piece`](Self::relay_piece), for a piece that completes a request.
     pub(super) fn relay_request(&mut self, request: Request) -> Vec<u8> {
         let Command::Module(_, call) = request.command else {
             return Vec::new();
         };
-        let exchange = &mut self.transcript.exchanges[call.0 as usize];
-        exchange.has_reached_server = true;
-        let relay = self.relays.entry(exchange.connection).or_default();
-        relay.pending.push_back((request, call));
-        if exchange.args.is_empty() {
-            // The client sent something that is not RESP. This gets it the same kind of answer.
-            return b"*not-resp\r\n".to_vec();
-        }
-        let mut bytes = Vec::new();
-        RespFrame::array(
-            with_simulated_addresses(self.config, &exchange.args)
-                .into_iter()
-                .map(RespFrame::Bulk),
-        )
-        .encode(RespVersion::Resp2, &mut bytes);
-        bytes
+        let conn = self.requests[&call].connection;
+        self.connections[conn as usize]
+            .relay
+            .pending
+            .push_back((request, call));
+        self.relay_piece(conn)
     }
 
     /// Takes what a real server has written, and returns the replies that are whole now.
@@ -79,38 +100,40 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         bytes: &[u8],
         server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
-        let mut relay = self.relays.remove(&conn).unwrap_or_default();
-        let connection = &mut self.transcript.connections[conn as usize];
-        connection.node = server.node;
-        let is_direct = connection.program.is_some_and(|it| it.is_direct);
-        let at_sentinel = connection.server_kind == ServerKind::Sentinel;
+        let connection = &mut self.connections[conn as usize];
+        let (is_direct, mut relay) = (connection.is_direct, std::mem::take(&mut connection.relay));
+        let at_sentinel = self.observer.connection(conn).server_kind == ServerKind::Sentinel;
         relay.partial.extend(bytes);
         let (mut replies, mut used) = (Vec::new(), 0);
-        while let Some((mut tokens, length)) = split_reply(&relay.partial[used..]) {
-            used += length;
+        while let Some((mut frame, length)) = split_reply(&relay.partial[used..]) {
             let asked = relay
                 .pending
                 .front()
-                .and_then(|(_, call)| self.transcript.exchange(*call).args.first());
+                .and_then(|(_, call)| self.requests[call].args.first());
             let is = |names: &[&str]| {
                 asked.is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)))
             };
             let subscribes = is(&["subscribe", "psubscribe", "ssubscribe"]);
             let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
-            let pushed = is_pushed(&tokens, asked, relay.is_subscriber);
-            relay.is_subscriber |= subscribes && tokens[0].kind != b'-';
+            let pushed = is_pushed(&frame, asked, relay.is_subscriber);
+            relay.is_subscriber |= subscribes && frame[0].kind != b'-';
             let answered = (!pushed).then(|| relay.pending.pop_front()).flatten();
             if let Some((_, call)) = answered {
-                self.record_evidence(call, &tokens, &mut relay.last_slot);
+                self.record_evidence(call, &frame, &mut relay.last_slot);
             }
-            let error = (tokens[0].kind == b'-')
-                .then(|| (server.read_error)(&String::from_utf8_lossy(&tokens[0].text)));
+            let error = (frame[0].kind == b'-')
+                .then(|| (server.read_error)(&String::from_utf8_lossy(&frame[0].text)));
             // Values that merely look like an address belong to the application.
-            if !is_direct && (names_servers || error.is_some()) {
-                self.rewrite_addresses(&mut tokens);
-            }
-            self.size += length;
-            relay.in_flight.push_back((join(&tokens), summary(&tokens)));
+            let bytes = if !is_direct && (names_servers || error.is_some()) {
+                loopback::rewrite_reply(self.config, &mut frame);
+                join(&frame)
+            } else {
+                relay.partial[used + std::mem::take(&mut relay.sent_ahead)..used + length].to_vec()
+            };
+            used += length;
+            self.size += bytes.len();
+            frame.truncate(KEPT_TOKENS);
+            relay.incoming.push_back(OutputPiece { bytes, frame });
             replies.push(match answered {
                 Some((request, call)) => (
                     Some(request),
@@ -120,8 +143,26 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             });
         }
         relay.partial.drain(..used);
-        self.relays.insert(conn, relay);
+        self.connections[conn as usize].relay = relay;
         replies
+    }
+
+    /// Sends on the bytes of a reply that the server has not finished.
+    pub(super) fn relay_partial_output(&mut self, conn: u32) -> Option<Message> {
+        let connection = &mut self.connections[conn as usize];
+        let relay = &mut connection.relay;
+        if !connection.is_direct || relay.sent_ahead == relay.partial.len() {
+            return None;
+        }
+        let bytes = relay.partial[relay.sent_ahead..].to_vec();
+        relay.sent_ahead = relay.partial.len();
+        self.size += bytes.len();
+        let message = opaque_message(&bytes);
+        relay.incoming.push_back(OutputPiece {
+            bytes,
+            frame: Vec::new(),
+        });
+        Some(message)
     }
 
     fn record_evidence(
@@ -130,72 +171,44 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         reply: &[RespToken],
         last_slot: &mut Option<HashSlot>,
     ) {
-        let exchange = &mut self.transcript.exchanges[call.0 as usize];
-        let (kind, args) = (exchange.kind, &exchange.args);
-        if kind == CommandKind::Wait {
-            let counts = Vec::from_iter(reply.iter().filter_map(RespToken::to_integer));
-            exchange.is_wait_satisfied = is_wait_satisfied(args, &counts);
-        }
-        if self.config.plan.cluster.is_some() && kind.may_change_data() && kind != CommandKind::Exec
+        let request = self.requests.get_mut(&call).expect("it is unanswered");
+        if self.config.plan.cluster.is_some()
+            && request.kind.may_change_data()
+            && request.kind != CommandKind::Exec
         {
-            *last_slot = first_key(args).map(|key| HashSlot::of(key));
+            *last_slot = request.slot;
         }
-        let evidence = write_evidence(kind, args, &reply[0]);
-        exchange.possible_write = evidence.map(|evidence| PossibleWrite::new(evidence, *last_slot));
+        let evidence = write_evidence(request.kind, &request.args, &reply[0]);
+        request.possible_write = evidence.map(|evidence| PossibleWrite::new(evidence, *last_slot));
     }
 
-    fn rewrite_addresses(&self, tokens: &mut [RespToken]) {
-        let mut hosts = Vec::new();
-        for (address, _) in self.config.listeners() {
-            hosts.push((address, simulated_ip(address).to_string()));
-            let name = self.config.plan.host_name_of(address);
-            hosts.extend(name.map(|name| (address, name.to_owned())));
-        }
-        // One name can be the end of another.
-        hosts.sort_by_key(|(_, host)| Reverse(host.len()));
-        for (address, host) in hosts {
-            let simulated_port = self.config.plan.addresses.entry(address).port;
-            let readdress = AddressRewrite {
-                host: [host, HOST.to_string()],
-                port: [simulated_port, self.config.port(address)].map(|port| port.to_string()),
-            };
-            readdress.apply(tokens);
-        }
-    }
-
-    /// Hands the client the next reply of a real server, and returns its summary. Returns `None` if
-    /// the connection leads to the model.
-    pub(super) fn deliver_relayed(&mut self, conn: u32) -> Option<String> {
-        let (bytes, summary) = self.relays.get_mut(&conn)?.in_flight.pop_front()?;
-        self.size = self.size.saturating_sub(bytes.len());
+    /// Hands the client the next piece of a real server's output. Returns the start of the frame that
+    /// it completes.
+    pub(super) fn deliver_relayed(&mut self, conn: u32) -> Vec<RespToken> {
+        let incoming = &mut self.connections[conn as usize].relay.incoming;
+        let OutputPiece { bytes, frame } = incoming.pop_front().expect("each message has a piece");
+        self.size -= bytes.len();
         self.send_bytes(conn, &bytes);
-        Some(summary)
+        self.observer
+            .pubsub
+            .on_frame(conn, &frame, self.observer.now);
+        frame
     }
-}
 
-/// Returns a request in which each loopback address that it tells a server to connect to is replaced
-/// by the one that servers know.
-fn with_simulated_addresses(config: &SessionConfig, args: &[Arg]) -> Vec<Arg> {
-    const NAME_A_SERVER: [&str; 6] = [
-        "cluster",
-        "failover",
-        "migrate",
-        "replicaof",
-        "sentinel",
-        "slaveof",
-    ];
-    let mut args = args.to_vec();
-    if NAME_A_SERVER.iter().any(|name| args[0].is_keyword(name)) {
-        for port in 2..args.len() {
-            let to = format!("{}:{}", args[port - 1], args[port]).parse().ok();
-            if let Some(address) = to.and_then(|to| config.address_at(to)) {
-                let simulated = config.simulated_socket(address);
-                args[port - 1] = Arg::new(simulated.ip().to_string());
-                args[port] = Arg::new(simulated.port().to_string());
-            }
+    /// Tells the observer what a `WAIT` has counted, if `call` is one.
+    pub(super) fn observe_wait(
+        &mut self,
+        call: ExternalRequestId,
+        counts: impl Iterator<Item = i64>,
+    ) {
+        let request = &self.requests[&call];
+        if request.kind == CommandKind::Wait
+            && let counts @ [_, ..] = &Vec::from_iter(counts)[..]
+        {
+            self.observer
+                .on_wait_counted(call, is_wait_satisfied(&request.args, counts));
         }
     }
-    args
 }
 
 /// Returns true if a reply is a message for a subscriber, not the answer to the command `asked`.

@@ -2,13 +2,13 @@
 
 use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
-use rebound_sim::valkey::{CommandKind, ExternalRequestId, Reply};
+use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::evidence::is_wait_satisfied;
-use super::{RealClientBridge, RealClientIo, is_http};
+use super::relay::summary;
+use super::{DeliveredReply, RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
 use crate::resp::RespFrame;
-use crate::transcript::{ConnectionCloseCause, SubscriptionEvent};
+use crate::resp::tokens::{RespToken, split_reply};
 
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
 const MAX_REPLY_BYTES: usize = 64 << 20;
@@ -16,30 +16,36 @@ const MAX_REPLY_BYTES: usize = 64 << 20;
 impl<O: RealClientIo> RealClientBridge<'_, O> {
     fn send(&mut self, conn: u32, frame: &RespFrame) {
         let mut bytes = Vec::new();
-        frame.encode(self.transcript.connection(conn).mode.protocol, &mut bytes);
+        frame.encode(self.connections[conn as usize].mode.protocol, &mut bytes);
         self.send_bytes(conn, &bytes);
+        let mut rest = &bytes[..];
+        while self.observer.pubsub.is_subscriber(conn)
+            && let Some((tokens, length)) = split_reply(rest)
+        {
+            self.observer
+                .pubsub
+                .on_frame(conn, &tokens, self.observer.now);
+            rest = &rest[length..];
+        }
     }
 
     pub(super) fn send_bytes(&mut self, conn: u32, bytes: &[u8]) {
-        self.digest
-            .update(&self.transcript.latest.at.nanos().to_le_bytes());
-        self.digest.update(&conn.to_le_bytes());
-        self.digest.update(bytes);
+        self.hash_bytes(conn, bytes);
+        self.observer.on_delivered(conn, bytes.len());
         self.frontend.send(conn, bytes);
     }
 
     /// Delivers a published message, a Sentinel event, or the error that rejects a connection.
     pub(super) fn deliver_push(&mut self, conn: u32, reply: Reply) {
-        if self.deliver_relayed(conn).is_some() {
+        if self.is_real {
+            self.deliver_relayed(conn);
             return;
         }
         if let Reply::Error(error) = reply {
             return self.send(conn, &RespFrame::Error(error.text()[1..].to_owned()));
         }
-        let transcript = &mut self.transcript;
-        let mode = &transcript.connections[conn as usize].mode;
         let message = if let Reply::Published(message) = reply {
-            transcript.store.messages.get(&message).cloned()
+            self.model.store.messages.get(&message).cloned()
         } else if let Reply::Sentinel(answer) = reply {
             event(self.config, answer)
         } else {
@@ -48,14 +54,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let Some((channel, text)) = message else {
             return;
         };
-        if let Reply::Published(message) = reply
-            && mode.channels.contains(&channel)
-        {
-            let heard = (transcript.latest, conn, SubscriptionEvent::Heard(message));
-            self.size += 4 * size_of_val(&heard);
-            transcript.subscriptions.push(heard);
-        }
-        let connection = &mut transcript.connections[conn as usize];
+        self.size += size_of::<(u64, u64)>();
+        let connection = &mut self.connections[conn as usize];
         if let Reply::Published(message) = reply
             && let Some(frames) = connection.client.own_messages.remove(&message)
         {
@@ -68,38 +68,48 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
     /// Delivers the reply to a connection's oldest request.
     pub(super) fn deliver_reply(&mut self, conn: u32, reply: Reply, effects: &mut Effects) {
-        let unanswered = &mut self.transcript.connections[conn as usize].unanswered;
+        let unanswered = &mut self.connections[conn as usize].unanswered;
         let call = unanswered.pop_front().expect("each reply has a request");
         self.awaited_requests -= usize::from(self.is_awaited(call));
-        let summary = if let Some(summary) = self.deliver_relayed(conn) {
-            summary
+        let summary = if self.is_real {
+            let frame = self.deliver_relayed(conn);
+            self.observe_wait(call, frame.iter().filter_map(RespToken::to_integer));
+            summary(&frame[0])
         } else {
             let frame = self.build_reply_frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {
                 return self.hang_up(conn, CloseReason::Reset, effects);
             }
-            if is_http(&self.transcript.exchange(call).args) {
+            if is_http(&self.requests[&call].args) {
                 return self.hang_up(conn, CloseReason::Fin, effects);
             }
-            let exchange = &mut self.transcript.exchanges[call.0 as usize];
-            if let (CommandKind::Wait, RespFrame::Integer(count)) = (exchange.kind, &frame) {
-                exchange.is_wait_satisfied = is_wait_satisfied(&exchange.args, &[*count]);
+            if let RespFrame::Integer(count) = frame {
+                self.observe_wait(call, [count].into_iter());
             }
             self.send(conn, &frame);
-            let postponed = &mut self.transcript.connections[conn as usize].postponed;
+            let postponed = &mut self.connections[conn as usize].postponed;
             for message in std::mem::take(postponed) {
                 self.send(conn, &message);
             }
             frame.summary()
         };
-        let exchange = &mut self.transcript.exchanges[call.0 as usize];
-        exchange.answer = Some((self.transcript.latest, reply));
-        exchange.reply_summary = summary;
-        let connection = &self.transcript.connections[conn as usize];
-        self.frontend.on_reply(connection, exchange);
-        if connection.is_quitting && connection.unanswered.is_empty() {
-            self.frontend.hang_up(conn, CloseReason::Fin);
-            self.close(conn, ConnectionCloseCause::Client, effects);
+        self.observer.on_reply(call, reply, &summary);
+        let (connection, kind) = (&self.connections[conn as usize], self.requests[&call].kind);
+        let is_last = connection.unanswered.is_empty();
+        let delivered = DeliveredReply {
+            connection: conn,
+            call,
+            kind,
+            reply,
+            is_last,
+        };
+        self.frontend.on_reply(&self.observer, &delivered);
+        // The model executes a queued request at `EXEC`.
+        if reply != Reply::Queued {
+            self.requests.remove(&call);
+        }
+        if connection.is_quitting && is_last {
+            self.hang_up(conn, CloseReason::Fin, effects);
         }
     }
 
@@ -111,24 +121,22 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         }
         let prepared = self.take_prepared(call);
         if let Some(mode) = prepared.mode {
-            let own = &mut self.transcript.connections[conn as usize].mode;
-            let before = std::mem::replace(own, mode.clone());
-            self.record_channel_changes(conn, (&before, &mode), SubscriptionEvent::Left);
-            self.record_channel_changes(conn, (&mode, &before), |channel| {
-                SubscriptionEvent::Joined(channel, call)
-            });
+            self.connections[conn as usize].mode = mode;
         }
         match (prepared.frame, reply) {
             (Some(frame), _) => frame,
             (None, Reply::Array(_)) => {
-                let result = |call| self.build_reply_frame(conn, call, Reply::Module(call));
+                let result = |call| {
+                    self.requests.remove(&call);
+                    self.build_reply_frame(conn, call, Reply::Module(call))
+                };
                 RespFrame::array(prepared.queued.into_iter().map(result))
             }
             (None, Reply::Nil) => RespFrame::NullArray,
             (None, Reply::Int(number)) => RespFrame::number(number),
             (None, Reply::Error(error)) => {
                 // The model's errors for subscribers do not name the command.
-                let spec = self.transcript.exchange(call).spec;
+                let spec = self.requests[&call].spec;
                 let name = spec.map_or("", |spec| spec.name);
                 RespFrame::Error(error.text()[1..].replace("this command", &format!("'{name}'")))
             }

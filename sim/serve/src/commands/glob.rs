@@ -1,7 +1,7 @@
 //! Glob patterns for keys and channels (`stringmatchlen`, 8.0.1, util.c).
 
 /// Returns true if the pattern matches all of `text`.
-pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
+pub(crate) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     // Backtrack only to the last star, so that no pattern takes exponential time.
     let mut star: Option<(&[u8], &[u8])> = None;
     while let [byte, after @ ..] = text {

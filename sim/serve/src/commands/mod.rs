@@ -19,6 +19,7 @@ mod table;
 mod transactions;
 
 pub(crate) use connection::ServerSideClientState;
+pub(crate) use glob::matches as matches_pattern;
 pub(crate) use lookup::{ServerKind, lookup};
 pub(crate) use pubsub::ProtocolAndSubscriptions;
 pub(crate) use sentinel::event;

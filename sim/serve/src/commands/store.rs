@@ -47,8 +47,6 @@ pub(crate) struct KeyspaceForRealClients {
     /// An estimate of the tree nodes that list versions do not share: one path from the root for
     /// each.
     copied_nodes: usize,
-    /// The number of writes that changed their key.
-    pub changes: u64,
     channels: BTreeMap<Arg, u32>,
     /// The channel and the text of each message.
     pub messages: BTreeMap<MessageId, (Arg, Arg)>,
@@ -193,7 +191,6 @@ impl CommandCall<'_> {
             return self.remove(node, key).map(drop);
         }
         let number = self.key(key)?;
-        self.store.changes += u64::from(self.get(node, key).as_ref() != Some(&entry));
         if let ValueObject::List(list) = &entry.object {
             self.store.copied_nodes += 2 * list.size().ilog2() as usize;
             node.signal_ready(number);
@@ -214,7 +211,6 @@ impl CommandCall<'_> {
         if self.get(node, key).is_none() {
             return Ok(false);
         }
-        self.store.changes += 1;
         let number = self.key(key)?;
         node.write(ReplOp::Del(number, self.store.add_write(number, None)));
         Ok(true)

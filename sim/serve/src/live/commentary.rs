@@ -9,10 +9,11 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Addr, Reply};
 use rebound_view::{FocusedNarrator, RunState, StoryFilter, StoryKind, StoryLine};
 
-use crate::bridge::ClientRecordingReplayer;
+use crate::bridge::{DeliveredReply, execution_plan};
+use crate::classify::is_data_command;
 use crate::config::SessionConfig;
-use crate::reconstruct::name;
-use crate::transcript::{RequestReplyExchange, TranscriptConnection};
+use crate::judge::name;
+use crate::observer::TrafficObserver;
 
 /// The minimum interval between identical lines about a client.
 const REPEAT_INTERVAL: Duration = Duration::secs(1);
@@ -31,7 +32,7 @@ pub(super) struct ServerEventPrinter<'a> {
 
 impl<'a> ServerEventPrinter<'a> {
     pub(super) fn new(config: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
-        let plan = ClientRecordingReplayer::empty_plan(config);
+        let plan = execution_plan(config);
         let filter = StoryFilter {
             kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
             from,
@@ -67,11 +68,13 @@ impl RateLimitedReplyPrinter {
     pub(super) fn story_line(
         &mut self,
         config: &SessionConfig,
-        connection: &TranscriptConnection,
-        exchange: &RequestReplyExchange,
+        facts: &TrafficObserver,
+        delivered: &DeliveredReply,
     ) -> Option<StoryLine> {
-        let ((moment, reply), code) = (exchange.answer?, exchange.error_code());
-        if !exchange.is_data_command() {
+        let (connection, reply) = (facts.connection(delivered.connection), delivered.reply);
+        let error = facts.texts.reply(delivered.call)?.strip_prefix('-');
+        let code = error.and_then(|error| error.split(' ').next());
+        if !is_data_command(delivered.kind) {
             return None;
         }
         let client_label = connection
@@ -80,23 +83,23 @@ impl RateLimitedReplyPrinter {
             .map_or("a client".to_owned(), name);
         let topic = (
             client_label.clone(),
-            connection.client.address,
+            connection.address,
             code.map(str::to_owned),
         );
         let has_room = self.topics.len() < MAX_TOPICS;
         let more = match self.topics.get_mut(&topic) {
             None => has_room.then_some(0)?,
-            Some((reply_summary, more))
-                if code.is_none() || moment.at.since(*reply_summary) < REPEAT_INTERVAL =>
+            Some((printed_at, more))
+                if code.is_none() || facts.now.since(*printed_at) < REPEAT_INTERVAL =>
             {
                 *more += 1;
                 return None;
             }
             Some((_, more)) => *more,
         };
-        self.topics.insert(topic, (moment.at, 0));
-        let server = config.name(connection.client.address);
-        let said = exchange.request_summary();
+        self.topics.insert(topic, (facts.now, 0));
+        let server = config.name(connection.address);
+        let said = facts.texts.request(delivered.call)?;
         let mut words = match (reply, code) {
             (Reply::Redirect(redirect), _) => {
                 let (to, kind) = (config.name(redirect.to), &redirect.kind);
@@ -109,7 +112,7 @@ impl RateLimitedReplyPrinter {
             words += &format!("; {more} more since the last such line");
         }
         Some(StoryLine {
-            at_ns: moment.at.nanos(),
+            at_ns: facts.now.nanos(),
             kind: StoryKind::Command,
             who: client_label,
             other: Some(server.to_owned()),

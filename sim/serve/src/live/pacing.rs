@@ -11,10 +11,10 @@ use rebound_net::CloseReason;
 use super::ServeOptions;
 use super::commentary::{LineSink, RateLimitedReplyPrinter};
 use super::sockets::SocketTable;
-use crate::bridge::{RealClientIo, SimStateForClientIo};
+use crate::bridge::{DeliveredReply, RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
+use crate::observer::TrafficObserver;
 use crate::step::{BridgeStep, ClientAction, ServeEndReason, TimedClientSocketAction};
-use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
 /// The longest interval between checks for a request to stop.
 pub(super) const MAX_SLEEP: Duration = Duration::from_millis(20);
@@ -177,13 +177,13 @@ impl RealClientIo for SocketClientIo<'_> {
         self.sockets.hang_up(connection, how);
     }
 
-    fn on_reply(&mut self, connection: &TranscriptConnection, exchange: &RequestReplyExchange) {
-        if connection.unanswered.is_empty() {
-            self.progress.waiting_since.remove(&exchange.connection);
+    fn on_reply(&mut self, facts: &TrafficObserver, delivered: &DeliveredReply) {
+        if delivered.is_last {
+            self.progress.waiting_since.remove(&delivered.connection);
         }
         let commentary = &mut self.progress.commentary;
         if let Some(emit_line) = self.line_sink.get()
-            && let Some(line) = commentary.story_line(self.config, connection, exchange)
+            && let Some(line) = commentary.story_line(self.config, facts, delivered)
         {
             emit_line(line);
         }

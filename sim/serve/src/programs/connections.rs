@@ -9,7 +9,6 @@ use rebound_sim::client::ConnSlot;
 use rebound_sim::scenario::programs::ProgramEvent;
 
 use crate::config::SessionConfig;
-use crate::resp::RequestReader;
 use crate::step::{BridgeStep, ClientAction, ProgramConnection};
 
 /// Linux's default `ip_local_port_range`, as its first port and its length.
@@ -18,22 +17,13 @@ const EPHEMERAL_PORTS: (u16, u32) = (32_768, 28_232);
 /// A socket, with the index of its program.
 pub(super) type SocketOfProgram = (usize, ProgramSocket);
 
-/// A connection that neither end has closed.
-struct OpenProgramConnection {
-    number: u32,
-    /// `None` after a protocol error.
-    reader: Option<RequestReader>,
-    /// The number of requests without a reply.
-    unanswered: usize,
-    is_half_closed: bool,
-}
-
 /// Turns the output of programs' sockets into steps.
 #[derive(Default)]
 pub(super) struct ProgramConnectionTable {
     /// The steps that the bridge has yet to take.
     pub steps: VecDeque<BridgeStep>,
-    open: BTreeMap<SocketOfProgram, OpenProgramConnection>,
+    /// The number of each connection that its program has not closed.
+    open: BTreeMap<SocketOfProgram, u32>,
     /// The socket of each open connection, by its number.
     sockets: BTreeMap<u32, SocketOfProgram>,
     /// The number of connections so far.
@@ -73,75 +63,26 @@ impl ProgramConnectionTable {
             is_direct: !to.ip().is_loopback(),
         };
         self.steps.push_back(BridgeStep::Open(address, origin));
-        let connection = OpenProgramConnection {
-            number,
-            reader: Some(RequestReader::new(config.behaviour)),
-            unanswered: 0,
-            is_half_closed: false,
-        };
-        self.open.insert(socket, connection);
+        self.open.insert(socket, number);
         self.sockets.insert(number, socket);
         true
     }
 
-    /// Queues a step for each request that `bytes` complete.
-    pub(super) fn write(&mut self, socket: SocketOfProgram, bytes: &[u8]) {
-        let Some(connection) = self.open.get_mut(&socket) else {
-            return;
-        };
-        let on = connection.number;
-        if let Some(reader) = &mut connection.reader {
-            reader.feed(bytes);
-        }
-        while let Some(request) = connection
-            .reader
-            .as_mut()
-            .and_then(|it| it.request().transpose())
-        {
-            let action = match request {
-                Ok(words) => ClientAction::Send { on, words },
-                Err(error) => {
-                    connection.reader = None;
-                    ClientAction::Garble { on, error }
-                }
-            };
-            connection.unanswered += 1;
-            self.steps.push_back(BridgeStep::Client(action));
-        }
+    /// Queues the step that `build` makes from the number of a socket's connection, if it has one.
+    pub(super) fn push_step(
+        &mut self,
+        socket: SocketOfProgram,
+        build: impl FnOnce(u32) -> BridgeStep,
+    ) {
+        self.steps
+            .extend(self.open.get(&socket).copied().map(build));
     }
 
     pub(super) fn set_keepalive(&mut self, socket: SocketOfProgram, options: Option<TcpKeepalive>) {
         if let Some(connection) = self.open.get(&socket) {
-            let slot = ConnSlot(connection.number);
+            let slot = ConnSlot(*connection);
             self.push_event(socket.0, ProgramEvent::Keepalive(slot, options));
         }
-    }
-
-    /// Ends a socket's output. Returns true if that closes its connection.
-    pub(super) fn half_close(&mut self, socket: SocketOfProgram) -> bool {
-        self.close_if_drained(socket, |it| it.is_half_closed = true)
-    }
-
-    /// Counts a reply. Returns true if that closes its connection.
-    pub(super) fn count_reply(&mut self, socket: SocketOfProgram) -> bool {
-        self.close_if_drained(socket, |it| it.unanswered -= 1)
-    }
-
-    /// A server answers what it has read before it reacts to a FIN, and the simulated network has no
-    /// half-closed connections. So the FIN waits for the last reply.
-    fn close_if_drained(
-        &mut self,
-        socket: SocketOfProgram,
-        change: impl FnOnce(&mut OpenProgramConnection),
-    ) -> bool {
-        let is_drained = self.open.get_mut(&socket).is_some_and(|connection| {
-            change(connection);
-            connection.is_half_closed && connection.unanswered == 0
-        });
-        if is_drained {
-            self.close(socket, false);
-        }
-        is_drained
     }
 
     /// Closes a connection on behalf of its program.
@@ -157,7 +98,7 @@ impl ProgramConnectionTable {
 
     /// Removes a connection without a step, and returns its number.
     pub(super) fn forget(&mut self, socket: SocketOfProgram) -> Option<u32> {
-        let number = self.open.remove(&socket)?.number;
+        let number = self.open.remove(&socket)?;
         self.sockets.remove(&number);
         Some(number)
     }

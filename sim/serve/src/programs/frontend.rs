@@ -1,21 +1,19 @@
-//! The bridge's frontend for programs: gives them their turns and inputs, and records their steps.
+//! The bridge's frontend for programs: gives them their turns and inputs.
 
 use rebound_engine::Time;
 use rebound_host::programs::{ProgramError, ProgramMachine, ProgramSocket};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::scenario::TimelineAction;
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
-use xxhash_rust::xxh3::Xxh3;
 
 use super::ListedProgram;
 use super::connections::{ProgramConnectionTable, SocketOfProgram};
 use super::instance::{ProgramInstance, ProgramStatus};
-use crate::bridge::{RealClientIo, RecordedSteps, SimStateForClientIo};
+use crate::bridge::{RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
 use crate::step::{BridgeStep, ClientAction, ServeEndReason};
-use crate::transcript::{RequestReplyExchange, TranscriptConnection};
 
-/// The programs of one first pass.
+/// The programs of one run.
 pub(super) struct ProgramClientIo<'a> {
     config: &'a SessionConfig,
     programs: &'a [ListedProgram],
@@ -24,8 +22,7 @@ pub(super) struct ProgramClientIo<'a> {
     /// For each program, the latest time at which the scenario may still start it.
     may_start_until: Vec<Time>,
     table: ProgramConnectionTable,
-    recorded: Vec<(Time, BridgeStep)>,
-    /// The first program that outlived the scenario.
+    /// The first program that ignored the final `SIGTERM`.
     overdue: Option<usize>,
     is_full: bool,
     error: Option<String>,
@@ -39,7 +36,6 @@ impl<'a> ProgramClientIo<'a> {
             instances: programs.iter().map(|_| None).collect(),
             may_start_until: vec![config.plan.limits.load_until; programs.len()],
             table: ProgramConnectionTable::default(),
-            recorded: Vec::new(),
             overdue: None,
             is_full: false,
             error: None,
@@ -50,37 +46,19 @@ impl<'a> ProgramClientIo<'a> {
     pub(super) fn describe_overdue(&self) -> Option<String> {
         let plan = &self.config.plan;
         Some(format!(
-            "the program {} was still running at {}, the end of phases.settle_within; make it exit \
-             after REBOUND_SECONDS, or with code 0 on SIGTERM",
+            "the program {} ignored the SIGTERM at {}, the end of phases.settle_within; make it \
+             exit on that signal, or after REBOUND_SECONDS",
             plan.program_name(self.overdue?),
             plan.program_deadline()
         ))
     }
 
-    pub(super) fn last_step_time(&self) -> Time {
-        self.recorded.last().map_or(Time::ZERO, |(at, _)| *at)
-    }
-
-    /// Kills the programs and returns their steps. `replies` is the digest of what they received.
+    /// Kills the programs.
     ///
     /// # Errors
     /// If a program could not be simulated.
-    pub(super) fn finish(self, replies: &str) -> Result<RecordedSteps, String> {
-        self.error.map_or(Ok(()), Err)?;
-        let mut digest = Xxh3::new();
-        digest.update(replies.as_bytes());
-        for (at, step) in &self.recorded {
-            digest.update(&at.nanos().to_le_bytes());
-            if let BridgeStep::Client(ClientAction::Send { words, .. }) = step {
-                words.iter().for_each(|word| digest.update(word));
-            } else if let BridgeStep::Event(_, ProgramEvent::Log(text)) = step {
-                digest.update(text.as_bytes());
-            }
-        }
-        Ok(RecordedSteps::Programs {
-            steps: self.recorded,
-            digest: format!("{:032x}", digest.digest128()),
-        })
+    pub(super) fn finish(self) -> Result<(), String> {
+        self.error.map_or(Ok(()), Err)
     }
 
     /// Returns the earliest turn, with its program's index.
@@ -143,21 +121,22 @@ impl RealClientIo for ProgramClientIo<'_> {
     }
 
     fn take_step(&mut self, now: Time) -> BridgeStep {
-        let step = if self.is_full {
+        if self.is_full {
             BridgeStep::Client(ClientAction::End(ServeEndReason::Full))
         } else if let Some(step) = self.table.steps.pop_front() {
             step
         } else if let Some((_, program)) = self.next_turn() {
             self.run_turn(now, program);
-            return BridgeStep::Idle;
+            BridgeStep::Idle
         } else {
-            let end = self
-                .overdue
-                .map_or(ServeEndReason::Left, |_| ServeEndReason::Over);
+            let was_stopped = now >= self.config.plan.program_deadline();
+            let end = if was_stopped {
+                ServeEndReason::Over
+            } else {
+                ServeEndReason::Left
+            };
             BridgeStep::Client(ClientAction::End(end))
-        };
-        self.recorded.push((now, step.clone()));
-        step
+        }
     }
 
     fn send(&mut self, connection: u32, bytes: &[u8]) {
@@ -168,7 +147,7 @@ impl RealClientIo for ProgramClientIo<'_> {
 
     fn hang_up(&mut self, connection: u32, how: CloseReason) {
         if let Some(socket) = self.table.socket(connection) {
-            self.table.forget(socket);
+            // The socket stays in the table, because the program can still read what has arrived.
             self.machine_of(socket).close(socket.1, how);
         }
     }
@@ -183,14 +162,6 @@ impl RealClientIo for ProgramClientIo<'_> {
                 self.table.forget(socket);
                 self.machine_of(socket).fail_connect(socket.1, why);
             }
-        }
-    }
-
-    fn on_reply(&mut self, _: &TranscriptConnection, exchange: &RequestReplyExchange) {
-        if let Some(socket) = self.table.socket(exchange.connection)
-            && self.table.count_reply(socket)
-        {
-            self.machine_of(socket).close(socket.1, CloseReason::Fin);
         }
     }
 

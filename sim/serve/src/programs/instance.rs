@@ -4,9 +4,10 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::{Duration, Time};
 use rebound_host::programs::{
-    ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions, ProgramOutput, ProgramSocket,
+    ProgramActivity, ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions,
+    ProgramOutput, ProgramSocket,
 };
-use rebound_net::{CloseReason, ConnectFailure};
+use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::{EXIT_GRACE, ProgramEvent};
@@ -15,6 +16,7 @@ use super::ListedProgram;
 use super::connections::ProgramConnectionTable;
 use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
+use crate::step::BridgeStep;
 
 const SIGTERM: i32 = 15;
 
@@ -29,7 +31,7 @@ const MAX_WARNINGS: usize = 10;
 pub(super) enum ProgramStatus {
     Running,
     Ended,
-    /// It outlived the scenario, and ended without an exit code of its own.
+    /// It outlived the scenario, and had to be killed.
     Overdue,
 }
 
@@ -125,8 +127,20 @@ impl<'a> ProgramInstance<'a> {
         for (_, socket, bytes) in self.dns_answers.extract_if(.., |(at, ..)| *at <= now) {
             self.machine.answer_dns(socket, &bytes);
         }
-        let index = self.index;
-        for output in self.machine.run(now)? {
+        let (index, mut thread) = (self.index, 0);
+        for activity in self.machine.run_observed(now)? {
+            let output = match activity {
+                ProgramActivity::Output(output) => output,
+                ProgramActivity::Thread { thread: next, .. } => {
+                    thread = next;
+                    continue;
+                }
+                ProgramActivity::Read { socket, count } => {
+                    table.push_step((index, socket), |conn| BridgeStep::Read { conn, count });
+                    continue;
+                }
+                ProgramActivity::TimeLimits(..) => continue,
+            };
             match output {
                 ProgramOutput::Connect {
                     socket,
@@ -137,14 +151,18 @@ impl<'a> ProgramInstance<'a> {
                         self.refuse(socket, to);
                     }
                 }
-                ProgramOutput::Wrote { socket, bytes } => table.write((index, socket), &bytes),
+                ProgramOutput::Wrote { socket, bytes } => {
+                    table.push_step((index, socket), |conn| BridgeStep::Write {
+                        conn,
+                        thread,
+                        bytes,
+                    })
+                }
                 ProgramOutput::Keepalive(socket, options) => {
                     table.set_keepalive((index, socket), options)
                 }
                 ProgramOutput::HalfClosed(socket) => {
-                    if table.half_close((index, socket)) {
-                        self.machine.close(socket, CloseReason::Fin);
-                    }
+                    table.push_step((index, socket), BridgeStep::HalfClose)
                 }
                 // After `SIGTERM`, a request without a reply has not timed out.
                 ProgramOutput::Closed { socket, .. } if self.kill_at.is_some() => {
@@ -156,7 +174,7 @@ impl<'a> ProgramInstance<'a> {
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
                 ProgramOutput::Line(line) => self.log(format!("prints: {line}"), table),
-                ProgramOutput::Exited(exit) => return Ok(self.judge_exit(now, exit, table)),
+                ProgramOutput::Exited(exit) => return Ok(self.judge_exit(exit, table)),
                 ProgramOutput::ServerExec { .. } => {}
             }
         }
@@ -192,12 +210,7 @@ impl<'a> ProgramInstance<'a> {
     }
 
     /// Logs an exit, and reports it as a finding unless it is a success or the simulation caused it.
-    fn judge_exit(
-        &self,
-        now: Time,
-        exit: ProgramExit,
-        table: &mut ProgramConnectionTable,
-    ) -> ProgramStatus {
+    fn judge_exit(&self, exit: ProgramExit, table: &mut ProgramConnectionTable) -> ProgramStatus {
         let (how, is_sigterm) = match exit {
             ProgramExit::Code(code) => (
                 format!("with code {code}"),
@@ -207,7 +220,8 @@ impl<'a> ProgramInstance<'a> {
         };
         self.log(format!("exits {how}"), table);
         if is_sigterm && self.kill_at.is_some() {
-            return self.status_when_stopped(now);
+            // That is how a daemon ends.
+            return ProgramStatus::Ended;
         }
         if exit != ProgramExit::Code(0) {
             let name = self.config.plan.program_name(self.index);

@@ -14,19 +14,16 @@ mod instance;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rebound_engine::Duration;
 use rebound_host::programs::ProgramCommand;
-use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{ProgramLauncher, ProgramReport, RunChoices};
 use rebound_sim::valkey::Behaviour;
 
 use self::ending::EndedExecutions;
 use self::frontend::ProgramClientIo;
-use crate::bridge::{ClientRecordingReplayer, RealClientBridge};
+use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
-use crate::reconstruct::ReconstructedCommands;
-use crate::session::{LastPromotionFinder, build_replayer};
+use crate::judge::JudgedRecording;
 
 /// The programs of a command line, for [`Plan::with_programs`].
 #[derive(Debug, Default)]
@@ -78,28 +75,20 @@ impl ProgramLauncher for ProgramSet {
         choices: RunChoices<'_>,
     ) -> Result<Plan, String> {
         let config = SessionConfig::for_programs(plan, behaviour, choices.seed)?;
-        let nothing_known = ReconstructedCommands::default();
         let programs = self.begin_run();
         let frontend = ProgramClientIo::new(&config, &programs);
-        let mut bridge = RealClientBridge::new(&config, &nothing_known, frontend);
-        let mut last_promotion = LastPromotionFinder::default();
-        ScenarioRunner::try_new(ClientRecordingReplayer::empty_plan(&config), behaviour)
-            .and_then(|mut it| it.try_run_with_external(choices, &mut bridge, &mut last_promotion))
+        let mut bridge = RealClientBridge::new(&config, frontend);
+        let mut run = bridge
+            .execute_run(choices)
             .map_err(|error| error.to_string())?;
-
-        let (replies, transcript) = (bridge.digest(), bridge.transcript);
-        let last_step = bridge.frontend.last_step_time();
+        let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
-        let steps = bridge.frontend.finish(&replies)?;
-        let known = ReconstructedCommands::of(&config, &transcript, replies);
-        let mut identities = known.identities.iter().cloned();
-        let take = |count: &usize| identities.by_ref().take(*count).collect();
-        let clients = known.clients_per_program.iter().map(take).collect();
-        let mut replayer = build_replayer(&config, steps, transcript, known, &last_promotion);
-        replayer.cut_short = overdue.or(replayer.cut_short);
-        let mut recorded = plan.with_program_recording(clients, Arc::new(replayer));
-        // A grace period that no program used must not lengthen the outages of modelled clients.
-        recorded.limits.deadline = plan.program_deadline().max(last_step + Duration::nanos(1));
+        bridge.frontend.finish()?;
+        let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
+        recording.program_digest = Some(format!("{digest:032x}"));
+        recording.cut_short = overdue.or(recording.cut_short);
+        let clients = recording.commands.clients.by_program.clone();
+        let mut recorded = plan.with_program_recording(clients, Arc::new(recording));
         recorded.set_program_executions(ending::executions_of(&programs));
         Ok(recorded)
     }

@@ -23,6 +23,8 @@ pub struct RequestReader {
     missing: usize,
     /// False if any two bytes count as the end of a bulk string, and any byte may follow a `\r`.
     checks_crlf: bool,
+    /// True if a real server enforces its own `proto-max-bulk-len`.
+    accepts_any_length: bool,
 }
 
 impl RequestReader {
@@ -46,6 +48,16 @@ impl RequestReader {
     /// Appends received bytes.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
+    }
+
+    /// Lifts the limit on an argument's length, for requests that are only observed.
+    pub(crate) fn accept_any_length(&mut self) {
+        self.accepts_any_length = true;
+    }
+
+    /// Returns the number of bytes that follow the last request.
+    pub(crate) fn unread(&self) -> usize {
+        self.buffer.len() - self.read
     }
 
     /// Returns the bytes held for an incomplete request.
@@ -111,7 +123,12 @@ impl RequestReader {
             return Err(format!("expected '$', got '{found}'"));
         };
         self.check_crlf(line.len())?;
-        let length = parse_integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
+        let longest = if self.accepts_any_length {
+            i32::MAX.into()
+        } else {
+            MAX_BULK_BYTES
+        };
+        let length = parse_integer(length).filter(|length| (0..=longest).contains(length));
         let length = length.ok_or("invalid bulk length")? as usize;
         let start = line.len() + 2;
         let Some(bytes) = self.buffer[self.read + start..].get(..length + 2) else {

@@ -4,21 +4,18 @@ mod file;
 
 pub use file::ClientRecordingFile;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rebound_engine::Time;
-
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Event, NoTrace, Record, Sink};
-use rebound_sim::valkey::{NodeId, Role, ServerEvent};
+use rebound_sim::scenario::programs::RunChoices;
+use rebound_sim::trace::NoTrace;
 
-use crate::bridge::{ClientRecordingReplayer, RealClientBridge, RecordedSteps, ReplayClientIo};
+use crate::bridge::{RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
-use crate::reconstruct::ReconstructedCommands;
+use crate::judge::JudgedRecording;
 use crate::report::WireTrafficReport;
-use crate::step::{self, ClientAction, ServeEndReason, TimedClientSocketAction};
-use crate::transcript::ClientTrafficTranscript;
+use crate::step::{self, ClientAction, TimedClientSocketAction};
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]
@@ -64,17 +61,16 @@ impl RealClientRecording {
     /// Returns `None` if the servers' replies differ from the recorded ones.
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
         let (config, steps) = (self.setting, self.steps);
-        let mut last_promotion = LastPromotionFinder::default();
-        let bridge =
-            RealClientBridge::run(&config, ReplayClientIo::of(&steps), &mut last_promotion);
-        let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
-        let reconstruction = ReconstructedCommands::of(&config, &transcript, self.digest);
-        let wire = WireTrafficReport::of(&config, &transcript, &reconstruction);
-        let identities = reconstruction.identities.clone();
-        let steps = RecordedSteps::Session(steps);
-        let mut recorded =
-            build_replayer(&config, steps, transcript, reconstruction, &last_promotion);
-        file.clone_into(&mut recorded.file);
+        let mut bridge = RealClientBridge::new(&config, ReplayClientIo::of(&steps));
+        let run = bridge.execute_run(RunChoices::of(&config.plan, config.seed));
+        let run = run.unwrap_or_else(ServerError::unwind);
+        if bridge.digest() != self.digest {
+            return None;
+        }
+        let mut recorded = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
+        let wire = WireTrafficReport::of(&config, &recorded.commands, bridge.model.unknown);
+        let identities = recorded.commands.clients.by_program.concat();
+        recorded.session = (file.to_owned(), steps);
         Some((config.plan_with(&identities, recorded), wire))
     }
 
@@ -82,91 +78,9 @@ impl RealClientRecording {
     /// [`RealClientRecording::judge`] succeeds. Returns whether they differ from the recorded replies.
     pub fn accept_current_replies(&mut self) -> bool {
         let steps = ReplayClientIo::of(&self.steps);
-        let digest =
-            RealClientBridge::run(&self.setting, steps, &mut LastPromotionFinder::default())
-                .digest();
+        let digest = RealClientBridge::run(&self.setting, steps, &mut NoTrace).digest();
         let differ = digest != self.digest;
         self.digest = digest;
         differ
-    }
-}
-
-/// Builds the second pass from the results of the first.
-pub(crate) fn build_replayer(
-    config: &SessionConfig,
-    steps: RecordedSteps,
-    transcript: ClientTrafficTranscript,
-    reconstruction: ReconstructedCommands,
-    last_promotion: &LastPromotionFinder,
-) -> ClientRecordingReplayer {
-    let left = reconstruction.departures.iter().map(|left| left.at).max();
-    let cut_short = match transcript.end {
-        Some(ServeEndReason::Full) => Some(format!(
-            "requests and values took more than {} bytes, a third of budget.max_memory",
-            config.memory_limit()
-        )),
-        Some(ServeEndReason::Over | ServeEndReason::Left | ServeEndReason::Stopped) | None => {
-            last_promotion.describe_missed(&config.plan, left.unwrap_or_default())
-        }
-    };
-
-    let channels = transcript.store.channels();
-    ClientRecordingReplayer {
-        file: String::new(),
-        channels: channels
-            .map(|(number, name)| (number, name.to_string()))
-            .collect(),
-        summaries: transcript
-            .exchanges
-            .into_iter()
-            .map(|it| (it.request_summary(), it.reply_summary))
-            .collect(),
-        config: config.clone(),
-        steps,
-        reconstruction,
-        cut_short,
-    }
-}
-
-/// A sink that finds the event that clients must stay for: the last promotion, or else the first
-/// fault or operator command.
-#[derive(Default)]
-pub(crate) struct LastPromotionFinder {
-    replicas: BTreeSet<NodeId>,
-    last_promotion: Option<(Time, NodeId)>,
-    disturbed_at: Option<Time>,
-}
-
-impl Sink for LastPromotionFinder {
-    fn record(&mut self, record: &Record) {
-        if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event {
-            if role == Role::Replica {
-                self.replicas.insert(node);
-            } else if self.replicas.remove(&node) {
-                self.last_promotion = Some((record.at, node));
-            }
-        } else if let Event::Fault { .. } | Event::Node(_, ServerEvent::Operator { .. }) =
-            record.event
-        {
-            self.disturbed_at.get_or_insert(record.at);
-        }
-    }
-}
-
-impl LastPromotionFinder {
-    /// Describes the event, if clients that left at `left` missed it.
-    fn describe_missed(&self, plan: &Plan, left: Time) -> Option<String> {
-        // Modelled clients beside the programs stay until the end.
-        if plan.programs().is_some() && plan.modelled_clients() > 0 {
-            return None;
-        }
-        let (at, what) = match self.last_promotion {
-            Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
-            None => (
-                self.disturbed_at?,
-                "the first fault or operator command occurred".to_owned(),
-            ),
-        };
-        (left < at).then(|| format!("no client was connected after {left}, and {what} at {at}"))
     }
 }

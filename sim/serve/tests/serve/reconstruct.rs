@@ -93,16 +93,23 @@ fn clients_with_identical_commands_are_kept_apart() {
 }
 
 #[test]
-fn a_redirect_that_is_not_followed_is_no_hop() {
-    let mut script = switch_over();
-    let on = script.open(0, APP);
-    let (run, _) = script
-        .at(2_100)
-        .say(on, "GET k")
-        .say(on, "GET k")
-        .say(on, "GET k")
-        .judge();
-    assert_eq!((checks(&run), run.hops.total), (vec!["error-surfaced"], 0));
+fn a_resend_to_the_redirecting_node_is_a_hop_unless_it_keeps_the_pace_of_a_loop() {
+    for (earlier, hops, failed) in [
+        (vec![], 2, 1),
+        (vec![300, 800], 2, 1),
+        (vec![300, 320], 0, 3),
+    ] {
+        let mut script = switch_over();
+        let on = script.open(0, APP);
+        for at in earlier.into_iter().chain([2_100, 2_120, 2_140]) {
+            script.at(at).say(on, "GET k");
+        }
+        let (run, _) = script.judge();
+        assert_eq!(
+            [run.hops.total, run.bounces.total, run.commands.failed],
+            [hops, hops, failed]
+        );
+    }
 }
 
 #[test]
@@ -132,7 +139,10 @@ fn commands_repeated_in_a_loop_are_not_resends() {
 #[test]
 fn a_write_that_is_sent_again_after_a_lost_reply_is_a_duplicate() {
     // If the client also repeats the command without a failure, a resend cannot be detected.
-    for (before, found) in [("INCR other", vec!["duplicate-write"]), ("INCR k", vec![])] {
+    for (before, found) in [
+        ("INCR other", vec!["duplicate-write"]),
+        ("INCR k", vec!["not-judged"]),
+    ] {
         let mut script = replies_held();
         let on = script.open(0, before);
         script
@@ -193,13 +203,14 @@ fn a_subscriber_that_comes_back_has_missed_a_message() {
 }
 
 #[test]
-fn a_command_is_stuck_only_if_it_has_waited_for_long() {
-    for (until, found) in [(9_000, vec![]), (20_000, vec!["stuck-client"])] {
+fn a_command_that_never_ends_is_stuck() {
+    for (until, cause) in [(9_000, "never-recovered"), (20_000, "no-reply")] {
         let timeline = [operator("1s", "old", "CLIENT PAUSE 60000 WRITE")];
         let mut script = Script::of(json!({"timeline": timeline}));
         script.at(1_100).open(0, "SET k v");
         let (run, _) = script.at(until).judge();
-        assert_eq!((checks(&run), commands(&run)), (found, [0, 0, 1]));
+        let causes = Vec::from_iter(run.findings.iter().map(|finding| &*finding.cause));
+        assert_eq!((causes, commands(&run)), (vec![cause], [0, 0, 1]));
     }
 }
 
@@ -311,7 +322,10 @@ fn a_client_that_repeats_itself_retries_only_at_once_or_beside_other_work() {
         let mut script = switch_over();
         let on = script.open(1, "DEL rare");
         script.say(on, between).at(again).say(on, "DEL rare");
-        let (run, _) = script.say(on, "DEL often").say(on, "DEL often").judge();
+        for key in 0..10 {
+            script.say(on, &format!("DEL often{}", key % 5));
+        }
+        let (run, _) = script.judge();
         assert_eq!(run.commands.failed, failed, "{between} {again}");
     }
 }

@@ -1,0 +1,199 @@
+//! Takes real clients' requests, shows them to the observer, and sends them into the network.
+
+use rebound_engine::Time;
+use rebound_sim::client::ConnSlot;
+use rebound_sim::scenario::wire_evidence::PossibleWrite;
+use rebound_sim::valkey::{
+    Command, CommandKind, ExternalRequestId, HashSlot, Message, Request, RequestTag,
+};
+
+use super::relay::opaque_message;
+use super::{RealClientBridge, RealClientIo, is_http, loopback};
+use crate::classify::{channels_of, describe_at_real_node};
+use crate::commands::{CommandTableEntry, ServerKind, lookup};
+use crate::observer::SentRequest;
+use crate::resp::{Arg, RespFrame};
+
+/// The approximate memory that a request occupies until the end of the run, without its arguments.
+const REQUEST_BYTES: usize = 300;
+
+/// A request whose reply has not been delivered.
+#[derive(Debug)]
+pub(super) struct OpenRequest {
+    pub connection: u32,
+    /// Empty for a protocol error.
+    pub args: Vec<Arg>,
+    pub spec: Option<&'static CommandTableEntry>,
+    pub kind: CommandKind,
+    pub sent_at: Time,
+    /// The slot of its first key.
+    pub slot: Option<HashSlot>,
+    /// The IDs of its keys, in a modelled cluster.
+    pub keys: Vec<u32>,
+    /// The evidence of a write in a real server's reply.
+    pub possible_write: Option<PossibleWrite>,
+}
+
+/// The state that `CLIENT REPLY` sets.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum ReplyMode {
+    #[default]
+    On,
+    Off,
+    SkipNext,
+}
+
+impl ReplyMode {
+    /// Follows a request, and returns true if the server answers it (`clientCommand` and
+    /// `resetClient`, 8.0.1, networking.c).
+    fn admit(&mut self, args: &[Arg]) -> bool {
+        let is = |words: &[&str]| {
+            args.len() == words.len()
+                && args
+                    .iter()
+                    .zip(words)
+                    .all(|(arg, word)| arg.is_keyword(word))
+        };
+        let is_answered;
+        (*self, is_answered) = if is(&["client", "reply", "on"]) || is(&["reset"]) {
+            (ReplyMode::On, true)
+        } else if is(&["client", "reply", "off"]) || *self == ReplyMode::Off {
+            (ReplyMode::Off, false)
+        } else if is(&["client", "reply", "skip"]) {
+            (ReplyMode::SkipNext, false)
+        } else {
+            (ReplyMode::On, *self == ReplyMode::On)
+        };
+        is_answered
+    }
+}
+
+impl<O: RealClientIo> RealClientBridge<'_, O> {
+    /// Takes the bytes that a thread of a program has written.
+    pub(super) fn write(&mut self, conn: u32, thread: u32, bytes: &[u8]) {
+        if self.observer.connection(conn).closed.is_some() {
+            return;
+        }
+        let connection = &mut self.connections[conn as usize];
+        let is_unchanged = self.is_real && connection.is_direct;
+        let (mut reader, mut rest) = (connection.reader.take(), bytes);
+        reader.iter_mut().for_each(|reader| reader.feed(bytes));
+        while let Some(parser) = reader
+            .as_mut()
+            .filter(|_| !self.connections[conn as usize].is_quitting)
+            && let Some(request) = parser.request().transpose()
+        {
+            let unread = request.as_ref().map_or(0, |_| parser.unread());
+            let (piece, later) = rest.split_at(rest.len() - unread);
+            self.request(conn, thread, request, is_unchanged.then_some(piece));
+            rest = later;
+        }
+        let connection = &mut self.connections[conn as usize];
+        connection.reader = reader.filter(|_| !connection.is_quitting);
+        if is_unchanged && !rest.is_empty() {
+            connection.relay.outgoing.push_back(rest.to_vec());
+            self.forward(conn, opaque_message(rest));
+        }
+    }
+
+    /// Takes a request or a protocol error. `last_piece` has the bytes that complete it, if they go
+    /// to a real server as they are.
+    pub(super) fn request(
+        &mut self,
+        conn: u32,
+        thread: u32,
+        request: Result<Vec<Arg>, String>,
+        last_piece: Option<&[u8]>,
+    ) {
+        let (args, error) =
+            request.map_or_else(|error| (Vec::new(), Some(error)), |args| (args, None));
+        // The model and the recording of a session keep the arguments.
+        let kept = args.iter().filter(|_| last_piece.is_none());
+        self.size += REQUEST_BYTES + kept.map(Arg::size).sum::<usize>();
+        let (observed, connection) = (
+            self.observer.connection(conn),
+            &mut self.connections[conn as usize],
+        );
+        if observed.closed.is_some() || connection.is_quitting {
+            return;
+        }
+        let (spec, store) = (lookup(&args, observed.server_kind), &mut self.model.store);
+        let mut kind = spec.map_or(CommandKind::Unknown, |spec| store.request_kind(spec, &args));
+        let mut keys = Vec::from_iter(spec.into_iter().flat_map(|spec| spec.keys.of(&args)));
+        let routed = keys
+            .iter()
+            .filter(|_| !self.is_real && self.config.plan.cluster.is_some());
+        let key_ids = routed.filter_map(|key| store.key(0, key)).collect();
+        if self.is_real && observed.server_kind == ServerKind::Node {
+            (kind, keys) =
+                describe_at_real_node(self.catalog.as_deref(), spec.map(|_| kind), &args);
+        }
+        let channels = channels_of(kind, &args);
+        let has_slot = channels.is_none() || kind.is_sharded_pubsub();
+        let keys = channels.map_or(keys, Vec::from_iter);
+        let slot = keys
+            .first()
+            .filter(|_| has_slot)
+            .map(|key| HashSlot::of(key));
+        let expects_reply = !self.is_real || connection.reply_mode.admit(&args);
+        let sent = SentRequest {
+            connection: conn,
+            thread,
+            args: &args,
+            kind,
+            keys: &keys,
+            slot,
+            expects_reply,
+        };
+        let call = self.observer.on_request(&sent);
+        connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
+        if self.is_real {
+            let piece = last_piece.map_or_else(
+                || loopback::encode_request(self.config, &args),
+                <[u8]>::to_vec,
+            );
+            let silent = (!expects_reply).then(|| opaque_message(&piece));
+            connection.relay.outgoing.push_back(piece);
+            if let Some(message) = silent {
+                return self.forward(conn, message);
+            }
+        }
+        connection.unanswered.push_back(call);
+        let sent_at = self.observer.now;
+        let open = OpenRequest {
+            connection: conn,
+            args,
+            spec,
+            kind,
+            sent_at,
+            slot,
+            keys: key_ids,
+            possible_write: None,
+        };
+        self.requests.insert(call, open);
+        self.awaited_requests += usize::from(self.is_awaited(call));
+        // The tag lets the trace name the request until its command is known.
+        let (tag, command) = (RequestTag::command(call.0), Command::Module(kind, call));
+        self.forward(conn, Message::Request(Request { tag, command }));
+        if let Some(error) = error {
+            self.prepare(
+                call,
+                RespFrame::Error(format!("ERR Protocol error: {error}")),
+            );
+        }
+    }
+
+    pub(super) fn is_awaited(&self, call: ExternalRequestId) -> bool {
+        let request = &self.requests[&call];
+        request.sent_at < self.config.plan.limits.load_until && !request.kind.is_blocking_pop()
+    }
+
+    /// Sends a message over the simulated network, as soon as its connection is established.
+    pub(super) fn forward(&mut self, conn: u32, message: Message) {
+        if self.observer.connection(conn).connected_at.is_some() {
+            self.outbox.push_back((ConnSlot(conn), message));
+        } else {
+            self.connections[conn as usize].unsent.push(message);
+        }
+    }
+}
