@@ -17,8 +17,8 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, grouped, not_judged_row,
-    required_steps, row, run_title, unvalidated_row, verdict, wrapped_row,
+    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, finding_background, grouped,
+    not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::{
     Abbreviations, OneScreenReport, SummaryOpening, model_limits, outages, paragraph, short_time,
@@ -92,7 +92,7 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
     let (report, extensions) = run_and_record(arguments, case, &mut worst)?;
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
-    let is_repeated = !worst.is_empty() && case.plan.programs().is_none();
+    let is_repeated = worst.needs_second_run(&report) && case.plan.programs().is_none();
     if !is_repeated && (arguments.verify || report.verdict == Verdict::Flagged) {
         case.reproduce(&report)?;
     }
@@ -295,6 +295,7 @@ fn add_causes(
     };
     let explain = |finding| explain_in_run(out, finding, report, context);
     let finding = main.worst_first()[0];
+    layout.required(final_state(report, context, finding).unwrap_or_default());
     if finding.check.description().follows_outage {
         add_outages(layout, out, context);
     } else if let Some(cause) = context
@@ -322,6 +323,25 @@ fn add_causes(
     for finding in worst.unique_by(|it| it.check.name()).skip(1) {
         layout.optional(5, explain(finding));
     }
+}
+
+/// Describes a bad state that never ends, unless it is the `main` finding and that comes first.
+fn final_state(
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+    main: &Finding,
+) -> Option<String> {
+    let explanation = &context.explanation;
+    let mut origins = explanation.origins.iter();
+    let (origin, state) =
+        origins.find_map(|origin| Some((origin, origin.final_state.as_ref()?)))?;
+    let comes_first =
+        !main.check.description().follows_outage || outages::notable(explanation).is_empty();
+    if comes_first && explanation.origin_of(main, report) == Some(origin) {
+        return None;
+    }
+    let text = format!("At the end, {state}. {}", origin.why);
+    Some(paragraph(&context.names.apply(&text), ""))
 }
 
 /// Cuts an explanation that would crowd out the rest of the text.
@@ -392,16 +412,18 @@ fn render_findings(out: &Output, report: &RunReport, context: &RunOutputExtras<'
     text
 }
 
-/// Like [`explain`], with the steps that the finding depends on.
+/// Like [`explain`], with the finding's origin and the steps that it depends on.
 fn explain_in_run(
     out: &Output,
     finding: &Finding,
     report: &RunReport,
     context: &RunOutputExtras<'_>,
 ) -> String {
-    let steps = required_steps(finding, report, &context.explanation);
-    let steps = steps.map(|it| paragraph(&context.names.apply(&it), "  "));
-    explain(out, finding, &context.names) + &steps.unwrap_or_default()
+    let background = finding_background(finding, report, &context.explanation);
+    let background = background
+        .iter()
+        .map(|text| paragraph(&context.names.apply(text), "  "));
+    explain(out, finding, &context.names) + &background.collect::<String>()
 }
 
 /// Returns a finding's heading and its explanation, after a blank line.

@@ -11,15 +11,16 @@ pub fn input(name: &str) -> String {
     format!("{root}/tests/cli/explanations/{name}.json")
 }
 
-/// Returns the first 15 lines of `rebound run` as one line.
-fn first_lines(name: &str) -> String {
-    let text = Lab::empty().run(&["run", &input(name)]).stdout;
-    let words = text.lines().take(15).flat_map(str::split_whitespace);
-    words.collect::<Vec<_>>().join(" ")
+#[track_caller]
+fn assert_says(name: &str, sentences: &[&str]) {
+    assert_opens_with(&Lab::empty().run(&["run", &input(name)]).stdout, sentences);
 }
 
-fn assert_says(name: &str, sentences: &[&str]) {
-    let text = first_lines(name);
+/// Checks that the first 15 lines of `output` have each of `sentences`.
+#[track_caller]
+pub fn assert_opens_with(output: &str, sentences: &[&str]) {
+    let words = output.lines().take(15).flat_map(str::split_whitespace);
+    let text = words.collect::<Vec<_>>().join(" ");
     for sentence in sentences {
         assert!(text.contains(sentence), "no {sentence:?} in {text}");
     }
@@ -48,6 +49,55 @@ fn a_stale_slot_map_causes_most_of_an_outage() {
     let phase = longest_phase(&report["outages"][0]);
     assert_eq!(phase["cause"], "stale-client");
     assert!(phase["length_ns"].as_u64() > Some(80_000_000_000));
+}
+
+#[test]
+fn a_redirect_loop_is_one_phase_with_the_reason_for_each_leg() {
+    for (name, legs) in [
+        (
+            "moved-to-own-hostname",
+            [
+                "had led to new since 2.00s",
+                "app reused its connection to old",
+            ],
+        ),
+        (
+            "ask-moved-loop-after-failover",
+            [
+                "c was migrating the slot, and answered ASK a",
+                "a2 was not importing it",
+            ],
+        ),
+    ] {
+        let report = report(name);
+        assert_valid(&Lab::empty(), "run", &report);
+        let phase = longest_phase(&report["outages"][0]);
+        assert_eq!(phase["cause"], "redirect-loop");
+        assert!(phase["length_ns"].as_u64() > Some(8_000_000_000), "{phase}");
+        let looped = format!("{} commands looped", report["commands"]["failed"]);
+        assert_says(name, &[&looped, legs[0], legs[1]]);
+    }
+}
+
+#[test]
+fn a_leader_names_the_old_primary_until_it_switches() {
+    let outage = &report("leader-names-old-primary")["outages"][0];
+    // The old primary serves writes until it is terminated.
+    assert!(outage["since_ns"].as_u64() >= Some(7_000_000_000));
+    let why = longest_phase(outage)["why"].to_string();
+    assert!(why.contains("sentinel/0 still named node-0"), "{why}");
+}
+
+#[test]
+fn a_replica_without_a_password_is_refused_at_each_attempt() {
+    let story = Lab::empty().run(&["replay", &input("missing-masterauth"), "--all"]);
+    let attempts = story.stdout.matches("handles PSYNC from a").count();
+    let refusals = format!("b refused all {attempts} attempts with NOAUTH");
+    assert_says(
+        "missing-masterauth",
+        &[&refusals, "a has no masterauth", "The operator made a"],
+    );
+    assert_valid(&Lab::empty(), "run", &report("missing-masterauth"));
 }
 
 #[test]
@@ -191,6 +241,7 @@ fn suggestions_follow_the_phases_of_the_outage() {
     for (name, setting) in [
         ("worker-without-timeout", "worker:command_timeout"),
         ("loading-primary-redis-7", "master-reboot-down-after-period"),
+        ("moved-to-own-hostname", "cluster.own_address=reconnect"),
     ] {
         let rows = suggestions(&Lab::empty(), &input(name));
         let outage = |row: usize| {

@@ -104,7 +104,9 @@ fn chart_phase(phase: &OutagePhase) -> ChartPhase<'_> {
     let class = match phase.cause {
         OutagePhaseCause::NoPrimary => "servers",
         OutagePhaseCause::Unreachable => "network",
-        OutagePhaseCause::StaleClient | OutagePhaseCause::ClientDelay => "client",
+        OutagePhaseCause::StaleClient
+        | OutagePhaseCause::ClientDelay
+        | OutagePhaseCause::RedirectLoop => "client",
         OutagePhaseCause::Unexplained | _ => "unexplained",
     };
     ChartPhase {

@@ -383,8 +383,23 @@ pub fn instant(at_ns: u64) -> String {
     rebound_engine::Time(at_ns).to_string()
 }
 
+/// Returns the paragraphs that follow a finding's own text: its origin, and the steps that it needs.
+pub fn finding_background(
+    finding: &Finding,
+    report: &RunReport,
+    explanation: &rebound_batch::explain::RunExplanation,
+) -> Vec<String> {
+    let origin = explanation
+        .origin_of(finding, report)
+        .map(|origin| origin.why.clone());
+    origin
+        .into_iter()
+        .chain(required_steps(finding, report, explanation))
+        .collect()
+}
+
 /// Returns the sentence that names the steps which a finding depends on, if they were tested.
-pub fn required_steps(
+fn required_steps(
     finding: &Finding,
     report: &RunReport,
     explanation: &rebound_batch::explain::RunExplanation,

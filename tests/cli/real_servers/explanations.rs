@@ -6,7 +6,7 @@ use rebound_host::ServerBinarySelection;
 use rebound_sim::scenario::parse;
 
 use super::{Workspace, server};
-use crate::explanations::input;
+use crate::explanations::{assert_opens_with, input};
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
@@ -41,5 +41,63 @@ fn a_lost_write_claims_only_what_was_seen() {
         let report = Workspace::new().json(&arguments, &server("7.0.15"));
         let findings = report["findings"].to_string();
         assert!(findings.contains(claim), "{findings}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_refused_replica_is_explained_with_its_log() {
+    let arguments = format!("run {}", input("missing-masterauth"));
+    let text = Workspace::new().text(&arguments, &server("9.1.0"));
+    assert_opens_with(
+        &text,
+        &[
+            "attempts with NOAUTH, and began no resync",
+            "a has no masterauth",
+            "a logged",
+        ],
+    );
+    assert!(!text.contains("full resyncs"), "{text}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn both_legs_of_a_redirect_loop_are_explained() {
+    let arguments = format!("run {}", input("ask-moved-loop-after-failover"));
+    let text = Workspace::new().text(&arguments, &server("7.0.15"));
+    assert_opens_with(
+        &text,
+        &[
+            "between c and a (up to",
+            "answered ASK a; a, a replica since",
+        ],
+    );
+}
+
+#[test]
+#[ignore = "slow: needs Redis 6.2.6"]
+fn a_lasting_state_names_the_sentinel_behind_it() {
+    for (name, seed, reason) in [
+        (
+            "sentinel-keeps-old-address",
+            1,
+            "still had a marked down, although a ran at a new address",
+        ),
+        (
+            "sentinel-keeps-old-address",
+            2,
+            "sentinel/2 listed a as a replica of a after its address changed",
+        ),
+        (
+            "sentinel-forgets-old-primary",
+            1,
+            "when its name had no DNS record, so none demotes it",
+        ),
+    ] {
+        let arguments = format!("run {} --seed {seed}", input(name));
+        assert_opens_with(
+            &Workspace::new().text(&arguments, &server("6.2.6")),
+            &[reason],
+        );
     }
 }

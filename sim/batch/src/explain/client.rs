@@ -1,45 +1,17 @@
 //! The reason why a client is not served although a node could serve it.
 
-use std::collections::BTreeMap;
-
-use rebound_engine::{Duration, Time};
+use rebound_engine::Duration;
 use rebound_sim::client::{CommandOutcome, Policy, RefreshPolicy, RefreshTrigger, WaitReason};
-use rebound_sim::dns::DnsAnswer;
 use rebound_sim::results::ReadOrWrite;
+use rebound_sim::sentinel::SentinelReply;
 use rebound_sim::trace::FaultKind;
-use rebound_sim::valkey::{Addr, GateVerdict, NodeId};
+use rebound_sim::valkey::{Addr, FailoverState, Gate, NodeId, Reply};
 
 use super::recording::OpenCommand;
 use super::report::Obstacle;
 use super::report::OutagePhaseCause::{ClientDelay, StaleClient, Unexplained, Unreachable};
-use super::servers::Requests;
-use super::state::{DeploymentState, ProcessState};
-
-/// A client at one instant.
-pub(super) struct ClientView<'a> {
-    /// The name of its group.
-    pub(super) name: &'a str,
-    pub(super) policy: &'a Policy,
-    pub(super) requests: Requests,
-    /// The longest time that a healthy system takes to answer it.
-    pub(super) latency: Duration,
-    /// The outcome of its last command for the shard.
-    pub(super) last_outcome: Option<CommandOutcome>,
-    /// The last decision of a node on one of its commands.
-    pub(super) last_verdict: Option<(Time, NodeId, GateVerdict)>,
-    /// The node that it has last connected to or heard from.
-    pub(super) last_peer: Option<NodeId>,
-    /// The answer to its last lookup of each name, if one came.
-    pub(super) lookups: BTreeMap<Addr, Option<&'a DnsAnswer>>,
-}
-
-/// The nodes that can serve the client.
-pub(super) struct AbleServers<'a> {
-    /// The newest primary is first.
-    pub(super) nodes: &'a [NodeId],
-    /// The time since which that one has been able to.
-    pub(super) since: Time,
-}
+use super::state::DeploymentState;
+use super::view::{AbleServers, ClientView, ContactOutcome};
 
 impl ClientView<'_> {
     /// Says why `command` is not being served. `length` is the time for which it goes on waiting
@@ -74,7 +46,8 @@ impl ClientView<'_> {
         {
             return obstacle;
         }
-        let reads_replicas = self.policy.readonly && command.kind == ReadOrWrite::Read;
+        let reads_replicas =
+            self.policy.is_some_and(|policy| policy.readonly) && command.kind == ReadOrWrite::Read;
         match target {
             Some(node) if able.nodes.contains(&node) => {
                 self.at_server(state, node, command, length)
@@ -82,7 +55,7 @@ impl ClientView<'_> {
             Some(node) if reads_replicas && state.node(node).primary.is_some() => state
                 .obstacle_at(node, self.requests)
                 .unwrap_or_else(|| self.at_server(state, node, command, length)),
-            Some(_) | None => self.misrouted_obstacle(state, able, address, command),
+            Some(_) | None => self.misrouted_obstacle(state, able, address, command, length),
         }
     }
 
@@ -93,12 +66,21 @@ impl ClientView<'_> {
         address: Addr,
         command: &OpenCommand,
     ) -> Option<Obstacle> {
-        let host = &state.plan.addresses.entry(address).host;
         let is_dialing = matches!(
             command.wait_reason,
             WaitReason::Connection(_) | WaitReason::Redial { .. } | WaitReason::Retry { .. }
         );
-        let Some(answer) = self.lookups.get(&address).filter(|_| is_dialing)? else {
+        self.lookup_obstacle(state, address).filter(|_| is_dialing)
+    }
+
+    /// Returns what was wrong with the last lookup of `address`.
+    pub(super) fn lookup_obstacle(
+        &self,
+        state: &DeploymentState<'_>,
+        address: Addr,
+    ) -> Option<Obstacle> {
+        let host = &state.plan.addresses.entry(address).host;
+        let Some(answer) = self.lookups.get(&address)? else {
             return Some(Obstacle::new(
                 Unreachable,
                 format!("the lookup of {host} got no answer"),
@@ -133,59 +115,77 @@ impl ClientView<'_> {
             command.wait_reason,
             WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
         );
-        let is_name = state.plan.cluster.is_none() && state.plan.dns_name_at(address).is_some();
-        let peer = self.last_peer.filter(|_| is_connected && is_name);
-        peer.or_else(|| state.resolve(address))
+        let peer = self.peers.get(&command.number).filter(|_| is_connected);
+        peer.and_then(|host| state.plan.node_at(*host))
+            .or_else(|| state.resolve(address))
     }
 
-    /// Returns the error with which a node that seems able to serve has last answered.
-    pub(super) fn last_rejection(
+    /// Explains the last answer of a Sentinel, if that was wrong and would be the same now.
+    pub(super) fn misleading_sentinel(
         &self,
         state: &DeploymentState<'_>,
         able: &AbleServers<'_>,
     ) -> Option<Obstacle> {
-        let (at, node, GateVerdict::Rejected(_, error)) = self.last_verdict? else {
-            return None;
+        let (id, reply) = self.last_advice?;
+        let (sentinel, name) = (
+            &state.sentinels[usize::from(id.0)],
+            state.plan.names().sentinel(id),
+        );
+        let named = sentinel.monitored.filter(|_| sentinel.is_running)?;
+        let mut is_reported_down = sentinel.sdown_nodes.contains(&named);
+        if let Reply::Sentinel(SentinelReply::Primary { node, down, .. }) = reply {
+            if node != named {
+                return None;
+            }
+            is_reported_down &= down;
+        }
+        let old = state.name(named);
+        let why = if able.nodes.contains(&named) {
+            is_reported_down.then(|| format!("{name} still had {old} marked down"))?
+        } else if sentinel.primary == Some(named) {
+            format!("{name} still named {old} as the primary")
+        } else {
+            format!(
+                "{name} still named {old} as the primary, until it had reconfigured the replicas and switched"
+            )
         };
-        let why = || format!("{} answered {}", state.name(node), error.code());
-        (at >= able.since && able.nodes.contains(&node))
-            .then(|| Obstacle::describe_no_primary(why()))
-    }
-
-    /// Returns a primary other than the right one that a running Sentinel names.
-    fn misleading_name(state: &DeploymentState<'_>, able: &AbleServers<'_>) -> Option<Obstacle> {
-        let running = state.sentinels.iter().filter(|it| it.is_running);
-        let mut named = running.filter_map(|it| it.primary);
-        let old = state.name(named.find(|node| !able.nodes.contains(node))?);
-        let why = format!("a Sentinel still named {old} as the primary");
         Some(Obstacle::new(StaleClient, why))
     }
 
     fn discovery_obstacle(&self, state: &DeploymentState<'_>, able: &AbleServers<'_>) -> Obstacle {
         let (name, plan) = (self.name, state.plan);
-        if self.policy.sentinel.is_none() {
+        if self.policy.is_none_or(|policy| policy.sentinel.is_none()) {
             return Obstacle::new(StaleClient, format!("{name} was looking for the primary"));
         }
-        let mut sentinels = plan.sentinels().zip(&state.sentinels);
-        let has_silent = sentinels.any(|(id, sentinel)| {
-            !sentinel.is_running || state.is_cut(self.requests.from, plan.sentinel_host(id))
-        });
-        ClientView::misleading_name(state, able).unwrap_or_else(|| {
-            let why = format!("{name} was asking the Sentinels for the primary");
-            if has_silent {
-                Obstacle::new(
-                    Unreachable,
-                    format!("{why}, and could not reach all of them"),
-                )
-            } else {
-                Obstacle::new(StaleClient, why)
-            }
-        })
+        self.misleading_sentinel(state, able)
+            .unwrap_or_else(|| match self.last_contact {
+                Some((peer, ContactOutcome::Pending)) if self.is_stalled => {
+                    let peer = plan.names().host(peer);
+                    Obstacle::new(
+                        Unreachable,
+                        format!("{name} was looking for the primary, and {peer} did not answer"),
+                    )
+                }
+                _ if !state
+                    .running_sentinels()
+                    .any(|(id, _)| !state.is_cut(self.requests.from, plan.sentinel_host(id))) =>
+                {
+                    Obstacle::new(Unreachable, format!("{name} could reach no Sentinel"))
+                }
+                _ if self.is_stalled => Obstacle::new(
+                    ClientDelay,
+                    format!("{name} waited before it asked the Sentinels again"),
+                ),
+                _ => Obstacle::new(
+                    ClientDelay,
+                    format!("{name} was asking the Sentinels for the primary"),
+                ),
+            })
     }
 
     /// Explains a wait for a reply that has no prospect of coming.
     fn awaiting_timeout(&self, situation: &str) -> String {
-        match self.policy.command_timeout {
+        match self.policy.and_then(|policy| policy.command_timeout) {
             Some(_) => format!("{} waited {situation}", self.name),
             None => format!(
                 "{} waited {situation}, because it has no timeout",
@@ -203,12 +203,7 @@ impl ClientView<'_> {
         length: Duration,
     ) -> Obstacle {
         let (name, node, from) = (self.name, state.name(id), self.requests.from);
-        let is_slow = state.has_fault(id, FaultKind::Slow)
-            || state.path_has(
-                from,
-                state.plan.node_host(id),
-                &[FaultKind::Spike, FaultKind::Loss],
-            );
+        let is_slow = state.is_slow(from, id);
         let was_disrupted = state.was_disrupted(from, id, command.waiting_since);
         let is_prompt = length <= self.latency;
         let delay = |why: String| Obstacle::new(ClientDelay, why);
@@ -252,6 +247,7 @@ impl ClientView<'_> {
         able: &AbleServers<'_>,
         address: Addr,
         command: &OpenCommand,
+        length: Duration,
     ) -> Obstacle {
         let (name, from) = (self.name, self.requests.from);
         let target = self.target_node(state, address, command);
@@ -259,12 +255,8 @@ impl ClientView<'_> {
             || state.plan.names().listener(address),
             |node| state.name(node).to_owned(),
         );
-        let is_silent = target.is_none_or(|node| {
-            state.node(node).process == ProcessState::HostDown
-                || state.has_fault(node, FaultKind::Pause)
-                || state.is_cut(from, state.plan.node_host(node))
-                || state.was_disrupted(from, node, command.waiting_since)
-        });
+        let is_silent =
+            target.is_none_or(|node| state.is_silent(from, node, command.waiting_since));
         // The client has had no occasion to choose a node since the right one is there.
         if is_silent && command.waiting_since < able.since {
             if let WaitReason::Connection(_) = command.wait_reason {
@@ -275,47 +267,105 @@ impl ClientView<'_> {
                 return Obstacle::new(StaleClient, why).governed_by("command_timeout");
             }
         }
-        let stale = |why: String| Obstacle::new(StaleClient, why);
-        let is_redirecting = matches!(self.last_verdict, Some((_, _, GateVerdict::Redirected(..))));
         let answers = !is_silent && target.is_some_and(|node| state.is_running(node));
-        let is_new = command.waiting_since >= able.since
-            || matches!(command.wait_reason, WaitReason::Retry { .. });
-        if answers && (is_redirecting || state.plan.cluster.is_some() || !is_new) {
-            Obstacle::new(
-                ClientDelay,
-                format!("{name} was on its way from {old} to the primary"),
-            )
-        } else if state.plan.cluster.is_some() {
-            self.with_old_slot_map()
-        } else if state.plan.dns_name_at(address).is_some() {
+        let is_brief =
+            command.waiting_since + length <= command.waiting_since.max(able.since) + self.latency;
+        if let Some(node) = target.filter(|_| answers && !is_brief)
+            && let WaitReason::Reply(_) = command.wait_reason
+        {
+            return self.held_obstacle(state, node);
+        }
+        if answers && is_brief {
+            let why = format!("{name} was on its way from {old} to the primary");
+            return Obstacle::new(ClientDelay, why);
+        }
+        self.stale_obstacle(state, able, target, &old, None)
+    }
+
+    /// Explains a long wait for a reply from a running node that cannot serve the client.
+    pub(super) fn held_obstacle(&self, state: &DeploymentState<'_>, id: NodeId) -> Obstacle {
+        let node = state.node(id);
+        let reason = if node.failover != FailoverState::NoFailover {
+            ", whose FAILOVER had not ended"
+        } else if node.write_gate == Some(Gate::ClientPause) || node.successor.is_some() {
+            ", which had paused its clients"
+        } else if node.primary.is_some() {
+            ", a replica"
+        } else {
+            ""
+        };
+        Obstacle::new(
+            StaleClient,
+            format!(
+                "{} waited for a reply from {}{reason}",
+                self.name,
+                state.name(id)
+            ),
+        )
+    }
+
+    /// Says why the client stays at `target`, called `old`, which cannot serve it. `evidence` says
+    /// how its attempts there fail.
+    pub(super) fn stale_obstacle(
+        &self,
+        state: &DeploymentState<'_>,
+        able: &AbleServers<'_>,
+        target: Option<NodeId>,
+        old: &str,
+        evidence: Option<String>,
+    ) -> Obstacle {
+        let name = self.name;
+        let habit = evidence
+            .clone()
+            .unwrap_or_else(|| format!("{name} kept using {old}"));
+        let stale = |reason: &str| Obstacle::new(StaleClient, format!("{habit}{reason}"));
+        let is_replica =
+            target.is_some_and(|node| state.is_running(node) && state.node(node).primary.is_some());
+        if let Some(advice) = self.misleading_sentinel(state, able) {
+            return stale(&format!(": {}", advice.why));
+        }
+        if let Some(policy) = self.policy.filter(|_| state.plan.cluster.is_some()) {
+            let subject = evidence.map_or(name.to_owned(), |evidence| format!("{evidence}, and"));
+            return self.with_old_slot_map(policy, &subject);
+        }
+        if let Some(address) = self.last_address.or(self.last_lookup)
+            && state.plan.dns_name_at(address).is_some()
+            && let Some(current) = state.name_target(address)
+        {
             let host = state.plan.names().host_at(address);
-            if target == state.resolve(address) {
-                return stale(format!("the name {host} still led to {old}"));
-            }
-            let why = format!("{name} kept its connection to {old}, although {host} led elsewhere");
-            stale(why).governed_by(if answers { "on_readonly" } else { "on_timeout" })
-        } else if let Some(sentinel) = &self.policy.sentinel {
-            let reason = match sentinel.on_switch {
+            return if target.is_some_and(|node| current.nodes.contains(&node)) {
+                stale(&format!(": the name {host} still led to {old}"))
+            } else if self.dialled_at > current.since
+                && let Some(lookup) = self.lookup_obstacle(state, address)
+            {
+                stale(&format!(": {}", lookup.why))
+            } else {
+                stale(&format!(
+                    ": it kept its connection to {old}, although {host} led elsewhere"
+                ))
+                .governed_by(if is_replica {
+                    "on_readonly"
+                } else {
+                    "on_timeout"
+                })
+            };
+        }
+        match self.policy.map(|policy| &policy.sentinel) {
+            None => stale(""),
+            Some(Some(sentinel)) => stale(match sentinel.on_switch {
                 Some(_) => ", and had not acted on a +switch-master",
                 None => ": this client does not listen for +switch-master",
-            };
-            ClientView::misleading_name(state, able).unwrap_or_else(|| {
-                stale(format!("{name} kept using {old}{reason}")).governed_by("sentinel.on_switch")
             })
-        } else if answers && target.is_some_and(|node| state.node(node).primary.is_some()) {
-            stale(format!(
-                "{name} kept using {old}, which had become a replica"
-            ))
-            .governed_by("on_readonly")
-        } else {
-            stale(format!(
-                "{name} kept using {old}, since nothing told it of the new primary"
-            ))
+            .governed_by("sentinel.on_switch"),
+            Some(None) if is_replica => {
+                stale(&format!(": {old} was a replica")).governed_by("on_readonly")
+            }
+            Some(None) => stale(": nothing told it of the new primary"),
         }
     }
 
-    fn with_old_slot_map(&self) -> Obstacle {
-        let kept = format!("{} kept its old slot map", self.name);
+    fn with_old_slot_map(&self, policy: &Policy, subject: &str) -> Obstacle {
+        let kept = format!("{subject} kept its old slot map");
         let (trigger, events) = match self.last_outcome {
             Some(CommandOutcome::Disconnected) => {
                 (RefreshTrigger::LostConnection, "lost connections")
@@ -327,7 +377,7 @@ impl ClientView<'_> {
             Some(CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect)
             | None => return Obstacle::new(StaleClient, kept).governed_by("cluster.every"),
         };
-        let refreshes = self.policy.cluster.as_ref().is_some_and(|policy| {
+        let refreshes = policy.cluster.as_ref().is_some_and(|policy| {
             policy.on_trouble != RefreshPolicy::Never && policy.trouble.contains(&trigger)
         });
         let why = if refreshes {

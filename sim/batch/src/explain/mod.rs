@@ -6,16 +6,30 @@
 //! outage, `phases` then asks what prevents the next request from succeeding. Either no primary can
 //! serve it (`servers`, which asks `sentinel` or `cluster` why none has taken over), or the client
 //! does not know that primary or cannot reach it (`client`).
+//!
+//! Only a modelled client reports what it waits for. Every client has `traffic`, in which `attempts`
+//! finds the failed attempts and the loops of `redirects`. The time between two attempts is charged
+//! to the first one (`failures`).
+//!
+//! The same recording gives the `origins` of bad states, with the servers' `refusals`.
 
+mod attempts;
 mod client;
 mod cluster;
+mod failures;
+mod origins;
 mod phases;
+mod reconfiguration;
 mod recording;
+mod redirects;
+mod refusals;
 mod report;
 mod sentinel;
 mod servers;
 mod state;
 mod steps;
+mod traffic;
+mod view;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,6 +39,8 @@ use rebound_sim::results::{ReadOrWrite, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
+#[doc(hidden)]
+pub use report::FindingOrigin;
 pub use report::{
     ExplainedOutage, ExplainedRunReport, OutagePhase, OutagePhaseCause, RequiredSteps,
     RunExplanation,
@@ -57,6 +73,12 @@ impl<'a> WorstOutages<'a> {
         self.worst.is_empty()
     }
 
+    /// Returns whether [`RunExplanation::new`] repeats the run, and so verifies it.
+    #[doc(hidden)]
+    pub fn needs_second_run(&self, report: &RunReport) -> bool {
+        !self.is_empty() || report.findings.iter().any(origins::is_about_state)
+    }
+
     /// Repeats the run that this sink has observed, and splits its outages into phases. Returns one
     /// outage for each group that had any, the worst first.
     ///
@@ -70,13 +92,25 @@ impl<'a> WorstOutages<'a> {
         if self.is_empty() {
             return Ok(Vec::new());
         }
+        Ok(self.split(case, &self.repeat(case, report)?))
+    }
+
+    fn repeat<'c>(
+        &self,
+        case: &'c RunSpec,
+        report: &RunReport,
+    ) -> Result<OutageRecorder<'c>, Error> {
         let mut recorder = OutageRecorder::new(&case.plan, self.worst.values());
         case.compare(report, &case.run(&mut recorder)?)?;
+        Ok(recorder)
+    }
+
+    fn split(&self, case: &RunSpec, recorder: &OutageRecorder<'_>) -> Vec<ExplainedOutage> {
         let mut all = Vec::new();
         for group in 0..case.plan.groups.len() {
             let [reads, writes] = ReadOrWrite::ALL.map(|kind| {
                 let outage = self.worst.get(&(group, kind as usize))?;
-                Some(phases::explain(case, &recorder, outage))
+                Some(phases::explain(case, recorder, outage))
             });
             // An outage of both is reported as one of writes, which may end a little earlier.
             let covers = |writes: &ExplainedOutage, reads: &ExplainedOutage| {
@@ -88,7 +122,7 @@ impl<'a> WorstOutages<'a> {
             });
         }
         all.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
-        Ok(all)
+        all
     }
 }
 
@@ -139,8 +173,15 @@ impl RunExplanation {
         report: &RunReport,
         worst: &WorstOutages<'_>,
     ) -> Result<RunExplanation, Error> {
+        let (mut outages, mut origins) = (Vec::new(), Vec::new());
+        if worst.needs_second_run(report) {
+            let recorder = worst.repeat(case, report)?;
+            outages = worst.split(case, &recorder);
+            origins = origins::find(&case.plan, &recorder, report, &outages);
+        }
         Ok(RunExplanation {
-            outages: worst.explain(case, report)?,
+            outages,
+            origins,
             required_steps: steps::required_steps(case, report)?,
             programs: case.plan.program_reports(),
         })

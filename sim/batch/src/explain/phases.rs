@@ -6,11 +6,13 @@ use rebound_sim::results::ReadOrWrite;
 use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::NodeId;
 
-use super::client::{AbleServers, ClientView};
+use super::attempts::{AttemptFailure, Attempts, ReplyWait};
 use super::nanos_between;
 use super::recording::{ClientChange, OpenCommand, OutageRecorder};
 use super::report::{ExplainedOutage, Obstacle, OutagePhase, OutagePhaseCause};
-use super::servers::Requests;
+use super::traffic::TrafficEvent;
+use super::view::{AbleServers, ClientView};
+
 use super::state::DeploymentState;
 use crate::verify::RunSpec;
 
@@ -21,6 +23,8 @@ const ROUND_TRIPS: u64 = 8;
 struct Segment {
     since: Time,
     obstacle: Option<Obstacle>,
+    /// The node that has last served the client could do so again.
+    is_served: bool,
 }
 
 /// Returns the command whose wait explains the outage of `kind` at `shard`. A client that is blocked
@@ -39,7 +43,7 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
     let within = changes.iter().rev().filter(|(at, _)| *at <= outage.until);
     let mut commands = within.flat_map(|(_, change)| match change {
         ClientChange::Open(open) => &open[..],
-        ClientChange::Ended(..) | ClientChange::Verdict(..) | ClientChange::Lookup(..) => &[],
+        ClientChange::Traffic(_) | ClientChange::Lookup(..) => &[],
     });
     Some(commands.find(|it| it.kind == outage.kind)?.shard)
 }
@@ -59,10 +63,12 @@ pub(super) fn explain(
     attribute_idle_time(&mut segments, &group.name);
     let is_served = |it: &Segment| {
         let cause = it.obstacle.as_ref().map(|it| it.cause);
-        matches!(
-            cause,
-            None | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
-        )
+        it.is_served
+            || matches!(
+                cause,
+                None | Some(OutagePhaseCause::RedirectLoop)
+                    | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
+            )
     };
     let noticed = segments.partition_point(|it| it.since < outage.since);
     let lost = segments[..noticed].iter().rposition(is_served);
@@ -105,7 +111,8 @@ fn attribute_idle_time(segments: &mut [Segment], client: &str) {
     let idle = Obstacle::new(OutagePhaseCause::ClientDelay, why);
     let mut next: Option<&Obstacle> = None;
     for segment in segments.iter_mut().rev() {
-        let stale = next.filter(|it| it.cause == OutagePhaseCause::StaleClient);
+        let stale =
+            next.filter(|next| next.cause == OutagePhaseCause::StaleClient && !segment.is_served);
         let obstacle = (segment.obstacle).get_or_insert_with(|| stale.unwrap_or(&idle).clone());
         next = Some(obstacle);
     }
@@ -122,9 +129,12 @@ fn obstacle_segments(
     let plan = &*case.plan;
     let changes = &recorder.clients[&outage.client].changes[..];
     let (group, _) = plan.group_of(outage.client.0);
-    let success = ClientChange::Ended(outage.kind, shard, CommandOutcome::Served);
+    let is_success = |change: &ClientChange| {
+        matches!(change, ClientChange::Traffic(TrafficEvent::Ended(command, CommandOutcome::Served))
+            if (command.kind, command.shard) == (outage.kind, shard))
+    };
     let mut earlier = changes.iter().rev();
-    let served = earlier.find(|(at, change)| *at <= outage.since && *change == success);
+    let served = earlier.find(|(at, change)| *at <= outage.since && is_success(change));
     let first = served.or(changes.first()).map_or(outage.since, |it| it.0);
     let first = first.min(outage.since);
 
@@ -134,23 +144,13 @@ fn obstacle_segments(
     times.sort_unstable();
     times.dedup();
 
-    let mut client = ClientView {
-        name: &plan.groups[group].name,
-        policy: &plan.groups[group].policy,
-        requests: Requests {
-            from: plan.client_host(outage.client),
-            kind: outage.kind,
-            shard: plan.shard_of(shard),
-        },
-        latency: plan.longest_round_trip(group).times(ROUND_TRIPS),
-        last_outcome: None,
-        last_verdict: None,
-        last_peer: None,
-        lookups: Default::default(),
-    };
+    let latency = plan.longest_round_trip(group).times(ROUND_TRIPS);
+    let attempts = Attempts::scan(plan, changes, outage, shard, first, latency);
+    let mut waits = &attempts.waits[..];
+    let mut client = ClientView::new(plan, outage, shard, &attempts, latency);
     let mut state = DeploymentState::new(plan);
     let (mut events, mut changes) = (&recorder.events[..], changes);
-    let mut open: &[OpenCommand] = &[];
+
     let (mut servers, mut able_since) = (state.servers_of(client.requests), Time::ZERO);
     let mut segments: Vec<Segment> = Vec::new();
     for now in times {
@@ -166,50 +166,108 @@ fn obstacle_segments(
         let (due, later) = changes.split_at(changes.partition_point(|it| it.0 <= now));
         changes = later;
         for (at, change) in due {
-            match change {
-                ClientChange::Open(commands) => {
-                    open = commands;
-                    for command in commands {
-                        if let WaitReason::Connection(address) = command.wait_reason {
-                            client.last_peer = state.resolve(address);
-                        }
-                    }
-                }
-                ClientChange::Ended(_, own, outcome) if *own == shard => {
-                    client.last_outcome = Some(*outcome);
-                }
-                ClientChange::Ended(..) => {}
-                ClientChange::Lookup(name, answer) => {
-                    _ = client.lookups.insert(*name, answer.as_ref())
-                }
-                ClientChange::Verdict(node, verdict) => {
-                    client.last_verdict = Some((*at, *node, *verdict));
-                    client.last_peer = Some(*node);
-                }
-            }
+            client.apply(&state, shard, *at, change);
         }
+        if let Some((last, _)) = due.last() {
+            client.is_stalled =
+                changes.first().map_or(outage.until, |(next, _)| *next) > *last + latency;
+        }
+        while waits.first().is_some_and(|wait| wait.until <= now) {
+            waits = &waits[1..];
+        }
+        let mut is_served = false;
         let obstacle = match &servers {
             Err(obstacle) => Some(obstacle.clone()),
-            // Rebound does not know the state of a real client.
-            Ok(_) if plan.is_external(outage.client) => {
-                Some(Obstacle::new(OutagePhaseCause::Unexplained, "unexplained"))
-            }
             Ok(nodes) => {
-                let since = able_since;
-                let able = AbleServers { nodes, since };
-                client.last_rejection(&state, &able).or_else(|| {
-                    let command = representative_command(open, outage.kind, shard)?;
-                    let length = wait_length(changes, command, outage.until);
-                    Some(client.find_obstacle(&state, &able, command, length))
-                })
+                let able = AbleServers {
+                    nodes,
+                    since: able_since,
+                };
+                is_served = now < outage.since && client.could_be_served(&state, &able);
+                if client.policy.is_some() {
+                    let command = representative_command(client.open, outage.kind, shard);
+                    let wait = command
+                        .map(|command| (command, wait_length(changes, command, outage.until)));
+                    modelled_obstacle(&client, &state, &able, now, wait)
+                } else {
+                    // The settings of the presets do not apply to it.
+                    let obstacle = external_obstacle(&client, &state, &able, now, waits);
+                    obstacle.map(|obstacle| Obstacle {
+                        setting: None,
+                        ..obstacle
+                    })
+                }
             }
         };
-        if now == outage.since || segments.last().is_none_or(|it| it.obstacle != obstacle) {
-            let since = now;
-            segments.push(Segment { since, obstacle });
+        let is_new = |last: &Segment| last.obstacle != obstacle || last.is_served != is_served;
+        if now == outage.since || segments.last().is_none_or(is_new) {
+            segments.push(Segment {
+                since: now,
+                obstacle,
+                is_served,
+            });
         }
     }
     segments
+}
+
+/// Explains a modelled client that a node could serve. `wait` is its open command, with the length
+/// of its wait.
+fn modelled_obstacle(
+    client: &ClientView<'_>,
+    state: &DeploymentState<'_>,
+    able: &AbleServers<'_>,
+    now: Time,
+    wait: Option<(&OpenCommand, Duration)>,
+) -> Option<Obstacle> {
+    let failure = client.standing_failure(state, able, now);
+    let charge = |failure| client.failure_obstacle(state, able, failure);
+    let Some((command, length)) = wait else {
+        return failure
+            .map(charge)
+            .or_else(|| client.pause_obstacle(state, now));
+    };
+    let is_backoff = matches!(
+        command.wait_reason,
+        WaitReason::Redirect { .. } | WaitReason::Retry { .. } | WaitReason::Redial { .. }
+    );
+    let fails_again = now < client.attempts.last_failure_at;
+    let failure = failure.filter(|failure| {
+        // An open command's wait says why it is not sent.
+        **failure != AttemptFailure::Unsent
+            && (is_backoff || (length <= client.latency && fails_again))
+    });
+    Some(failure.map_or_else(
+        || client.find_obstacle(state, able, command, length),
+        charge,
+    ))
+}
+
+/// Explains a real client that a node could serve. `waits` begins with its oldest unfinished wait.
+fn external_obstacle(
+    client: &ClientView<'_>,
+    state: &DeploymentState<'_>,
+    able: &AbleServers<'_>,
+    now: Time,
+    waits: &[ReplyWait],
+) -> Option<Obstacle> {
+    let begun = waits.iter().take_while(|wait| wait.since <= now);
+    let mut current = begun.filter(|wait| now < wait.until);
+    let in_progress = || {
+        let why = format!("{} was connecting or sending", client.name);
+        Obstacle::new(OutagePhaseCause::ClientDelay, why)
+    };
+    current
+        .find_map(|wait| client.reply_obstacle(state, able, wait))
+        .or_else(|| {
+            Some(client.failure_obstacle(state, able, client.standing_failure(state, able, now)?))
+        })
+        .or_else(|| {
+            (!client.is_stalled && (client.last_contact.is_some() || !client.peers.is_empty()))
+                .then(in_progress)
+        })
+        .or_else(|| client.preparation_obstacle(state, able))
+        .or_else(|| client.pause_obstacle(state, now))
 }
 
 /// Returns for how long `command` waits for one thing in all, given the client's `later` changes.

@@ -3,19 +3,22 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::{CompactSort, Time};
-use rebound_net::HostId;
-use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
+use rebound_net::{HostId, OutgoingMessage};
+use rebound_sim::client::{ClientEvent, ClientId, PendingCommandInfo, WaitReason};
 use rebound_sim::dns::DnsAnswer;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{ClientOutage, Event, Record, Sink};
-use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, NodeId, ServerEvent};
+use rebound_sim::trace::{ClientOutage, Event, Record, Sink, TraceLevel};
+use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, Message, NodeId, ServerEvent};
+
+use super::refusals::Refusals;
+use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
 
 /// The most open commands of a client that are examined after one input.
 const MAX_EXAMINED_COMMANDS: usize = 256;
 
 /// The entries of a client that are kept from before its first outage.
-const LEAD_ENTRIES: usize = 1_024;
+const LEAD_ENTRIES: usize = 2_048;
 
 /// The oldest open command of one kind for one shard.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -25,17 +28,30 @@ pub(super) struct OpenCommand {
     pub(super) wait_reason: WaitReason,
     /// The time since which it has had this `wait_reason`.
     pub(super) waiting_since: Time,
-    number: u32,
+    pub(super) number: u32,
+}
+
+impl OpenCommand {
+    /// Returns the address at which it waits.
+    pub(super) fn address(&self) -> Option<Addr> {
+        match self.wait_reason {
+            WaitReason::Reply(to)
+            | WaitReason::Element(to)
+            | WaitReason::Connection(to)
+            | WaitReason::Turn(to)
+            | WaitReason::Retry { to, .. }
+            | WaitReason::Redial { to, .. } => Some(to),
+            WaitReason::Redirect { .. } | WaitReason::Primary | WaitReason::Topology => None,
+        }
+    }
 }
 
 /// A change in the state of a watched client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ClientChange {
+    /// Only modelled clients report their open commands.
     Open(Vec<OpenCommand>),
-    /// A command of this kind for this shard has ended.
-    Ended(ReadOrWrite, NodeId, CommandOutcome),
-    /// A node has decided on one of its commands.
-    Verdict(NodeId, GateVerdict),
+    Traffic(TrafficEvent),
     /// It has looked up a name, and has had this answer or none.
     Lookup(Addr, Option<DnsAnswer>),
 }
@@ -46,13 +62,14 @@ pub(super) struct ClientHistory {
     pub(super) changes: Vec<(Time, ClientChange)>,
     /// The start of its first outage, and the end of its last one.
     period: (Time, Time),
-    /// The shard of each open command, by number.
-    shards: BTreeMap<u32, NodeId>,
+    traffic: TrafficDecoder,
     open: Vec<OpenCommand>,
 }
 
 impl ClientHistory {
     fn push(&mut self, at: Time, change: ClientChange) {
+        // A busy client's send time lies ahead of the trace.
+        let at = self.changes.last().map_or(at, |(last, _)| at.max(*last));
         if at < self.period.0 && self.changes.len() == 2 * LEAD_ENTRIES {
             self.changes.drain(..LEAD_ENTRIES);
         }
@@ -68,6 +85,7 @@ pub(super) struct OutageRecorder<'a> {
     /// The events of servers, Sentinels and faults.
     pub(super) events: Vec<Record>,
     pub(super) clients: BTreeMap<ClientId, ClientHistory>,
+    pub(super) refusals: Refusals,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
 }
@@ -90,31 +108,46 @@ impl<'a> OutageRecorder<'a> {
             plan,
             events: Vec::new(),
             clients,
+            refusals: Refusals::default(),
             write_gates: vec![None; plan.nodes.len()],
         }
+    }
+
+    fn history_at(&mut self, host: HostId) -> Option<&mut ClientHistory> {
+        self.clients.get_mut(&self.plan.client_at(host)?)
     }
 
     fn record_client(&mut self, at: Time, client: ClientId, event: ClientEvent) {
         let Some(history) = self.clients.get_mut(&client) else {
             return;
         };
-        if let ClientEvent::Issued { command, keys, .. } = event {
+        if let ClientEvent::Issued {
+            command,
+            kind,
+            keys,
+            ..
+        } = event
+        {
             let cluster = self.plan.cluster.as_ref();
             let owner = cluster.and_then(|cluster| {
                 cluster.initial_owner(HashSlot::of_key(keys.key(0), cluster.keys_per_tag))
             });
-            history.shards.insert(command, owner.unwrap_or(NodeId(0)));
+            let issued = IssuedCommand {
+                number: command,
+                kind: ReadOrWrite::of(kind),
+                shard: owner.unwrap_or(NodeId(0)),
+                is_blocking: kind.is_blocking_pop(),
+                issued_at: at,
+            };
+            history.traffic.commands.insert(command, issued);
         } else if let ClientEvent::Ended {
-            command,
-            kind,
-            outcome,
-            ..
+            command, outcome, ..
         } = event
-            && let Some(shard) = history.shards.remove(&command)
+            && let Some(command) = history.traffic.commands.remove(&command)
         {
             history.push(
                 at,
-                ClientChange::Ended(ReadOrWrite::of(kind), shard, outcome),
+                ClientChange::Traffic(TrafficEvent::Ended(command, outcome)),
             );
         }
     }
@@ -129,16 +162,44 @@ pub(super) fn closed_gate(verdict: GateVerdict) -> Option<Gate> {
 }
 
 impl Sink for OutageRecorder<'_> {
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
+    }
+
+    fn sent(&mut self, sent: &OutgoingMessage<Message>) {
+        if let Message::Request(request) = sent.message
+            && let Some(history) = self.history_at(sent.from)
+        {
+            let event = history
+                .traffic
+                .decode_request(sent.conn, sent.to, request.tag);
+            history.push(sent.at, ClientChange::Traffic(event));
+        }
+    }
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        if host.0 < self.plan.servers() {
+            self.refusals.observe_log(at, host, line);
+        }
+    }
+
     fn looked_up(&mut self, at: Time, host: HostId, name: Addr, answer: Option<&DnsAnswer>) {
-        let client = self.plan.client_at(host);
-        if let Some(history) = client.and_then(|client| self.clients.get_mut(&client)) {
+        if let Some(history) = self.history_at(host) {
             history.push(at, ClientChange::Lookup(name, answer.cloned()));
         }
     }
 
     fn record(&mut self, record: &Record) {
+        self.refusals.observe(self.plan, record);
         let is_kept = match record.event {
-            Event::Net(_) => false,
+            Event::Net(event) => {
+                if let Some(history) = self.history_at(observing_host(&event))
+                    && let Some(event) = history.traffic.decode(record.at, &event)
+                {
+                    history.push(record.at, ClientChange::Traffic(event));
+                }
+                false
+            }
             Event::Client(client, event) => {
                 self.record_client(record.at, client, event);
                 false
@@ -146,16 +207,9 @@ impl Sink for OutageRecorder<'_> {
             Event::Node(
                 node,
                 ServerEvent::Gate {
-                    peer,
-                    command,
-                    verdict,
-                    ..
+                    command, verdict, ..
                 },
             ) => {
-                let client = self.plan.client_at(peer);
-                if let Some(history) = client.and_then(|client| self.clients.get_mut(&client)) {
-                    history.push(record.at, ClientChange::Verdict(node, verdict));
-                }
                 // Some states of a node show only in its answers.
                 let (last, gate) = (
                     &mut self.write_gates[usize::from(node.0)],
@@ -194,7 +248,11 @@ impl Sink for OutageRecorder<'_> {
         let mut open: Vec<OpenCommand> = Vec::new();
         for pending in commands {
             let (kind, number) = (ReadOrWrite::of(pending.kind), pending.command);
-            let shard = history.shards.get(&number).copied().unwrap_or(NodeId(0));
+            let shard = history
+                .traffic
+                .commands
+                .get(&number)
+                .map_or(NodeId(0), |command| command.shard);
             if open.iter().any(|it| (it.kind, it.shard) == (kind, shard)) {
                 continue;
             }

@@ -85,6 +85,10 @@ pub struct RunExplanation {
     /// would take too long.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub required_steps: Vec<RequiredSteps>,
+    /// The origins of the findings about states of the servers, where the run shows them.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub origins: Vec<FindingOrigin>,
     /// The programs that took part. Missing if there were none.
     // A copy of `RunExtensions::programs`, kept because this field has been released.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -98,6 +102,27 @@ impl RunExplanation {
         let own = all.find(|it| it.check == finding.check && it.cause == finding.cause)?;
         Some(&own.steps)
     }
+
+    /// Returns the origin of a finding of `report`, if it is known.
+    #[doc(hidden)]
+    pub fn origin_of(&self, finding: &Finding, report: &RunReport) -> Option<&FindingOrigin> {
+        (self.origins.iter()).find(|origin| report.findings.get(origin.finding) == Some(finding))
+    }
+}
+
+/// The party that caused a bad state of the servers, and the reason why the state lasted.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FindingOrigin {
+    /// The index in `findings`.
+    pub finding: usize,
+    /// The state as a clause, if it lasts until the end of the run and no outage shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub final_state: Option<String>,
+    /// The explanation, in sentences.
+    pub why: String,
 }
 
 /// The timeline steps that are enough for a kind of finding with the run's seed. The others
@@ -194,6 +219,9 @@ pub enum OutagePhaseCause {
     ClientDelay,
     /// Rebound could not attribute the time.
     Unexplained,
+    /// A node could serve it, but redirects led the client in a circle.
+    #[doc(hidden)]
+    RedirectLoop,
 }
 
 /// The reason why a request cannot succeed at one instant.

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Plan, SentinelPlan};
-use rebound_sim::sentinel::{InstanceId, SentinelEvent};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::valkey::{LinkState, NodeId};
 
 use super::report::Obstacle;
 use super::state::DeploymentState;
+
+/// The time within which a new process reads its configuration.
+const START_UP: Duration = Duration::secs(1);
 
 /// The progress of one Sentinel's own failover attempt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -26,6 +29,14 @@ pub(super) struct SentinelState {
     pub(super) is_running: bool,
     /// The primary that it names, or `None` after `SENTINEL REMOVE`.
     pub(super) primary: Option<NodeId>,
+    /// The primary in `SENTINEL MASTERS`. For a leader that is the old one until its failover ends.
+    pub(super) monitored: Option<NodeId>,
+    /// The last event at which it emptied its list of replicas.
+    pub(super) relisted: Option<(Time, SentinelEvent)>,
+    /// The replicas that it has added since then.
+    replicas: BTreeSet<NodeId>,
+    /// The time of its last restart.
+    started_at: Option<Time>,
     /// The nodes that it has in SDOWN.
     pub(super) sdown_nodes: BTreeSet<NodeId>,
     /// The last time at which it put its primary in SDOWN.
@@ -40,6 +51,10 @@ impl SentinelState {
         let state = SentinelState {
             is_running: true,
             primary: plan.sentinel.as_ref().map(|it| it.primary),
+            monitored: plan.sentinel.as_ref().map(|sentinel| sentinel.primary),
+            relisted: None,
+            replicas: BTreeSet::new(),
+            started_at: None,
             sdown_nodes: BTreeSet::new(),
             primary_down_at: Time::ZERO,
             has_odown: false,
@@ -47,6 +62,11 @@ impl SentinelState {
             attempt: None,
         };
         plan.sentinels().map(|_| state.clone()).collect()
+    }
+
+    /// Returns false if `node` is certainly not among its replicas.
+    pub(super) fn may_list(&self, node: NodeId) -> bool {
+        self.relisted.is_none() || self.replicas.contains(&node)
     }
 
     fn forget_failure(&mut self) {
@@ -64,13 +84,24 @@ impl SentinelState {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         };
+        if matches!(what, E::SwitchPrimary | E::Monitor) {
+            self.monitored = node;
+        }
+        // At its start, a Sentinel logs `+monitor` and reads its replicas from its file.
+        let is_starting = self.started_at.is_some_and(|start| at <= start + START_UP);
+        if matches!(what, E::SwitchPrimary | E::Reset) || (what == E::Monitor && !is_starting) {
+            self.relisted = Some((at, what));
+            self.replicas.clear();
+        }
         match what {
             E::Stopped => self.is_running = false,
             E::Dies | E::HostDown => {
                 (self.is_running, self.is_in_tilt) = (false, false);
                 self.forget_failure();
             }
-            E::GoesOn | E::StartsAgain => self.is_running = true,
+            E::GoesOn => self.is_running = true,
+            E::StartsAgain => (self.is_running, self.started_at) = (true, Some(at)),
+            E::MetReplica => self.replicas.extend(node),
             E::Down => {
                 self.sdown_nodes.extend(node);
                 if node == self.primary {
@@ -88,7 +119,7 @@ impl SentinelState {
                 self.primary = node;
                 self.forget_failure();
             }
-            E::Removed => self.primary = None,
+            E::Removed => (self.primary, self.monitored) = (None, None),
             E::Reset => self.forget_failure(),
             _ if what.aborts_failover() => self.attempt = Some(FailoverAttempt::Aborted(what, at)),
             _ => {}
@@ -97,6 +128,50 @@ impl SentinelState {
 }
 
 impl DeploymentState<'_> {
+    pub(super) fn running_sentinels(&self) -> impl Iterator<Item = (SentinelId, &SentinelState)> {
+        self.plan
+            .sentinels()
+            .zip(&self.sentinels)
+            .filter(|(_, sentinel)| sentinel.is_running)
+    }
+
+    /// Returns the end of a clause which says that a running node was marked down.
+    pub(super) fn despite_running(&self, node: NodeId) -> String {
+        let place = self.node(node).moved_to.map_or("", |_| " at a new address");
+        format!(", although {} ran{place}", self.name(node))
+    }
+
+    /// Says what the last leader that found no replica knew of the `running` ones.
+    fn describe_leaders_view(&self, running: &[NodeId]) -> Option<String> {
+        let leaders = self.running_sentinels().filter_map(|(id, sentinel)| {
+            let FailoverAttempt::Aborted(SentinelEvent::NoGoodReplica, at) = sentinel.attempt?
+            else {
+                return None;
+            };
+            Some((at, id, sentinel))
+        });
+        let (_, id, leader) = leaders.max_by_key(|(at, ..)| *at)?;
+        let describe = |node: &NodeId| {
+            let name = self.name(*node);
+            if leader.sdown_nodes.contains(node) {
+                Some(format!(
+                    "still had {name} marked down{}",
+                    self.despite_running(*node)
+                ))
+            } else {
+                (!leader.may_list(*node)).then(|| format!("did not list {name} as a replica"))
+            }
+        };
+        let reasons: Vec<String> = running.iter().filter_map(describe).take(2).collect();
+        (!reasons.is_empty()).then(|| {
+            format!(
+                ": the leader {} {}",
+                self.plan.names().sentinel(id),
+                reasons.join(", and ")
+            )
+        })
+    }
+
     /// Says why the Sentinels have not replaced `primary`.
     pub(super) fn sentinel_stage(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
         let running = || self.sentinels.iter().filter(|it| it.is_running);
@@ -111,7 +186,10 @@ impl DeploymentState<'_> {
                     let why = format!("Sentinel waited for {name}, the replica that it had chosen");
                     return Obstacle::describe_no_primary(why).governed_by("failover-timeout");
                 }
-                FailoverAttempt::Promoting(_) | FailoverAttempt::Selecting => {
+                FailoverAttempt::Selecting => {
+                    return Obstacle::describe_no_primary("Sentinel was looking for a replica");
+                }
+                FailoverAttempt::Promoting(_) => {
                     return Obstacle::describe_no_primary("Sentinel was promoting a replica");
                 }
                 FailoverAttempt::Electing | FailoverAttempt::Aborted(..) => {}
@@ -206,7 +284,10 @@ impl DeploymentState<'_> {
             )
             .governed_by("down-after-milliseconds")
         } else {
-            Obstacle::describe_no_primary("Sentinel had found no replica that it could promote")
+            let view = self.describe_leaders_view(&running).unwrap_or_default();
+            Obstacle::describe_no_primary(format!(
+                "Sentinel had found no replica that it could promote{view}"
+            ))
         }
     }
 }

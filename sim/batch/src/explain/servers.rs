@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use rebound_engine::CompactSort;
 use rebound_net::HostId;
 use rebound_sim::results::ReadOrWrite;
+
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{ClusterHealth, FailoverState, Gate, NodeId};
 
@@ -52,6 +53,17 @@ impl DeploymentState<'_> {
         });
         let obstacle = current.and_then(|node| self.obstacle_at(node, requests));
         Err(obstacle.unwrap_or_else(|| self.why_only_replicas(requests.shard)))
+    }
+
+    /// Returns why no node of a shard accepts writes, whatever the paths of clients are.
+    pub(super) fn why_no_primary(&self, shard: usize) -> Option<Obstacle> {
+        // No fault affects the paths of a host that does not exist.
+        let requests = Requests {
+            from: HostId(u32::MAX),
+            kind: ReadOrWrite::Write,
+            shard,
+        };
+        self.servers_of(requests).err()
     }
 
     /// Returns why a node does not answer anyone, as a clause.

@@ -7,13 +7,15 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
-    Addr, AddressBook, ClusterEvent, ClusterHealth, FailoverState, Gate, LinkState, NodeId,
-    ProcessEvent, Role, ServerEvent,
+    Addr, AddressBook, ClusterEvent, ClusterHealth, CommandKind, FailoverState, Gate, LinkState,
+    NodeId, ProcessEvent, Reply, Role, ServerEvent,
 };
 
 use super::cluster::ElectionState;
+use super::reconfiguration::ReplicaOfSender;
 use super::recording::closed_gate;
 use super::sentinel::SentinelState;
 
@@ -34,6 +36,8 @@ pub(super) enum ProcessState {
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeState {
     pub(super) process: ProcessState,
+    /// Its current process has reported a role.
+    has_role: bool,
     /// Its primary when it last ran, or `None` if it was one.
     pub(super) primary: Option<Addr>,
     pub(super) link: LinkState,
@@ -48,7 +52,18 @@ pub(super) struct NodeState {
     /// The gate that has stopped the last write.
     pub(super) write_gate: Option<Gate>,
     /// The address at which it listens, if it has left its first one.
-    moved_to: Option<Addr>,
+    pub(super) moved_to: Option<Addr>,
+    /// The time at which its process stopped being a primary.
+    pub(super) demoted_at: Option<Time>,
+    /// The last change of its process, its role or its primary.
+    pub(super) reconfigured_at: Time,
+    pub(super) reconfigured_by: Option<ReplicaOfSender>,
+    /// It has restarted, and still has the role and the primary with which it did.
+    pub(super) is_as_restarted: bool,
+    /// The last `REPLICAOF` that it was sent, until that takes effect.
+    pub(super) last_order: Option<(Time, ReplicaOfSender)>,
+    /// The number of links that its primary has closed for their output buffer.
+    pub(super) buffer_overflows: u64,
     /// The node that its shard was formed with. A deployment without a cluster is one shard.
     pub(super) shard: usize,
     /// In a cluster: true if it claims no slots.
@@ -60,6 +75,13 @@ pub(super) struct NodeState {
     pub(super) election: ElectionState,
 }
 
+/// The nodes to which a host name leads.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NameTarget {
+    pub(super) nodes: Vec<NodeId>,
+    pub(super) since: Time,
+}
+
 /// The state of all nodes, Sentinels and paths.
 pub(super) struct DeploymentState<'a> {
     pub(super) plan: &'a Plan,
@@ -69,8 +91,10 @@ pub(super) struct DeploymentState<'a> {
     faults: BTreeMap<(HostId, HostId, FaultKind), u32>,
     /// By path: the last time at which a fault that held up its packets has ended.
     healed_at: BTreeMap<(HostId, HostId), Time>,
-    /// The node to which each host name has last been pointed.
-    names: BTreeMap<Addr, NodeId>,
+    /// The last target of each host name.
+    names: BTreeMap<Addr, NameTarget>,
+    /// The last event that can give a client's next attempt another outcome, apart from a new primary.
+    pub(super) routing_changed_at: Time,
 }
 
 impl<'a> DeploymentState<'a> {
@@ -89,8 +113,17 @@ impl<'a> DeploymentState<'a> {
             faults: BTreeMap::new(),
             healed_at: BTreeMap::new(),
             names: names
-                .filter_map(|(name, nodes)| Some((name, *nodes.first()?)))
+                .map(|(name, nodes)| {
+                    (
+                        name,
+                        NameTarget {
+                            nodes: nodes.to_vec(),
+                            since: Time::ZERO,
+                        },
+                    )
+                })
                 .collect(),
+            routing_changed_at: Time::ZERO,
         }
     }
 
@@ -112,13 +145,48 @@ impl<'a> DeploymentState<'a> {
 
     /// Returns the node that listens at an address, or to which a host name leads.
     pub(super) fn resolve(&self, address: Addr) -> Option<NodeId> {
-        if let Some(node) = self.names.get(&address) {
-            return Some(*node);
+        if let Some(target) = self.name_target(address) {
+            return target.nodes.first().copied();
         }
         let node = self.plan.addresses.node(address)?;
         let moved_to = self.node(node).moved_to;
         let is_name = self.plan.dns().record_at(address).is_some();
         (is_name || moved_to.is_none_or(|to| to == address)).then_some(node)
+    }
+
+    pub(super) fn name_target(&self, name: Addr) -> Option<&NameTarget> {
+        self.names.get(&name)
+    }
+
+    /// A name with several targets has an event for each.
+    fn point_name(&mut self, at: Time, name: Addr, node: NodeId) {
+        let target = self.names.entry(name).or_default();
+        if target.since < at || at == Time::ZERO {
+            *target = NameTarget {
+                nodes: Vec::new(),
+                since: at,
+            };
+        }
+        target.nodes.push(node);
+        self.routing_changed_at = at;
+    }
+
+    /// Returns whether a request that `host` sent to `node` at `time` gets no answer for now.
+    pub(super) fn is_silent(&self, host: HostId, node: NodeId, time: Time) -> bool {
+        self.node(node).process == ProcessState::HostDown
+            || self.has_fault(node, FaultKind::Pause)
+            || self.is_cut(host, self.plan.node_host(node))
+            || self.was_disrupted(host, node, time)
+    }
+
+    /// Returns whether a fault delays the answers of `node` to `host`.
+    pub(super) fn is_slow(&self, host: HostId, node: NodeId) -> bool {
+        self.has_fault(node, FaultKind::Slow)
+            || self.path_has(
+                host,
+                self.plan.node_host(node),
+                &[FaultKind::Spike, FaultKind::Loss],
+            )
     }
 
     /// Returns whether a fault of this kind affects a node.
@@ -155,9 +223,29 @@ impl<'a> DeploymentState<'a> {
             Event::Node(id, event) => self.apply_server_event(record.at, id, event),
             Event::Sentinel {
                 by, what, about, ..
-            } => self.sentinels[usize::from(by.0)].apply(record.at, what, about),
+            } => self.apply_sentinel_event(record.at, by, what, about),
             Event::Fault { kind, of, from, to } => self.apply_fault(record.at, kind, of, from, to),
             Event::Net(_) | Event::Client(..) => {}
+        }
+    }
+
+    fn apply_sentinel_event(
+        &mut self,
+        at: Time,
+        by: SentinelId,
+        what: SentinelEvent,
+        about: InstanceId,
+    ) {
+        let sentinel = &mut self.sentinels[usize::from(by.0)];
+        sentinel.apply(at, what, about);
+        if let InstanceId::Node(node) = about
+            && let Some(sender) =
+                ReplicaOfSender::of_event(by, what, sentinel.monitored == Some(node))
+        {
+            self.nodes[usize::from(node.0)].record_order(at, sender);
+        }
+        if what == SentinelEvent::SwitchPrimary {
+            self.routing_changed_at = at;
         }
     }
 
@@ -171,6 +259,7 @@ impl<'a> DeploymentState<'a> {
                 ProcessState::Starting
             }
             FaultKind::Healed => {
+                self.routing_changed_at = at;
                 self.healed_at.insert((from, to), at);
                 // A node's fault is traced as healed only when the last of its kind ends.
                 let left = self.faults.remove(&(from, to, of)).filter(|_| from != to);
@@ -198,6 +287,7 @@ impl<'a> DeploymentState<'a> {
         }
         *node = NodeState {
             process,
+            reconfigured_at: at,
             primary: node.primary,
             promoted_at: node.promoted_at,
             moved_to: node.moved_to,
@@ -223,6 +313,14 @@ impl<'a> DeploymentState<'a> {
                 }
                 if node.primary != primary {
                     node.election = ElectionState::Idle;
+                }
+                if !std::mem::replace(&mut node.has_role, true) {
+                    (node.reconfigured_at, node.is_as_restarted) = (at, at > Time::ZERO);
+                } else if node.primary != primary {
+                    node.record_reconfiguration(at);
+                    if node.primary.is_none() {
+                        node.demoted_at = Some(at);
+                    }
                 }
                 if node.link == LinkState::Up && link != LinkState::Up {
                     node.link_lost_at = Some(at);
@@ -252,11 +350,21 @@ impl<'a> DeploymentState<'a> {
             }
             ServerEvent::Process(ProcessEvent::Moves { to }) => {
                 node.moved_to = Some(to);
-                self.names.insert(to, id);
+                self.point_name(at, to, id);
             }
             ServerEvent::Process(ProcessEvent::ReachedBy { name }) => {
-                self.names.insert(name, id);
+                self.point_name(at, name, id);
             }
+            ServerEvent::Process(ProcessEvent::OutputBufferFull { peer, .. }) => {
+                if let Some(replica) = self.plan.node_at(peer) {
+                    self.nodes[usize::from(replica.0)].buffer_overflows += 1;
+                }
+            }
+            ServerEvent::Operator {
+                command: CommandKind::ReplicaOf,
+                reply: Reply::Ok,
+                ..
+            } => node.record_order(at, ReplicaOfSender::Operator),
             ServerEvent::Cluster(event) => self.apply_cluster_event(id, event),
             ServerEvent::Gate { .. }
             | ServerEvent::Process(_)

@@ -33,6 +33,10 @@ pub(crate) enum EventKind {
     PubSub,
     /// A reply to the operator, or an event of a Sentinel.
     Control,
+    /// A host name got a new target.
+    Repointed,
+    /// A primary decided on a `PSYNC`.
+    Resync,
     /// Any other event. No check subscribes to it.
     Other,
 }
@@ -77,9 +81,9 @@ impl EventKind {
             ServerEvent::Repeated { .. } => EventKind::Repeated,
             ServerEvent::Published { .. } => EventKind::PubSub,
             ServerEvent::Operator { .. } => EventKind::Control,
-            ServerEvent::Released { .. } | ServerEvent::Process(_) | ServerEvent::Resync { .. } => {
-                EventKind::Other
-            }
+            ServerEvent::Process(ProcessEvent::ReachedBy { .. }) => EventKind::Repointed,
+            ServerEvent::Resync { .. } => EventKind::Resync,
+            ServerEvent::Released { .. } | ServerEvent::Process(_) => EventKind::Other,
         }
     }
 

@@ -386,6 +386,7 @@ impl CheckState {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Nodes,
         EventKind::Control,
+        EventKind::Repointed,
         EventKind::Hop,
         EventKind::Ended,
     ]);
@@ -412,6 +413,7 @@ impl CheckState {
                 self.role_log.observe(now, event);
                 self.failovers.observe(now, event, &self.primaries);
             }
+            EventKind::Repointed => self.role_log.observe(now, event),
             EventKind::Control => self.failovers.observe(now, event, &self.primaries),
             EventKind::Hop | EventKind::Ended => self.chains.observe(now, event),
             EventKind::Delivered
@@ -422,6 +424,7 @@ impl CheckState {
             | EventKind::Element
             | EventKind::Repeated
             | EventKind::PubSub
+            | EventKind::Resync
             | EventKind::Other => {}
         }
     }

@@ -39,10 +39,12 @@ pub(super) struct OrphanedReplicaCheck {
     last_fault: Time,
     /// By node: the address to which it has last moved, and when.
     moves: Vec<Option<(Addr, Time)>>,
+    /// By node: the last time at which it was granted a resync.
+    last_grants: Vec<Option<Time>>,
 }
 
 impl Check for OrphanedReplicaCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Resync]);
 
     fn new(plan: &Arc<Plan>) -> OrphanedReplicaCheck {
         OrphanedReplicaCheck {
@@ -50,10 +52,16 @@ impl Check for OrphanedReplicaCheck {
             links: vec![None; plan.nodes.len()],
             last_fault: Time::ZERO,
             moves: vec![None; plan.nodes.len()],
+            last_grants: vec![None; plan.nodes.len()],
         }
     }
 
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
+        if let Event::Node(_, ServerEvent::Resync { peer, .. }) = *event
+            && let Some(replica) = self.plan.node_at(peer)
+        {
+            self.last_grants[usize::from(replica.0)] = Some(now);
+        }
         if let Event::Fault { .. } = event {
             self.last_fault = now;
         }
@@ -150,13 +158,16 @@ impl OrphanedReplicaCheck {
             let since = link.down_since?;
             let stable_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
+            let is_looping = link.resyncs[0].is_some_and(|first| first >= stable_since);
+            // A real replica also reports a sync while the primary refuses its `SYNC`.
+            let is_granted = self.last_grants[usize::from(replica.0)] >= link.resyncs[0];
             let reason = if let Some(version) = link.rejected_rdb_version {
                 format!(" It cannot load snapshots of RDB version {version}.")
-            } else if link.resyncs[0].is_some_and(|first| first >= stable_since) {
+            } else if is_looping && is_granted {
                 format!(
                     " It started at least {RESYNC_LOOP} full resyncs without a fault between them."
                 )
-            } else if end.since(since.max(stable_since)) > allowed + full_resync {
+            } else if is_looping || end.since(since.max(stable_since)) > allowed + full_resync {
                 String::new()
             } else {
                 return None;

@@ -29,7 +29,7 @@ pub(super) struct SlotOwner {
 
 /// The reason why a command kept being redirected.
 pub(super) enum RedirectLoopDiagnosis<'a> {
-    /// This redirect named a DNS name that resolved to the redirecting node.
+    /// This redirect named a DNS name by which the client returned to the redirecting node.
     OwnName(&'a TrackedRedirect),
     /// The first node had demoted itself, and the second had not promoted itself yet.
     HandOver(NodeId, NodeId),
@@ -107,13 +107,7 @@ impl<'a> RedirectChainAnalysis<'a> {
 
     fn describe_one(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
         match why {
-            RedirectLoopDiagnosis::OwnName(hop) => {
-                let from = self.name(hop.from);
-                format!(
-                    "{from} sent the client to {}, which resolved to {from} itself.",
-                    self.plan.names().address(hop.to)
-                )
-            }
+            RedirectLoopDiagnosis::OwnName(hop) => self.describe_own_name(hop),
             RedirectLoopDiagnosis::HandOver(old, new) => format!(
                 "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other (gate StandaloneRedirect).",
                 self.name(*old),
@@ -136,9 +130,10 @@ impl<'a> RedirectChainAnalysis<'a> {
                 "Each of these nodes was a replica, and sent the client to its primary.".to_owned()
             }
             RedirectLoopDiagnosis::SlotMigration(slot, from) => format!(
-                "Slot {} was being moved from {}, which redirected commands for keys that it did not have (ASK).",
+                "Slot {} was being moved from {}, which redirected commands for keys that it did not have (ASK).{}",
                 slot.0,
-                self.name(*from)
+                self.name(*from),
+                self.describe_refused_ask().unwrap_or_default()
             ),
             RedirectLoopDiagnosis::OwnersDisagree(slot, one, other) => {
                 let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
@@ -173,6 +168,50 @@ impl<'a> RedirectChainAnalysis<'a> {
                 "Each redirect was correct when it was sent.".to_owned()
             }
         }
+    }
+
+    fn describe_own_name(&self, hop: &TrackedRedirect) -> String {
+        let (from, name) = (self.name(hop.from), self.plan.names().address(hop.to));
+        let initial = || {
+            Some((
+                Time::ZERO,
+                self.plan.names[self.plan.dns_name_at(hop.to)?].to_vec(),
+            ))
+        };
+        match self
+            .state
+            .role_log
+            .name_targets(hop.to, hop.at)
+            .or_else(initial)
+        {
+            Some((since, targets)) if !targets.contains(&hop.from) => format!(
+                "{from} sent the client to {name}, which had led to {} since {since}, but the client came back to {from}.",
+                self.name(targets[0])
+            ),
+            Some(_) | None => {
+                format!("{from} sent the client to {name}, which resolved to {from} itself.")
+            }
+        }
+    }
+
+    /// Describes the redirect with which the target of an `ASK` sent the client back.
+    fn describe_refused_ask(&self) -> Option<String> {
+        let (ask, back) = self.back_and_forth().find(|(ask, back)| {
+            matches!(
+                (ask.via, back.via),
+                (RedirectKind::Ask(_), RedirectKind::Moved(_))
+            )
+        })?;
+        let role = if back.status.role == Role::Replica {
+            "replica"
+        } else {
+            "primary"
+        };
+        Some(format!(
+            " The target {} was a {role}, and answered MOVED {}.",
+            self.name(back.from),
+            self.name(ask.from)
+        ))
     }
 
     fn describe_repeated(&self, hops: &[TrackedRedirect]) -> String {

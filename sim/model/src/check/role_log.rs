@@ -3,7 +3,7 @@
 use super::primaries::NodeRoleOrDown;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
-use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent};
+use rebound_server::valkey::{Addr, ClusterEvent, FailoverEnd, NodeId, ProcessEvent, ServerEvent};
 
 /// The state that a node entered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -31,6 +31,8 @@ pub(super) struct RoleLogEntry {
 pub(super) struct RoleLog {
     entries: Vec<RoleLogEntry>,
     elections: Vec<(Time, NodeId, ClusterEvent)>,
+    /// The new targets of host names. A name with several has an entry for each.
+    name_targets: Vec<(Time, Addr, NodeId)>,
 }
 
 impl RoleLog {
@@ -51,6 +53,12 @@ impl RoleLog {
                 && affects_ownership(node, what)
             {
                 self.elections.push((at, node, what));
+            } else if let Event::Node(
+                node,
+                ServerEvent::Process(ProcessEvent::ReachedBy { name }),
+            ) = *event
+            {
+                self.name_targets.push((at, name, node));
             }
             return;
         };
@@ -58,6 +66,18 @@ impl RoleLog {
         if self.changes_of(node).next_back().map(|last| last.became) != Some(became) {
             self.entries.push(RoleLogEntry { at, node, became });
         }
+    }
+
+    /// Returns the last time up to `time` at which `name` was repointed, and its targets since then.
+    pub(super) fn name_targets(&self, name: Addr, time: Time) -> Option<(Time, Vec<NodeId>)> {
+        let entries = || {
+            self.name_targets
+                .iter()
+                .filter(|(at, own, _)| *own == name && *at <= time)
+        };
+        let (since, ..) = entries().next_back()?;
+        let latest = entries().filter(|(at, ..)| at == since);
+        Some((*since, latest.map(|(.., node)| *node).collect()))
     }
 
     /// Returns the role changes of `node`, oldest first.

@@ -62,6 +62,25 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
+        r"{a} sent the client to {b}, which had led to {c} since {t}, but the client came back to {d}\.",
+        |c| {
+            let target = c.node("c")?;
+            let was_repointed = c.seen.events().any(|(at, event)| {
+                matches!(*event, Event::Node(node, ServerEvent::Process(ProcessEvent::ReachedBy { .. })) if node == target)
+                    && c.is_printed("t", at)
+            });
+            let mut pairs = c.finding.chain.windows(2);
+            let came_back = pairs.any(|hops| hops.iter().all(|hop| hop.what.node == c.text("d")));
+            Some(came_back && (was_repointed || c.is_printed("t", Time::ZERO)))
+        },
+    ),
+    (
+        &[CheckId::Bounce],
+        r"The target {a} was a {c}, and answered MOVED {b}\.",
+        |c| Some(c.sent(c.text("a"), c.text("b"), |hop| hop.starts_with(c.text("c")))),
+    ),
+    (
+        &[CheckId::Bounce],
         r"{a} and {b} were replicas of each other outside any failover, so each sent the client to the other \(gate StandaloneRedirect\)\.",
         |c| {
             let outside = |hop: &str| hop.starts_with("replica") && !hop.contains("failover");

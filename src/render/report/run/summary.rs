@@ -8,7 +8,9 @@ use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
 use super::capture::{RunPageData, StoryDiagram};
 use super::finding_fragment;
 use crate::render::html::{self, Markup, command, markup};
-use crate::render::text::format::{affected_suffix, count, instant, required_steps, short_span};
+use crate::render::text::format::{
+    affected_suffix, count, finding_background, instant, short_span,
+};
 use crate::render::text::summary::{SummaryOpening, outages};
 
 /// The maximum number of timeline links per cause.
@@ -90,8 +92,8 @@ pub fn causes(run: &RunPageData) -> Markup {
 fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
-    let steps = required_steps(worst, &run.report, &run.explanation);
-    let why = steps.map_or(worst.why.clone(), |steps| format!("{} {steps}", worst.why));
+    let background = finding_background(worst, &run.report, &run.explanation);
+    let why = [vec![worst.why.clone()], background].concat().join(" ");
     let mut html = markup!(
         "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
         worst.check.name(),

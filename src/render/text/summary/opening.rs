@@ -56,7 +56,7 @@ impl SummaryOpening {
             groups: if is_explained { &[] } else { &report.groups },
             findings: &report.findings_total,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
-            longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
+            examples: &report.findings,
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -109,7 +109,7 @@ impl SummaryOpening {
             groups: if never_ended { &[] } else { &report.groups },
             findings: &report.findings,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
-            longest_chain: None,
+            examples: &[],
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -245,8 +245,8 @@ struct ClientImpactMetrics<'a> {
     findings: &'a BTreeMap<String, u64>,
     /// See [`count_lost_after_wait`].
     lost_after_wait: [u64; 2],
-    /// The finding with the most redirects.
-    longest_chain: Option<&'a Finding>,
+    /// The findings that a run's report has kept.
+    examples: &'a [Finding],
     checks_off: &'a [CheckId],
     real_servers: Option<&'a RealServersReport>,
     is_complete: bool,
@@ -328,14 +328,25 @@ impl ClientImpactMetrics<'_> {
         if flagged == 0 {
             return None;
         }
-        let chain = self.longest_chain.map_or(&[][..], |finding| &finding.chain);
+        let chains = || self.examples.iter().map(|finding| &finding.chain[..]);
+        let chain = chains().max_by_key(|chain| chain.len()).unwrap_or_default();
         let nodes: Vec<&str> = chain.iter().map(|hop| &*hop.what.node).unique().collect();
         let place = match (nodes.split_last(), chain) {
-            (Some((last, others @ [_, ..])), [first, .., latest]) => format!(
-                " between {} and {last} for {}",
-                others.join(", "),
-                short_span(latest.at_ns.saturating_sub(first.at_ns))
-            ),
+            (Some((last, others @ [_, ..])), [first, .., latest]) => {
+                // One command's chain does not measure a loop that catches one command after another.
+                let is_whole_loop = chains().all(|other| {
+                    other.first().zip(other.last()).is_none_or(|(start, end)| {
+                        start.at_ns <= latest.at_ns && first.at_ns <= end.at_ns
+                    })
+                });
+                let length = short_span(latest.at_ns.saturating_sub(first.at_ns));
+                let length = is_whole_loop.then(|| format!(" for {length}"));
+                format!(
+                    " between {} and {last}{}",
+                    others.join(", "),
+                    length.unwrap_or_default()
+                )
+            }
             (_, _) => String::new(),
         };
         Some(format!(

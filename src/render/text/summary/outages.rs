@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use rebound_batch::explain::{ExplainedOutage, RunExplanation};
+use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause, RunExplanation};
 use rebound_engine::CompactSort;
 
 use crate::render::text::format::{count, short_span};
@@ -45,12 +45,13 @@ pub fn headline(outage: &ExplainedOutage) -> String {
     }
 }
 
-/// Returns one sentence about a long outage that one explanation dominates.
+/// Returns one sentence about an outage that one explanation dominates, if that is long or a loop.
 pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
     const MIN_NS: u64 = 5_000_000_000;
     let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
     let (length, why) = (short_span(outage.length_ns()), &phase.why);
-    (nanos >= MIN_NS && nanos > outage.length_ns() / 2)
+    let is_loop = phase.cause == OutagePhaseCause::RedirectLoop && is_notable(outage);
+    ((nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
         .then(|| format!("For most of an outage of {length}, {why}."))
 }
 

@@ -1,7 +1,7 @@
 //! Candidate changes to the settings of servers, Sentinels and client libraries.
 
 use rebound_engine::Duration;
-use rebound_sim::client::Policy;
+use rebound_sim::client::{ErrorAction, Policy, SelfRedirectAction};
 use rebound_sim::results::{Cause, CheckId, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{BaseVersion, Config, Persistence};
@@ -47,6 +47,32 @@ pub(super) fn for_phase(variant: &ScenarioVariant, governing: &str) -> Option<Ca
         (
             "Make clients subscribe to +switch-master, and leave the old primary at once.",
             "Not every library can. Each client keeps a connection to a Sentinel.",
+        ),
+    ));
+    all.extend(client_setting(
+        plan,
+        "cluster.own_address=reconnect",
+        |policy| {
+            (policy.cluster.as_ref())
+                .is_some_and(|cluster| cluster.own_address == SelfRedirectAction::Resend)
+        },
+        (
+            "Make clients reconnect when a node redirects them to the address that they used.",
+            "Not every library can. Each such redirect costs a lookup and a connection.",
+        ),
+    ));
+    all.extend(client_setting(
+        plan,
+        "on_readonly=leave",
+        |policy| {
+            matches!(
+                policy.on_readonly,
+                ErrorAction::Surface | ErrorAction::Retry { .. }
+            )
+        },
+        (
+            "Make clients close a connection that answers READONLY.",
+            "That command still fails, and the next one needs a new connection.",
         ),
     ));
     let sentinels = plan.sentinel.as_ref();

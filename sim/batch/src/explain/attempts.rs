@@ -1,0 +1,445 @@
+//! The failed attempts and the long waits of a client during one outage, found in its traffic.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::{CompactSort, Duration, Time};
+use rebound_net::{ConnId, ConnectFailure, HostId};
+use rebound_sim::client::{CommandOutcome, WaitReason};
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::{ErrorKind, NodeId, Reply};
+
+use super::recording::{ClientChange, OpenCommand};
+use super::redirects::{FollowedRedirects, RedirectLeg};
+use super::traffic::{IssuedCommand, PeerConnection, TrafficEvent};
+
+/// The way in which an attempt failed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum AttemptFailure {
+    /// The host refused a connection.
+    Refused(HostId),
+    /// The host did not answer a connection attempt in time.
+    NotAccepted(HostId),
+    /// The host did not answer a request in time.
+    Unanswered(HostId),
+    /// The connection to the host ended.
+    Disconnected(HostId),
+    Rejected(HostId, ErrorKind),
+    /// The client did not follow this redirect.
+    Redirected(RedirectLeg),
+    /// The client followed these redirects back to the first node.
+    Looped(Vec<RedirectLeg>),
+    /// The library failed a command that it had not sent.
+    Unsent,
+}
+
+/// One failed attempt.
+#[derive(Clone, Debug)]
+pub(super) struct FailedAttempt {
+    /// The time from which it explains the client's state.
+    pub(super) at: Time,
+    /// The time at which the server decided on it. For a loop, that of its earliest leg.
+    pub(super) decided_at: Time,
+    pub(super) failure: AttemptFailure,
+}
+
+/// The number of attempts that failed in one way.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct FailureCount {
+    pub(super) all: u64,
+    pub(super) reads: u64,
+    pub(super) writes: u64,
+}
+
+/// A wait for the reply to a command, longer than a healthy system needs.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct ReplyWait {
+    pub(super) since: Time,
+    pub(super) until: Time,
+    pub(super) peer: HostId,
+    pub(super) is_blocking: bool,
+}
+
+/// The attempts of one client to use one shard.
+#[derive(Default)]
+pub(super) struct Attempts {
+    /// In order of time.
+    pub(super) failed: Vec<FailedAttempt>,
+    /// A command that loops counts once.
+    pub(super) counts: BTreeMap<AttemptFailure, FailureCount>,
+    /// In order of their start.
+    pub(super) waits: Vec<ReplyWait>,
+    /// The time at which the client learned of the last failure.
+    pub(super) last_failure_at: Time,
+}
+
+/// The progress of an open command that has been sent.
+struct CommandProgress {
+    command: IssuedCommand,
+    /// The connection and the send time, until the attempt fails.
+    in_flight: Option<(PeerConnection, Time)>,
+    redirects: FollowedRedirects,
+    /// The last redirect, until the client acts on it.
+    unfollowed: Option<FailedAttempt>,
+    /// The loops for which it has been counted.
+    loops: Vec<AttemptFailure>,
+}
+
+/// The state of one pass over a client's traffic.
+struct AttemptScan<'a> {
+    plan: &'a Plan,
+    shard: NodeId,
+    is_external: bool,
+    latency: Duration,
+    /// Earlier failures are ignored.
+    since: Time,
+    open: &'a [OpenCommand],
+    commands: BTreeMap<u32, CommandProgress>,
+    /// An external client's dials and own requests, as the failures that they are without an answer.
+    unanswered: BTreeMap<ConnId, (Time, AttemptFailure)>,
+    found: Attempts,
+}
+
+impl Attempts {
+    /// Finds the attempts from `since` to the end of `outage`. `latency` is that of a healthy system.
+    pub(super) fn scan(
+        plan: &Plan,
+        changes: &[(Time, ClientChange)],
+        outage: &ClientOutage,
+        shard: NodeId,
+        since: Time,
+        latency: Duration,
+    ) -> Attempts {
+        let mut scan = AttemptScan {
+            plan,
+            shard,
+            is_external: plan.is_external(outage.client),
+            latency,
+            since,
+            open: &[],
+            commands: BTreeMap::new(),
+            unanswered: BTreeMap::new(),
+            found: Attempts::default(),
+        };
+        for (at, change) in changes.iter().take_while(|(at, _)| *at <= outage.until) {
+            let failures = scan.found.failed.len();
+            match change {
+                ClientChange::Open(open) => scan.on_open_commands(*at, open),
+                ClientChange::Traffic(event) => scan.on_traffic(*at, *event),
+                ClientChange::Lookup(..) => {}
+            }
+            if scan.found.failed.len() > failures {
+                scan.found.last_failure_at = *at;
+            }
+        }
+        for mut progress in std::mem::take(&mut scan.commands).into_values() {
+            scan.end_wait(outage.until, &mut progress);
+        }
+        while let Some(conn) = scan.unanswered.keys().next().copied() {
+            scan.settle(outage.until, conn);
+        }
+        scan.found.failed.compact_sort_by_key(|attempt| attempt.at);
+        scan.found.waits.compact_sort_by_key(|wait| wait.since);
+        scan.found
+    }
+}
+
+impl<'a> AttemptScan<'a> {
+    fn add(&mut self, attempt: FailedAttempt, kind: Option<ReadOrWrite>) {
+        if attempt.at >= self.since {
+            let count = self
+                .found
+                .counts
+                .entry(attempt.failure.clone())
+                .or_default();
+            count.all += 1;
+            count.reads += u64::from(kind == Some(ReadOrWrite::Read));
+            count.writes += u64::from(kind == Some(ReadOrWrite::Write));
+            self.found.failed.push(attempt);
+        }
+    }
+
+    fn fail(&mut self, at: Time, failure: AttemptFailure, kind: Option<ReadOrWrite>) {
+        self.add(
+            FailedAttempt {
+                at,
+                decided_at: at,
+                failure,
+            },
+            kind,
+        );
+    }
+
+    fn is_in_shard(&self, host: HostId) -> bool {
+        let plan = self.plan;
+        (plan.node_at(host)).is_some_and(|node| plan.shard_of(node) == plan.shard_of(self.shard))
+    }
+
+    /// Returns whether a command may need the connection that is being made. Libraries also
+    /// reconnect in the background.
+    fn needs_connection(&self) -> bool {
+        self.is_external
+            || self.open.iter().any(|command| {
+                command.shard == self.shard
+                    && matches!(command.wait_reason, WaitReason::Connection(_))
+            })
+    }
+
+    /// A modelled client abandons a connection attempt without a trace event.
+    fn on_open_commands(&mut self, at: Time, open: &'a [OpenCommand]) {
+        for command in std::mem::replace(&mut self.open, open) {
+            let is_sent = |later: &OpenCommand| {
+                later.number == command.number
+                    && matches!(
+                        later.wait_reason,
+                        WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
+                    )
+            };
+            if let WaitReason::Connection(address) = command.wait_reason
+                && command.shard == self.shard
+                && !open.iter().any(|later| later == command || is_sent(later))
+                && at > command.waiting_since + self.latency
+                && let Some(node) = self.plan.addresses.node(address)
+                && self
+                    .found
+                    .failed
+                    .last()
+                    .is_none_or(|last| last.at < at || last.failure == AttemptFailure::Unsent)
+            {
+                let failure = AttemptFailure::NotAccepted(self.plan.node_host(node));
+                self.add(
+                    FailedAttempt {
+                        at,
+                        decided_at: command.waiting_since,
+                        failure,
+                    },
+                    None,
+                );
+            }
+        }
+    }
+
+    fn on_traffic(&mut self, at: Time, event: TrafficEvent) {
+        match event {
+            TrafficEvent::Dialled(over) => {
+                self.expect_answer(at, over, AttemptFailure::NotAccepted(over.peer))
+            }
+            TrafficEvent::Sent(over, None) => {
+                self.expect_answer(at, over, AttemptFailure::Unanswered(over.peer))
+            }
+            TrafficEvent::Connected(over) => self.settle(at, over.id),
+            TrafficEvent::ConnectFailed(peer, why) => self.on_connect_failed(at, peer, why),
+            TrafficEvent::Closed(over) => self.on_closed(at, over),
+            TrafficEvent::Sent(over, Some(command)) => self.on_sent(at, over, command),
+            TrafficEvent::Replied {
+                over,
+                command,
+                reply,
+                sent_at,
+            } => {
+                self.settle(at, over.id);
+                if let Some(mut progress) =
+                    command.and_then(|command| self.commands.remove(&command.number))
+                {
+                    self.on_reply(at, sent_at, reply, &mut progress);
+                    self.commands.insert(progress.command.number, progress);
+                }
+            }
+            TrafficEvent::Ended(command, outcome) => self.on_ended(at, command, outcome),
+        }
+    }
+
+    fn expect_answer(&mut self, at: Time, over: PeerConnection, otherwise: AttemptFailure) {
+        if self.is_external && self.is_in_shard(over.peer) {
+            self.unanswered.entry(over.id).or_insert((at, otherwise));
+        }
+    }
+
+    /// Ends the wait for an answer on `conn`.
+    fn settle(&mut self, at: Time, conn: ConnId) {
+        if let Some((since, failure)) = self.unanswered.remove(&conn)
+            && at > since + self.latency
+        {
+            self.fail(since, failure, None);
+        }
+    }
+
+    fn on_connect_failed(&mut self, at: Time, peer: HostId, why: ConnectFailure) {
+        if why != ConnectFailure::Refused || !self.is_in_shard(peer) || !self.needs_connection() {
+            return;
+        }
+        // The event names no connection.
+        let dials = self.unanswered.iter();
+        let dials = dials.filter(|(_, (_, failure))| *failure == AttemptFailure::NotAccepted(peer));
+        if let Some((&conn, _)) = dials.max_by_key(|(_, (since, _))| *since) {
+            self.settle(at, conn);
+        }
+        self.fail(at, AttemptFailure::Refused(peer), None);
+    }
+
+    fn on_closed(&mut self, at: Time, closed: PeerConnection) {
+        self.settle(at, closed.id);
+        let mut commands = std::mem::take(&mut self.commands);
+        let mut is_failure =
+            self.is_external && self.found.failed.is_empty() && self.is_in_shard(closed.peer);
+        for progress in commands.values_mut() {
+            if progress
+                .in_flight
+                .is_some_and(|(over, _)| over.id == closed.id)
+            {
+                self.end_wait(at, progress);
+                is_failure = true;
+            }
+        }
+        self.commands = commands;
+        if is_failure {
+            self.fail(at, AttemptFailure::Disconnected(closed.peer), None);
+        }
+    }
+
+    /// Ends the attempt that is in flight, and returns its connection and its send time.
+    fn end_wait(
+        &mut self,
+        until: Time,
+        progress: &mut CommandProgress,
+    ) -> Option<(PeerConnection, Time)> {
+        let (over, since) = progress.in_flight.take()?;
+        if until > since + self.latency {
+            let is_blocking = progress.command.is_blocking;
+            self.found.waits.push(ReplyWait {
+                since,
+                until,
+                peer: over.peer,
+                is_blocking,
+            });
+        }
+        Some((over, since))
+    }
+
+    fn on_sent(&mut self, at: Time, over: PeerConnection, command: IssuedCommand) {
+        if command.shard != self.shard {
+            return;
+        }
+        let mut progress = self
+            .commands
+            .remove(&command.number)
+            .unwrap_or(CommandProgress {
+                command,
+                in_flight: None,
+                redirects: FollowedRedirects::default(),
+                unfollowed: None,
+                loops: Vec::new(),
+            });
+        // The requests of a transaction are one attempt.
+        if progress
+            .in_flight
+            .is_none_or(|(earlier, _)| earlier.id != over.id)
+        {
+            self.end_wait(at, &mut progress);
+            progress.in_flight = Some((over, at));
+        }
+        if let Some(redirect) = progress.unfollowed.take()
+            && !progress.redirects.resend(self.plan, over)
+            && self
+                .found
+                .failed
+                .last()
+                .is_none_or(|last| last.at <= redirect.at)
+        {
+            self.add(redirect, Some(command.kind));
+        }
+        self.commands.insert(command.number, progress);
+    }
+
+    fn on_reply(
+        &mut self,
+        at: Time,
+        decided_at: Time,
+        reply: Reply,
+        progress: &mut CommandProgress,
+    ) {
+        if !matches!(reply, Reply::Error(_) | Reply::Redirect(_)) {
+            return;
+        }
+        let Some((over, _)) = self.end_wait(at, progress) else {
+            return;
+        };
+        let kind = Some(progress.command.kind);
+        if let Reply::Error(error) = reply {
+            progress.redirects = FollowedRedirects::default();
+            let failure = AttemptFailure::Rejected(over.peer, error);
+            self.add(
+                FailedAttempt {
+                    at,
+                    decided_at,
+                    failure,
+                },
+                kind,
+            );
+        } else if let Reply::Redirect(redirect) = reply
+            && let Some(from) = self.plan.node_at(over.peer)
+        {
+            let leg = RedirectLeg::new(from, redirect);
+            let failure = AttemptFailure::Redirected(leg);
+            progress.unfollowed = Some(FailedAttempt {
+                at,
+                decided_at,
+                failure,
+            });
+            let Some((since, legs)) = progress.redirects.push(decided_at, leg) else {
+                return;
+            };
+            let failure = AttemptFailure::Looped(legs);
+            let attempt = FailedAttempt {
+                at: since.max(self.since),
+                decided_at: since,
+                failure,
+            };
+            if at < self.since {
+                return;
+            }
+            if progress.loops.contains(&attempt.failure) {
+                self.found.failed.push(attempt);
+            } else {
+                progress.loops.push(attempt.failure.clone());
+                self.add(attempt, kind);
+            }
+        }
+    }
+
+    fn on_ended(&mut self, at: Time, command: IssuedCommand, outcome: CommandOutcome) {
+        let kind = Some(command.kind);
+        let Some(mut progress) = self.commands.remove(&command.number) else {
+            let is_explained = self.found.failed.last().is_some_and(|last| {
+                last.at >= command.issued_at && last.failure != AttemptFailure::Unsent
+            });
+            if command.shard == self.shard && outcome != CommandOutcome::Served && !is_explained {
+                self.fail(at, AttemptFailure::Unsent, kind);
+            }
+            return;
+        };
+        if let Some((over, sent_at)) = self.end_wait(at, &mut progress) {
+            let (decided_at, failure) = match outcome {
+                CommandOutcome::Served | CommandOutcome::Redirect => return,
+                CommandOutcome::Error(error) => (at, AttemptFailure::Rejected(over.peer, error)),
+                CommandOutcome::TimedOut
+                | CommandOutcome::Disconnected
+                | CommandOutcome::Unreachable => (sent_at, AttemptFailure::Unanswered(over.peer)),
+            };
+            self.add(
+                FailedAttempt {
+                    at,
+                    decided_at,
+                    failure,
+                },
+                kind,
+            );
+        } else if let Some(redirect) = progress.unfollowed
+            && outcome == CommandOutcome::Redirect
+            && progress.loops.is_empty()
+        {
+            self.add(redirect, kind);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! The network traffic of a watched client. Modelled clients and programs give the same events.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Time;
+use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
+use rebound_sim::client::CommandOutcome;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::valkey::{Message, NodeId, Reply, RequestTag};
+
+/// A command of the application. Resends keep its number.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) struct IssuedCommand {
+    pub(super) number: u32,
+    pub(super) kind: ReadOrWrite,
+    pub(super) shard: NodeId,
+    pub(super) is_blocking: bool,
+    pub(super) issued_at: Time,
+}
+
+/// A connection of the client.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) struct PeerConnection {
+    pub(super) id: ConnId,
+    pub(super) peer: HostId,
+    pub(super) dialled_at: Time,
+}
+
+/// An event at the client's end. A message without a command is the library's own, such as a
+/// handshake or a query for the primary.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum TrafficEvent {
+    Dialled(PeerConnection),
+    Connected(PeerConnection),
+    ConnectFailed(HostId, ConnectFailure),
+    Closed(PeerConnection),
+    Sent(PeerConnection, Option<IssuedCommand>),
+    Replied {
+        over: PeerConnection,
+        command: Option<IssuedCommand>,
+        reply: Reply,
+        sent_at: Time,
+    },
+    Ended(IssuedCommand, CommandOutcome),
+}
+
+/// The commands and connections of a client, by which trace records become [`TrafficEvent`]s.
+#[derive(Default)]
+pub(super) struct TrafficDecoder {
+    /// The open commands, by number.
+    pub(super) commands: BTreeMap<u32, IssuedCommand>,
+    /// By slot of the connection table, so that a new connection replaces a closed one.
+    dialled_at: BTreeMap<u32, Time>,
+}
+
+/// Returns the host that observes `event`.
+pub(super) fn observing_host(event: &TcpEvent<Message>) -> HostId {
+    match *event {
+        TcpEvent::Dialled { from, .. }
+        | TcpEvent::Connected { from, .. }
+        | TcpEvent::ConnectFailed { from, .. } => from,
+        TcpEvent::Delivered { to, .. } | TcpEvent::Closed { to, .. } => to,
+    }
+}
+
+impl TrafficDecoder {
+    fn connection(&self, id: ConnId, peer: HostId) -> PeerConnection {
+        let dialled_at = self.dialled_at.get(&id.index).copied().unwrap_or_default();
+        PeerConnection {
+            id,
+            peer,
+            dialled_at,
+        }
+    }
+
+    fn command(&self, tag: RequestTag) -> Option<IssuedCommand> {
+        self.commands.get(&tag.number()?).copied()
+    }
+
+    pub(super) fn decode_request(&self, conn: ConnId, to: HostId, tag: RequestTag) -> TrafficEvent {
+        TrafficEvent::Sent(self.connection(conn, to), self.command(tag))
+    }
+
+    pub(super) fn decode(&mut self, at: Time, event: &TcpEvent<Message>) -> Option<TrafficEvent> {
+        Some(match *event {
+            TcpEvent::Dialled { conn, to, .. } => {
+                self.dialled_at.insert(conn.index, at);
+                TrafficEvent::Dialled(self.connection(conn, to))
+            }
+            TcpEvent::Connected { conn, to, .. } => {
+                TrafficEvent::Connected(self.connection(conn, to))
+            }
+            TcpEvent::ConnectFailed { to, why, .. } => TrafficEvent::ConnectFailed(to, why),
+            TcpEvent::Closed { conn, from, .. } => {
+                TrafficEvent::Closed(self.connection(conn, from))
+            }
+            TcpEvent::Delivered {
+                conn,
+                from,
+                message: Message::Reply { tag, reply },
+                sent_at,
+                ..
+            } if tag != RequestTag::PUSHED => TrafficEvent::Replied {
+                over: self.connection(conn, from),
+                command: self.command(tag),
+                reply,
+                sent_at,
+            },
+            TcpEvent::Delivered { .. } => return None,
+        })
+    }
+}

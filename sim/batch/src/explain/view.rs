@@ -1,0 +1,209 @@
+//! The state of a client at one instant, replayed from its recorded changes.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::{Duration, Time};
+use rebound_net::{ConnectFailure, HostId};
+use rebound_sim::client::{CommandOutcome, Policy};
+use rebound_sim::dns::DnsAnswer;
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::{HostRole, Plan};
+use rebound_sim::sentinel::{SentinelId, SentinelReply};
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::{Addr, NodeId, Reply};
+
+use super::attempts::Attempts;
+use super::recording::{ClientChange, OpenCommand};
+use super::servers::Requests;
+use super::state::DeploymentState;
+use super::traffic::TrafficEvent;
+
+/// The outcome of a step that precedes an attempt: a dial, a request of the library, or a redirect.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum ContactOutcome {
+    Pending,
+    Refused,
+    Answered(Time, Reply),
+}
+
+/// A client at one instant.
+pub(super) struct ClientView<'a> {
+    /// The name of its group.
+    pub(super) name: &'a str,
+    /// An external client has none.
+    pub(super) policy: Option<&'a Policy>,
+    pub(super) attempts: &'a Attempts,
+    pub(super) requests: Requests,
+    /// The longest time that a healthy system takes to answer it.
+    pub(super) latency: Duration,
+    /// The outcome of its last command for the shard.
+    pub(super) last_outcome: Option<CommandOutcome>,
+    pub(super) open: &'a [OpenCommand],
+    /// The host to which each open command for the shard was last sent, by number.
+    pub(super) peers: BTreeMap<u32, HostId>,
+    /// The host that has last served it.
+    pub(super) last_server: Option<HostId>,
+    /// The address at which a command for the shard has last waited.
+    pub(super) last_address: Option<Addr>,
+    /// The time at which it dialled the connection of its last attempt.
+    pub(super) dialled_at: Time,
+    /// Its last step towards an attempt, unless an attempt has followed.
+    pub(super) last_contact: Option<(HostId, ContactOutcome)>,
+    /// Its next event is further from its last one than a healthy system takes to answer.
+    pub(super) is_stalled: bool,
+    /// The last answer of a Sentinel.
+    pub(super) last_advice: Option<(SentinelId, Reply)>,
+    /// The name that it has last looked up.
+    pub(super) last_lookup: Option<Addr>,
+    /// The answer to its last lookup of each name, if one came.
+    pub(super) lookups: BTreeMap<Addr, Option<&'a DnsAnswer>>,
+}
+
+/// The nodes that can serve the client.
+pub(super) struct AbleServers<'a> {
+    /// The newest primary is first.
+    pub(super) nodes: &'a [NodeId],
+    /// The time since which that one has been able to.
+    pub(super) since: Time,
+}
+
+impl<'a> ClientView<'a> {
+    pub(super) fn new(
+        plan: &'a Plan,
+        outage: &ClientOutage,
+        shard: NodeId,
+        attempts: &'a Attempts,
+        latency: Duration,
+    ) -> ClientView<'a> {
+        let group = &plan.groups[plan.group_of(outage.client.0).0];
+        ClientView {
+            name: &group.name,
+            policy: (!plan.is_external(outage.client)).then_some(&group.policy),
+            attempts,
+            requests: Requests {
+                from: plan.client_host(outage.client),
+                kind: outage.kind,
+                shard: plan.shard_of(shard),
+            },
+            latency,
+            last_outcome: None,
+            open: &[],
+            peers: BTreeMap::new(),
+            last_server: None,
+            last_address: None,
+            dialled_at: Time::ZERO,
+            last_contact: None,
+            is_stalled: false,
+            last_advice: None,
+            last_lookup: None,
+            lookups: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether the node that has last served the client would serve or redirect it now.
+    pub(super) fn could_be_served(
+        &self,
+        state: &DeploymentState<'_>,
+        able: &AbleServers<'_>,
+    ) -> bool {
+        let needs_primary =
+            self.requests.kind == ReadOrWrite::Write && state.plan.cluster.is_none();
+        self.last_server
+            .and_then(|host| state.plan.node_at(host))
+            .is_none_or(|node| {
+                able.nodes.contains(&node)
+                    || (!needs_primary && state.obstacle_at(node, self.requests).is_none())
+            })
+    }
+
+    /// Applies a change. Commands for other shards than `shard` are ignored.
+    pub(super) fn apply(
+        &mut self,
+        state: &DeploymentState<'_>,
+        shard: NodeId,
+        at: Time,
+        change: &'a ClientChange,
+    ) {
+        match change {
+            ClientChange::Open(commands) => {
+                self.open = commands;
+                let mut own = commands.iter().filter(|command| command.shard == shard);
+                self.last_address = own.find_map(OpenCommand::address).or(self.last_address);
+            }
+            ClientChange::Lookup(name, answer) => {
+                self.lookups.insert(*name, answer.as_ref());
+                if state
+                    .resolve(*name)
+                    .is_some_and(|node| state.node(node).shard == self.requests.shard)
+                {
+                    self.last_lookup = Some(*name);
+                }
+            }
+            ClientChange::Traffic(event) => self.apply_traffic(state, shard, at, *event),
+        }
+    }
+
+    fn apply_traffic(
+        &mut self,
+        state: &DeploymentState<'_>,
+        shard: NodeId,
+        at: Time,
+        event: TrafficEvent,
+    ) {
+        match event {
+            TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, None) => {
+                self.last_contact = Some((over.peer, ContactOutcome::Pending));
+                if state.plan.node_at(over.peer).is_some() {
+                    self.dialled_at = over.dialled_at;
+                }
+            }
+            TrafficEvent::Connected(over) => {
+                self.last_contact = Some((over.peer, ContactOutcome::Answered(at, Reply::Ok)))
+            }
+            TrafficEvent::ConnectFailed(peer, ConnectFailure::Refused) => {
+                // A refusal within the shard is a failed attempt.
+                let is_attempt = state
+                    .plan
+                    .node_at(peer)
+                    .is_some_and(|node| state.node(node).shard == self.requests.shard);
+                self.last_contact = (!is_attempt).then_some((peer, ContactOutcome::Refused));
+            }
+            TrafficEvent::Sent(over, Some(command)) if command.shard == shard => {
+                self.peers.insert(command.number, over.peer);
+                (self.dialled_at, self.last_contact) = (over.dialled_at, None);
+            }
+            TrafficEvent::Replied {
+                over,
+                command,
+                reply,
+                ..
+            } => {
+                if command.is_none_or(|command| {
+                    command.shard == shard && matches!(reply, Reply::Redirect(_))
+                }) {
+                    self.last_contact = Some((over.peer, ContactOutcome::Answered(at, reply)));
+                }
+                if let HostRole::Sentinel(sentinel) = state.plan.names().role(over.peer)
+                    && matches!(
+                        reply,
+                        Reply::Sentinel(SentinelReply::Primary { .. })
+                            | Reply::Module(_)
+                            | Reply::Array(_)
+                    )
+                {
+                    self.last_advice = Some((sentinel, reply));
+                }
+            }
+            TrafficEvent::Ended(command, outcome) if command.shard == shard => {
+                let peer = self.peers.remove(&command.number);
+                (self.last_outcome, self.last_contact) = (Some(outcome), None);
+                if outcome == CommandOutcome::Served && command.kind == self.requests.kind {
+                    self.last_server = peer;
+                }
+            }
+            TrafficEvent::Sent(..) => self.last_contact = None,
+            TrafficEvent::ConnectFailed(..) | TrafficEvent::Closed(_) | TrafficEvent::Ended(..) => {
+            }
+        }
+    }
+}
