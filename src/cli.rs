@@ -3,8 +3,10 @@
 use std::io::{Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+use rebound_sim::results::MODEL;
 use rebound_sim::scenario::escape;
 
 use crate::arguments::{ProgramArguments, is_input_file};
@@ -18,11 +20,18 @@ use crate::output::{
     GlobalOptions, OutputFormat, ignore_broken_pipe, print_message, print_multiline,
 };
 
+/// The text of `--version`. A release is a commit, so the package's version alone says little.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    let commit = option_env!("REBOUND_BUILT_FROM")
+        .map_or(String::new(), |commit| format!(", commit {commit}"));
+    format!("{} (model {MODEL}{commit})", env!("CARGO_PKG_VERSION"))
+});
+
 /// A deterministic simulator of Valkey failovers
 #[derive(Parser)]
 #[command(
     name = "rebound",
-    version,
+    version = VERSION.as_str(),
     subcommand_required = true,
     after_help = "Exit codes: 0 clean, 1 flagged, 2 bad usage or input, 3 inconclusive, \
                   4 nothing ran, 5 nondeterminism detected, 6 a regression drifted, \

@@ -52,7 +52,13 @@ fn help_names_every_command_and_exit_code() {
     }
     assert!(help.stdout.contains("Exit codes: 0 clean"));
     assert!(help.stdout.contains("70 internal error"));
-    assert!(lab.run(&["--version"]).stdout.starts_with("rebound "));
+    let version = lab.run(&["--version"]).stdout;
+    let start = format!(
+        "rebound {} (model {}",
+        env!("CARGO_PKG_VERSION"),
+        rebound_sim::results::MODEL
+    );
+    assert!(version.starts_with(&start), "{version}");
 }
 
 #[test]
