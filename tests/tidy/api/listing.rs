@@ -59,11 +59,18 @@ pub fn of(crates: &Crates) -> BTreeSet<String> {
     listing.lines
 }
 
+fn is_hidden(crates: &Crates, item: ItemId) -> bool {
+    let attributes = list(&crates.item(item)["attrs"]);
+    attributes
+        .iter()
+        .any(|found| found["other"] == "#[doc(hidden)]")
+}
+
 /// The public paths of every item.
 struct Exports<'a> {
     crates: &'a Crates,
     paths: BTreeMap<ItemId, BTreeSet<String>>,
-    /// Re-exports of other libraries.
+    /// Re-exports of other libraries, and hidden re-exports.
     lines: BTreeSet<String>,
 }
 
@@ -88,6 +95,9 @@ impl Exports<'_> {
                 continue;
             };
             let name = text(&import["name"]);
+            if is_hidden(crates, member) && import["is_glob"] != true {
+                self.lines.insert(format!("{path}::{name} hidden"));
+            }
             match crates.resolve(member.sibling(&import["id"])) {
                 Some(target) if import["is_glob"] == true => self.add_members(target, path),
                 Some(target) => self.add(target, format!("{path}::{name}")),
@@ -126,7 +136,7 @@ impl<'a> Listing<'a> {
         let print = self.printer(item, self_type);
         let (kind, inner) = self.crates.inner(item);
         let generics = print.generics(&inner["generics"]);
-        if self.is_hidden(item) {
+        if is_hidden(self.crates, item) {
             self.add(format!("{path} hidden"));
         }
         match kind {
@@ -180,13 +190,6 @@ impl<'a> Listing<'a> {
         }
     }
 
-    fn is_hidden(&self, item: ItemId) -> bool {
-        let attributes = list(&self.crates.item(item)["attrs"]);
-        attributes
-            .iter()
-            .any(|found| found["other"] == "#[doc(hidden)]")
-    }
-
     fn is_exhaustive(&self, item: ItemId) -> bool {
         let attributes = list(&self.crates.item(item)["attrs"]);
         !attributes.iter().any(|found| found == "non_exhaustive")
@@ -214,6 +217,9 @@ impl<'a> Listing<'a> {
             let print = self.printer(field, self_type);
             let ty = print.ty(self.crates.inner(field).1);
             self.add(format!("{path}::{name} field {ty}"));
+            if is_hidden(self.crates, field) {
+                self.add(format!("{path}::{name} hidden"));
+            }
         }
     }
 

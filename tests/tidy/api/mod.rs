@@ -1,4 +1,4 @@
-//! The public Rust API keeps everything that a release had.
+//! The public Rust API keeps everything that a release had, and grows only by listed entry points.
 //!
 //! `releases/` holds a listing of each release. The current listing comes from rustdoc's JSON,
 //! which is unstable, so these tests run through `.ci/api` and not with `cargo test` alone.
@@ -30,15 +30,27 @@ fn the_public_api_keeps_what_was_released() {
     let text: String = stable.iter().map(|line| format!("{line}\n")).collect();
     fs::write(folder.join("listing.txt"), text).expect("a writable folder");
     let page = read("docs/stability.md");
-    let breaks = breaks(&released, &current, &catalogues(&page));
+    let catalogues = paths_in_table(&page, "Catalogue");
+    let mut breaks = breaks(&released, &current, &catalogues);
+    let entry_points = paths_in_table(&page, "Entry point");
+    breaks.extend(
+        unlisted_additions(&released, &current, &catalogues, &entry_points)
+            .iter()
+            .map(|path| {
+                format!(
+                    "new documented item: {path}; make it private or #[doc(hidden)], \
+                 or list it as an entry point in docs/stability.md"
+                )
+            }),
+    );
     assert!(breaks.is_empty(), "\n{}\n", breaks.join("\n"));
 }
 
-/// Returns the enums that may gain variants: the paths in the stability page's table of catalogues.
-fn catalogues(page: &str) -> Vec<&str> {
+/// Returns the paths in the stability page's table whose first column has `heading`.
+fn paths_in_table<'p>(page: &'p str, heading: &str) -> Vec<&'p str> {
     let table = page
         .lines()
-        .skip_while(|line| !line.starts_with("| Catalogue |"))
+        .skip_while(|line| !line.starts_with(&format!("| {heading} |")))
         .take_while(|line| line.starts_with('|'));
     let spans = table.flat_map(|row| row.split('`').skip(1).step_by(2));
     spans.collect()
@@ -59,6 +71,44 @@ fn stable_lines(released: &BTreeSet<String>, current: &BTreeSet<String>) -> BTre
         !parents.chain([path]).any(|it| internal.contains(it))
     };
     current.iter().filter(is_stable).cloned().collect()
+}
+
+/// Returns the documented items that no release had, except `entry_points` and the variants of
+/// `catalogues`. A new type stands for its members, but a new module does not.
+fn unlisted_additions(
+    released: &BTreeSet<String>,
+    current: &BTreeSet<String>,
+    catalogues: &[&str],
+    entry_points: &[&str],
+) -> BTreeSet<String> {
+    const ITEMS: [&str; 11] = [
+        "const", "enum", "field", "fn", "foreign", "macro", "static", "struct", "trait", "type",
+        "variant",
+    ];
+    let aliases = Aliases::of(current);
+    let known: BTreeSet<String> = released
+        .iter()
+        .map(|line| aliases.canonicalize(parts(line).0))
+        .collect();
+    let lists =
+        |paths: &[&str], item: &str| paths.iter().any(|path| aliases.canonicalize(path) == item);
+    let stable = stable_lines(released, current);
+    let added: BTreeMap<&str, &str> = stable
+        .iter()
+        .map(|line| parts(line))
+        .filter(|(path, keyword, _)| ITEMS.contains(keyword) && !known.contains(*path))
+        .map(|(path, keyword, _)| (path, keyword))
+        .collect();
+    let is_allowed = |path: &str, keyword: &str| {
+        let owner = path.rsplit_once("::").map_or("", |(owner, _)| owner);
+        added.contains_key(owner)
+            || lists(entry_points, path)
+            || (keyword == "variant" && lists(catalogues, owner))
+    };
+    let unlisted = added
+        .iter()
+        .filter(|(path, keyword)| !is_allowed(path, keyword));
+    unlisted.map(|(path, _)| (*path).to_owned()).collect()
 }
 
 fn subjects_with<'a>(lines: &'a BTreeSet<String>, wanted: &str) -> BTreeSet<&'a str> {
@@ -127,7 +177,9 @@ fn breaks(
     let unknown = catalogues.iter().filter(|it| !enums.contains(it.as_str()));
     breaks.extend(unknown.map(|path| format!("a catalogue that is not a public enum: {path}")));
     let mut exhaustive_new_types = BTreeSet::new();
-    for line in stable_lines(released, current).difference(&promised) {
+    let stable = stable_lines(released, current);
+    // A hidden field, variant or required method breaks programs as a documented one does.
+    for line in current.difference(&promised) {
         let (subject, keyword, _) = parts(line);
         let Some((owner, _)) = subject.rsplit_once("::") else {
             continue;
@@ -147,7 +199,9 @@ fn breaks(
                      only the catalogues in docs/stability.md may grow"
                 ));
             }
-            "variant" | "field" if is_exhaustive.contains(owner) && is_new_type(owner) => {
+            "variant" | "field"
+                if stable.contains(line) && is_exhaustive.contains(owner) && is_new_type(owner) =>
+            {
                 exhaustive_new_types.insert(owner.to_owned());
             }
             _ => {}

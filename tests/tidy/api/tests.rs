@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use crate::api::rustdoc::Crates;
-use crate::api::{anonymize, breaks, catalogues, listing, stable_lines};
+use crate::api::{anonymize, breaks, listing, paths_in_table, stable_lines, unlisted_additions};
 
 const RELEASE: &str = "
     pub mod plan {
@@ -129,7 +129,7 @@ fn compatible_changes_pass() {
 #[ignore = "needs rustdoc's JSON: run .ci/api"]
 fn a_catalogue_gains_no_fields_and_must_be_an_enum() {
     let current = edited([
-        ("millis: u32", "millis: u32, both_ways: bool"),
+        ("millis: u32", "millis: u32, #[doc(hidden)] both_ways: bool"),
         ("input: T", "input: T, pub more: u8"),
     ]);
     let found = breaks(&RELEASED, &current, &[FAULT, "upper::plan::Plan"]);
@@ -151,7 +151,7 @@ fn only_names_that_no_program_can_write_are_numbered() {
 #[test]
 fn catalogues_come_from_their_table_only() {
     let page = "`a::A`\n\n| Catalogue | Enums |\n|---|---|\n| X | `a::B`, `a::C` |\n\n| `a::D` |\n";
-    assert_eq!(catalogues(page), ["a::B", "a::C"]);
+    assert_eq!(paths_in_table(page, "Catalogue"), ["a::B", "a::C"]);
 }
 
 #[test]
@@ -172,4 +172,41 @@ fn items_may_move_to_another_crate_and_be_renamed() {
     let without_alias = upper.replace("pub type Fault", "type Fault");
     let found = breaks(&RELEASED, &list(&lower, &without_alias), &[]);
     assert!(found.contains(&"removed or changed: upper::plan::Fault enum".to_owned()));
+}
+
+#[test]
+#[ignore = "needs rustdoc's JSON: run .ci/api"]
+fn a_new_item_must_be_hidden_or_an_entry_point() {
+    let items = "
+        pub fn shown() {}
+        pub mod extra { pub const LIMIT: u8 = 0; }
+        #[non_exhaustive] pub struct Listed { pub member: u8 }
+        #[doc(hidden)] pub mod internal { pub struct Inner; }
+        mod private { pub struct Exported; }
+        #[doc(hidden)] pub use private::Exported;
+        impl plan::Fault { pub fn shown(&self) {} #[doc(hidden)] pub fn internal(&self) {} }
+        impl Runner { pub fn method(&self) {} }
+        pub trait";
+    let current = edited([
+        ("pub trait", items),
+        (
+            "Runner(u8);",
+            "Runner { own: u8, pub shown: u8, #[doc(hidden)] pub internal: u8 }",
+        ),
+        ("Crash,", "Crash, Pause(u8),"),
+    ]);
+    let found = unlisted_additions(
+        &RELEASED,
+        &current,
+        &[FAULT],
+        &["upper::Listed", "upper::Runner"],
+    );
+    let expected = [
+        "Runner::method",
+        "Runner::shown",
+        "extra::LIMIT",
+        "plan::Fault::shown",
+        "shown",
+    ];
+    assert_eq!(found, expected.map(|path| format!("upper::{path}")).into());
 }
