@@ -10,6 +10,7 @@
 mod coverage;
 mod evidence;
 mod hazards;
+mod legacy_keys;
 mod report;
 mod search;
 mod setups;

@@ -94,6 +94,7 @@ pub(super) struct AuditTally {
     /// The library scenarios that a build cannot run.
     pub(super) skipped: BTreeSet<String>,
     /// The differences, by [`Symptom::checkpoint_key`].
+    #[serde(deserialize_with = "super::legacy_keys::deserialize")]
     pub(super) symptoms: BTreeMap<String, SymptomTally>,
     /// The IDs of the watched lines that were reached.
     pub(super) reached_lines: BTreeSet<u32>,

@@ -134,7 +134,7 @@ impl Symptom {
             Symptom::ReadOutage => 8,
             Symptom::ClientFinding(..) => 9,
         };
-        let hazard = self.known_hazard().map_or("", |hazard| hazard.title);
+        let hazard = self.known_hazard().map_or("", |hazard| hazard.id);
         format!("{rank} {} {hazard}", self.name())
     }
 }
