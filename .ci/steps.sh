@@ -135,3 +135,9 @@ get_servers() { # --all|--newest
 build_debug() {
     cargo test --quiet --workspace --test cli --no-run
 }
+
+# Prints the tests that are marked `#[ignore = "slow: …"]`. The test harness cannot select by reason.
+slow_tests() { # FOLDER
+    find "$1" -name '*.rs' -exec sed -n \
+        '/#\[ignore = "slow:/,/^ *fn /s/^ *fn \([a-z0-9_]*\).*/\1/p' {} +
+}

@@ -2,7 +2,7 @@
 //!
 //! The tests in `coverage` and `misbehaving` build their own programs.
 //! The others need real servers, are ignored by default, and use those in `REBOUND_SERVERS`, which
-//! `.ci/servers` provides.
+//! `.ci/servers` provides. `.ci/run` runs each of them unless its reason begins with `slow:`.
 
 mod access;
 mod audit;
