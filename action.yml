@@ -32,6 +32,15 @@ inputs:
   server:
     description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
     default: ""
+  program:
+    description: "check, sweep: a command to run in virtual time in place of the scenario's clients"
+    default: ""
+  programs:
+    description: "check, sweep: GROUP=COMMAND for each client group that a program replaces, one per line"
+    default: ""
+  options:
+    description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
+    default: ""
   baseline:
     description: "audit: the build to compare the server with; empty to report only broken guarantees"
     default: ""
@@ -83,6 +92,8 @@ runs:
         SCENARIO: ${{ inputs.scenario }}
         SEEDS: ${{ inputs.seeds }}
         SERVER: ${{ inputs.server }}
+        PROGRAM: ${{ inputs.program }}
+        PROGRAMS: ${{ inputs.programs }}
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
@@ -133,6 +144,9 @@ runs:
             if [ -z "$SERVER" ]; then
                 refuse "The input server is missing: an audit is of a build, such as src/valkey-server."
             fi
+            if [ -n "$PROGRAM$PROGRAMS" ]; then
+                refuse "The inputs program and programs are for check and sweep: an audit has its own clients."
+            fi
             if [ -n "$BEHAVIOUR" ]; then
                 refuse "The input behaviour is for a sweep: an audit runs the build in server."
             fi
@@ -165,10 +179,13 @@ runs:
         SCENARIO: ${{ inputs.scenario }}
         SEEDS: ${{ inputs.seeds }}
         SERVER: ${{ inputs.server }}
+        PROGRAM: ${{ inputs.program }}
+        PROGRAMS: ${{ inputs.programs }}
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
+        OPTIONS: ${{ inputs.options }}
         JOBS: ${{ inputs.jobs }}
         BINARY: ${{ inputs.binary }}
         JUNIT: ${{ inputs.junit }}
@@ -185,6 +202,12 @@ runs:
         switch() { # VALUE ARGUMENT
             if [ "$1" = true ]; then arguments+=("$2"); fi
         }
+        each_line() { # PREFIX LINES
+            local line
+            while read -r line; do
+                if [ -n "$line" ]; then arguments+=("$1$line"); fi
+            done <<< "$2"
+        }
         case $BINARY in
         "") BINARY=$GITHUB_ACTION_PATH/target/release/rebound ;;
         /*) ;;
@@ -197,6 +220,7 @@ runs:
         option --sarif "$SARIF"
         option --html "$HTML"
         option --jobs "$JOBS"
+        each_line "" "$OPTIONS"
         switch "$SUMMARY" "--summary=$GITHUB_STEP_SUMMARY"
         switch "$ANNOTATIONS" --annotations
         case $COMMAND in
@@ -204,10 +228,14 @@ runs:
             option --scenarios "$SCENARIOS"
             option --server "$SERVER"
             option --seeds-per-scenario "$SEEDS_PER_SCENARIO"
+            option --program "${PROGRAM:+clients=$PROGRAM}"
+            each_line --program= "$PROGRAMS"
             ;;
         sweep)
             option --seeds "$SEEDS"
             option --behaviour "$BEHAVIOUR"
+            option --program "${PROGRAM:+clients=$PROGRAM}"
+            each_line --program= "$PROGRAMS"
             option --server "$SERVER"
             option --max-time "$MAX_TIME"
             # The page draws it.

@@ -51,6 +51,7 @@ const EXAMPLES: &[&str] = &[
     "bisect handover-slow --seed 1",
     "check --scenarios my-scenarios",
     "check --junit rebound.xml --sarif rebound.sarif",
+    "check --bless --seed 41 --server valkey-server -- python3 worker.py",
     "explore clean-failover --clients 1 --commands 1 --losses 1",
     "mutate clean-failover",
     "merge 1.json 2.json 3.json",

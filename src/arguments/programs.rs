@@ -10,7 +10,7 @@ use clap::Args;
 use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
 use rebound_serve::ProgramSet;
-use rebound_sim::scenario::programs::ALL_CLIENTS;
+use rebound_sim::scenario::programs::{ALL_CLIENTS, ProgramLauncher};
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::ScenarioSource;
@@ -55,6 +55,15 @@ impl ProgramArguments {
     /// Returns whether a program was given.
     pub fn is_given(&self) -> bool {
         !self.programs.is_empty() || !self.trailing.is_empty()
+    }
+
+    /// Returns the client groups that get a program.
+    ///
+    /// # Errors
+    /// If a program does not exist.
+    pub fn groups(&self) -> Result<impl Iterator<Item = String> + use<>, Failure> {
+        let programs = self.resolve()?.reports();
+        Ok(programs.into_iter().map(|program| program.group))
     }
 
     /// Returns `plan` with the programs, if there are any.

@@ -5,7 +5,9 @@ use std::ops::ControlFlow;
 use indicatif::ProgressBar;
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::check::SkippedFile;
-use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
+use rebound_batch::check::{
+    CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
+};
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_until_failure};
 use rebound_batch::{
@@ -14,8 +16,7 @@ use rebound_batch::{
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::scenario::{ScenarioOverride, escape};
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::scenario::escape;
 
 use crate::exit::Failure;
 use crate::interrupts;
@@ -134,8 +135,7 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
 /// Checks a scenario folder against the model, or against `servers` if given.
 pub fn check(
     options: &RegressionCheckOptions,
-    servers: Option<&'static Behaviour>,
-    overrides: &[ScenarioOverride],
+    subject: &CheckSubject<'_>,
     out: &Output,
 ) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
@@ -148,7 +148,7 @@ pub fn check(
         (0, progress.judged as u64)
     };
     let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
-    rebound_batch::check::check_and_list_skipped(options, servers, overrides, &mut observer)
+    rebound_batch::check::check_subject(options, subject, &mut observer)
 }
 
 /// Drives a progress bar, and clears it on drop.

@@ -336,3 +336,44 @@ fn the_action_passes_values_literally() {
         assert!(!lab.path("pwned").exists(), "{value}");
     }
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_action_runs_programs_with_their_options() {
+    let lab = Lab::empty();
+    let scenario = serde_json::json!({
+        "name": "s",
+        "nodes": [{"name": "a"}],
+        "clients": [{"name": "app"}, {"name": "web"}],
+        "phases": {"load_until": "100ms"},
+        "expect": [{"verdict": "clean"}],
+    });
+    lab.write("scenarios/s.json", &scenario.to_string());
+    lab.write("fail.sh", "exit ${#WORDS}\n");
+    let check = [("seeds-per-scenario", "1")];
+    let sweep = [
+        ("command", "sweep"),
+        ("scenario", "scenarios/s.json"),
+        ("seeds", "0..1"),
+    ];
+    let options = ("options", "--env=WORDS=two words\n\n--quiet\n");
+    for command in [&check[..], &sweep] {
+        for programs in [
+            ("program", "sh fail.sh"),
+            ("programs", "app=true\n\n web=sh fail.sh\n"),
+        ] {
+            let (code, printed) = act(&lab, &[command, &[programs, options]].concat());
+            assert_eq!(code, 1, "{printed}");
+            let junit = lab.read("rebound-junit.xml");
+            assert!(junit.contains("code 9"), "{junit}");
+        }
+    }
+    let (code, printed) = act(
+        &lab,
+        &[("command", "audit"), ("server", "x"), ("program", "true")],
+    );
+    assert!(
+        code == 2 && printed.contains("for check and sweep"),
+        "{printed}"
+    );
+}

@@ -41,6 +41,7 @@ mod ranges;
 pub mod rediscover;
 
 mod memory_limit;
+mod saved_seed;
 pub mod schedule;
 mod seeds;
 mod shard;

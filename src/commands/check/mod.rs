@@ -6,17 +6,23 @@ mod text;
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::RegressionCheckOptions;
-use rebound_batch::check::regression_file;
+use itertools::Itertools;
+use rebound_batch::check::{
+    CheckSubject, RegressionCheckResults, RegressionTaskKind, regression_file,
+};
+use rebound_batch::{Error, RegressionCheckOptions};
 
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, report_all};
+use crate::arguments::{
+    JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, report_all,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{CheckReport, ReportDocument, page};
 use crate::render::text::format::check_totals;
+use crate::render::text::programs;
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
@@ -32,15 +38,21 @@ pub struct Arguments {
     /// Also list the cases that passed
     #[arg(long)]
     passed: bool,
-    /// Update regressions.json with the current results
-    #[arg(long, conflicts_with_all = ["servers", "overrides"])]
+    /// Update regressions.json with the current results. With real servers or programs, also add
+    /// flagged seeds, and the seeds of scenarios that an audit has saved
+    #[arg(long, conflicts_with = "overrides")]
     bless: bool,
+    /// Make --bless add this seed for each scenario that it flags, instead of searching; repeatable
+    #[arg(long = "seed", value_name = "N", requires = "bless")]
+    seeds_to_keep: Vec<u64>,
     #[command(flatten)]
     servers: RealServerArguments,
     #[command(flatten)]
     overrides: OverrideArguments,
     #[command(flatten)]
     formats: CiArguments,
+    #[command(flatten)]
+    programs: ProgramArguments,
 }
 
 /// Runs the checks. The CI formats are written even if that fails.
@@ -70,7 +82,20 @@ fn check_and_print(
         bless: arguments.bless,
     };
     let (servers, overrides) = arguments.servers.single_with(&arguments.overrides)?;
-    let (checks, skipped) = match progress::check(&options, servers, &overrides, out) {
+    let attach_programs = |plan| {
+        arguments
+            .programs
+            .apply(plan)
+            .map_err(|failure| Error::Input(failure.message))
+    };
+    let subject = CheckSubject {
+        servers,
+        overrides: &overrides,
+        program_groups: arguments.programs.groups()?.collect(),
+        attach_programs: Some(&attach_programs),
+        seeds_to_keep: &arguments.seeds_to_keep,
+    };
+    let (checks, skipped) = match progress::check(&options, &subject, out) {
         Ok(checks) => checks,
         Err(error) => {
             cases::add_broken(ci_report, &error);
@@ -86,6 +111,7 @@ fn check_and_print(
             entry.scenario, entry.behaviour, entry.seeds, entry.expected, entry.found
         ));
     }
+    print_warnings(arguments, &checks);
     cases::add(ci_report, &checks.items);
     cases::add_skipped(ci_report, &skipped);
     let report = CheckReport::new(checks.report, skipped);
@@ -100,8 +126,10 @@ fn check_and_print(
         } else {
             " that applies"
         };
-        let message =
-            format!("nothing to check: no scenario in {folder} has an expectation{which}");
+        let message = format!(
+            "nothing to check: no scenario in {folder} has an expectation{which}; \
+             add one, such as \"expect\": [{{\"verdict\": \"clean\"}}]"
+        );
         let nothing = Failure::new(Exit::NothingRan, message);
         print_message(&nothing.message);
         ci_report.record_failure(&nothing);
@@ -114,4 +142,24 @@ fn check_and_print(
     } else {
         Exit::Clean
     })
+}
+
+/// Warns of the limits that programs have met, and of seeds of `--seed` that were not kept.
+fn print_warnings(arguments: &Arguments, checks: &RegressionCheckResults) {
+    let tasks = || checks.items.iter().map(|(task, _)| task);
+    let reports = tasks()
+        .flat_map(|task| task.plan.program_reports())
+        .collect_vec();
+    for warning in reports.iter().flat_map(programs::warnings).unique() {
+        print_message(&format!("warning: {warning}"));
+    }
+    for wanted in &arguments.seeds_to_keep {
+        if !tasks()
+            .any(|task| matches!(task.what, RegressionTaskKind::Seed(seed, _) if seed == *wanted))
+        {
+            print_message(&format!(
+                "warning: seed {wanted} flags no scenario, so it was not kept"
+            ));
+        }
+    }
 }

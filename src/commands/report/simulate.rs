@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use rebound_batch::check::CheckSubject;
 use rebound_batch::compare::CompareCompletion;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{CompareOptions, RegressionCheckOptions, Seeds, SweepOptions};
@@ -135,8 +136,13 @@ pub fn check(
     };
     let target = &arguments.behaviour;
     let (servers, overrides) = target.servers.single_with(&target.overrides)?;
+    let subject = CheckSubject {
+        servers,
+        overrides: &overrides,
+        ..CheckSubject::default()
+    };
     let (checks, skipped) =
-        progress::check(&options, servers, &overrides, out).map_err(|error| error.error)?;
+        progress::check(&options, &subject, out).map_err(|error| error.error)?;
     let report = CheckReport::new(checks.report, skipped);
     if report.items.is_empty() {
         let message = format!(

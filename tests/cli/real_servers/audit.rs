@@ -75,6 +75,21 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(results.iter().any(|result| result["ruleId"] == "worse"));
     assert!(read("a.html").contains("full resync"));
     assert_eq!(workspace.servers_running(), 0);
+
+    // The saved scenario becomes a regression seed that tells the builds apart.
+    let check = "check --scenarios rebound-audit";
+    for (blessed, other) in [(&patched, &sound), (&sound, &patched)] {
+        workspace.text(&format!("{check} --bless"), blessed);
+        assert_eq!(workspace.run(check, blessed).status.code(), Some(0));
+        let report = workspace.json(check, other);
+        let mut items = report["items"].as_array().unwrap().iter();
+        let item = items
+            .find(|item| item["scenario"] == found["file"])
+            .unwrap();
+        assert_eq!(item["seeds"], evidence["run_seed"]);
+        assert_eq!(item["outcome"], "failed", "{item}");
+    }
+    assert!(!read("rebound-audit/regressions.json").contains("patched"));
 }
 
 #[test]

@@ -31,7 +31,11 @@ fn the_first_expectation_that_names_the_release_replaces_the_others() {
         });
         workspace.write(&format!("{name}.json"), &scenario.to_string());
     }
-    let regressions = json!({"schema": "rebound.regressions/1", "regressions": []});
+    let entry = json!({
+        "scenario": "a.json", "behaviour": "9.1", "seed": "0", "verdict": "clean",
+        "findings": [], "trace_hash": "", "note": "",
+    });
+    let regressions = json!({"schema": "rebound.regressions/1", "regressions": [entry]});
     workspace.write("regressions.json", &regressions.to_string());
     let report = workspace.json(
         "check --scenarios . --seeds-per-scenario 1",
@@ -46,7 +50,7 @@ fn the_first_expectation_that_names_the_release_replaces_the_others() {
     let expected = [
         ("c.json", "it lacks a command"),
         ("d.json", "no expectation names this server or 9.1"),
-        ("regressions.json", "pin runs of the model"),
+        ("regressions.json", "seeds of the model"),
     ];
     let skipped = report["skipped"].as_array().unwrap();
     assert_eq!(skipped.len(), expected.len(), "{skipped:?}");

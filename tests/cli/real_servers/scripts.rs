@@ -183,3 +183,24 @@ fn replay_commands_and_checkpoints_identify_the_script() {
         &["start-script@"],
     );
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_kept_seed_runs_only_with_a_script_and_a_program_in_the_same_places() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    write_case(&workspace, FIXED_ROLES, &json!([]));
+    for (options, code) in [
+        (
+            "--start-script ./script.sh --program operator=false --bless",
+            0,
+        ),
+        ("--start-script ./script.sh --program operator=false", 0),
+        ("--start-script ./script.sh --program operator=true", 1),
+        ("--start-script ./script.sh", 4),
+        ("--program operator=false", 4),
+    ] {
+        let line = format!("check --scenarios . --seeds-per-scenario 1 {options}");
+        let output = workspace.run(&line, &server);
+        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    }
+}

@@ -21,8 +21,8 @@ use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
 use crate::error::Error;
 use crate::pool::StopFlag;
-use crate::shrink;
 use crate::verify::RunSpec;
+use crate::{saved_seed, shrink};
 
 /// The most further seeds on which a difference is tried.
 const MAX_SEEDS: u64 = 48;
@@ -199,7 +199,7 @@ impl BuildPair {
             return Ok(None);
         };
         let (seed, build) = (suspect.seed, self.suspected.name);
-        scenario["description"] = json!(format!("With --seed {seed} it shows {}.", symptom.name()));
+        scenario["description"] = json!(saved_seed::describe(seed, symptom.name()));
         scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
         Ok(Some(AuditEvidence {
             why,

@@ -11,6 +11,7 @@ mod coverage;
 mod evidence;
 mod hazards;
 mod legacy_keys;
+pub(crate) mod pinned;
 mod report;
 mod search;
 mod setups;

@@ -44,6 +44,32 @@ pub(super) enum Symptom {
 }
 
 impl Symptom {
+    /// The symptoms that are not findings.
+    pub(super) const MEASURED: [Symptom; 6] = [
+        Symptom::RunError,
+        Symptom::LostWrites,
+        Symptom::FailedStep,
+        Symptom::FullResyncs,
+        Symptom::WriteOutage,
+        Symptom::ReadOutage,
+    ];
+
+    /// Returns whether the amount `own` is worse than `other` by more than timing explains.
+    pub(super) fn exceeds(&self, own: u64, other: u64) -> bool {
+        let margin = match self {
+            Symptom::LostWrites => other.saturating_add(LOST_WRITES_MARGIN),
+            Symptom::WriteOutage | Symptom::ReadOutage => OUTAGE_MARGIN.as_nanos().max(other / 4),
+            Symptom::BrokenGuarantee { .. }
+            | Symptom::NoRecovery(_)
+            | Symptom::ServerFinding(_)
+            | Symptom::ClientFinding(..)
+            | Symptom::RunError
+            | Symptom::FailedStep
+            | Symptom::FullResyncs => 1,
+        };
+        own.saturating_sub(other) >= margin
+    }
+
     /// Returns the symptoms of a finding in a run of `plan` that has ended at `end`.
     fn of(finding: &Finding, plan: &Plan, end: Time) -> Vec<Symptom> {
         let check = finding.check;
@@ -196,15 +222,7 @@ impl RunOutcome {
 
     /// Returns the most serious way in which this run is worse than `other`.
     pub(super) fn worst_symptom(&self, other: &RunOutcome) -> Option<Symptom> {
-        const MEASURED: [Symptom; 6] = [
-            Symptom::RunError,
-            Symptom::LostWrites,
-            Symptom::FailedStep,
-            Symptom::FullResyncs,
-            Symptom::WriteOutage,
-            Symptom::ReadOutage,
-        ];
-        let candidates = self.finding_symptoms().cloned().chain(MEASURED);
+        let candidates = self.finding_symptoms().cloned().chain(Symptom::MEASURED);
         candidates.filter(|it| self.is_worse(it, other)).min()
     }
 
@@ -227,10 +245,6 @@ impl RunOutcome {
         if theirs.stopped.is_some() || (ours.stopped.is_some() && needs_whole_run) {
             return false;
         }
-        let (own, other_amount) = (
-            compared_amount(symptom, ours),
-            compared_amount(symptom, theirs),
-        );
         match symptom {
             Symptom::BrokenGuarantee { .. }
             | Symptom::NoRecovery(_)
@@ -239,15 +253,17 @@ impl RunOutcome {
                 self.findings.contains_key(symptom) && !other.findings.contains_key(symptom)
             }
             Symptom::RunError => false,
-            Symptom::LostWrites => own >= 2 * other_amount + LOST_WRITES_MARGIN,
             Symptom::FailedStep => {
                 // If each build fails a step that the other completes, neither is worse.
                 failed_step(ours, theirs).is_some() && failed_step(theirs, ours).is_none()
             }
-            Symptom::FullResyncs => own > other_amount,
-            Symptom::WriteOutage | Symptom::ReadOutage => {
-                own >= other_amount + OUTAGE_MARGIN.as_nanos().max(other_amount / 4)
-            }
+            Symptom::LostWrites
+            | Symptom::FullResyncs
+            | Symptom::WriteOutage
+            | Symptom::ReadOutage => symptom.exceeds(
+                compared_amount(symptom, ours),
+                compared_amount(symptom, theirs),
+            ),
         }
     }
 
@@ -294,7 +310,7 @@ impl RunOutcome {
 }
 
 /// Returns the figure that `symptom` compares, or zero if it has none.
-fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
+pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
     let groups = report.groups.iter();
     match symptom {
         Symptom::LostWrites => report.writes.lost,
@@ -305,8 +321,12 @@ fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
         | Symptom::NoRecovery(_)
         | Symptom::ServerFinding(_)
         | Symptom::ClientFinding(..)
-        | Symptom::RunError
-        | Symptom::FailedStep => 0,
+        | Symptom::RunError => 0,
+        Symptom::FailedStep => report
+            .steps
+            .iter()
+            .filter(|step| step.outcome != StepOutcome::Applied)
+            .count() as u64,
     }
 }
 

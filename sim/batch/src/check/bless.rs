@@ -1,7 +1,6 @@
 //! `check --bless`: rewrites the regression file to expect the current results.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict};
@@ -9,8 +8,8 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::execute::RegressionTaskResult;
-use super::file::{RegressionEntry, RegressionFile};
-use super::tasks::{RegressionTask, RegressionTaskKind};
+use super::file::RegressionEntry;
+use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::shrink::ChoicesToReset;
@@ -18,31 +17,35 @@ use crate::shrink::ChoicesToReset;
 /// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
 const MAX_TRIALS: usize = 200;
 
-/// Rewrites the regression file and marks its items as passed. Returns the items that had not
-/// passed, as they were judged before.
+/// Updates the entries that were judged, and marks their items as passed. Returns the items that
+/// are new or had not passed, as they were judged before.
 ///
-/// `items` and `judged` begin with one element for each entry of `old`.
+/// `judged` begins with one element for each of `pinned`. The entries from `first_new` on are new.
 ///
 /// # Errors
-/// If the model panics or the file cannot be written.
+/// If the model panics.
 pub(super) fn bless(
-    file: &Path,
-    old: &[RegressionEntry],
-    items: &[RegressionTask],
+    entries: &mut [RegressionEntry],
+    first_new: usize,
+    pinned: &[PinnedTask],
     judged: &mut [RegressionTaskResult],
     threads: usize,
 ) -> Result<Vec<ScenarioTestResult>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
-    let jobs = old.iter().zip(items).zip(runs);
     let pool = Pool::new(threads, ResultOrder::OfJobs);
-    let new = pool.map(jobs, |((entry, item), run)| bless_entry(entry, item, run))?;
-    if new == old {
-        return Ok(Vec::new());
-    }
-    RegressionFile::write(file, new)?;
+    let updated = pool.map(pinned.iter().zip(runs), |(pinned, run)| {
+        bless_entry(&entries[pinned.entry], &pinned.task, run)
+    })?;
     let mut blessed = Vec::new();
-    for RegressionTaskResult { item, .. } in judged.iter_mut().take(old.len()) {
-        if item.outcome != CheckOutcome::Passed {
+    for ((pinned, entry), RegressionTaskResult { item, .. }) in
+        pinned.iter().zip(updated).zip(judged)
+    {
+        entries[pinned.entry] = entry;
+        let is_new = pinned.entry >= first_new;
+        if is_new {
+            "not kept".clone_into(&mut item.expected);
+        }
+        if is_new || item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
             item.outcome = CheckOutcome::Passed;
             item.expected.clone_from(&item.found);
@@ -58,7 +61,11 @@ fn bless_entry(
     item: &RegressionTask,
     run: &RunReport,
 ) -> Result<RegressionEntry, Error> {
-    let mut entry = old.blessed(run);
+    let mut entry = old.blessed(&item.plan, run);
+    // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
+    if entry.has_real_software() {
+        return Ok(entry);
+    }
     let stored = entry.schedule.take();
     let (&RegressionTaskKind::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);

@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
-use rebound_sim::results::{
-    CheckOutcome, MODEL, RunReport, ScenarioTestKind, ScenarioTestResult, describe_outcome,
-};
+use rebound_sim::results::{CheckOutcome, MODEL, RunReport, ScenarioTestKind, ScenarioTestResult};
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
@@ -63,7 +61,7 @@ impl RegressionTask {
         file: &Path,
     ) -> Result<RegressionTaskResult, Error> {
         let regression = entry.regression();
-        let fails = |run: &RunReport| regression.judge(run) == CheckOutcome::Failed;
+        let fails = |run: &RunReport| entry.judge(&self.plan, run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
         let mut by_schedule = false;
         if let Some(schedule) = entry.schedule.as_ref().filter(|_| fails(&run)) {
@@ -72,14 +70,14 @@ impl RegressionTask {
                 (run, by_schedule) = (scheduled, true);
             }
         }
-        let outcome = regression.judge(&run);
-        let mut expected = regression.expected();
+        let outcome = entry.judge(&self.plan, &run);
+        let mut expected = entry.describe();
         if let Some(model) = entry.other_model_error()
             && outcome != CheckOutcome::Passed
         {
             expected.push_str(&format!(" in model version {model} (now {MODEL})"));
         }
-        let mut found = describe_outcome(&run);
+        let mut found = entry.blessed(&self.plan, &run).describe();
         let mut replay = self.replay(outcome, Some(seed));
         if by_schedule {
             found.push_str(", by the entry's schedule");

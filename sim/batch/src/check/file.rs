@@ -1,17 +1,23 @@
 //! The format of `regressions.json`, which pins seeds and the results expected of them.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckId, MODEL, RegressionSeed, RegressionSeedFile, RunReport, Verdict,
+    CheckId, CheckOutcome, MODEL, RegressionSeed, RegressionSeedFile, RunReport, Verdict,
 };
-use rebound_sim::scenario::quoted;
+use rebound_sim::scenario::{Plan, quoted, shell_word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::subject::CheckSubject;
+use crate::audit::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
+
+/// The `behaviour` of an entry that runs on the servers of the command line.
+const REAL_SERVERS: &str = "server";
 
 /// The file of regression seeds, `regressions.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,15 +38,25 @@ pub struct RegressionFile {
 pub(crate) struct RegressionEntry {
     /// The scenario's path, relative to the regression file.
     pub scenario: String,
-    /// The behaviour that nodes follow.
+    /// The behaviour that nodes follow, or `server` for the binary that `--server` names.
     pub behaviour: String,
+    /// The client groups that run the command line's programs. `clients` stands for `-- PROGRAM`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    programs: BTreeSet<String>,
+    /// The scripts that the command line gives real servers: `start-script`, `pre-stop-script`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    scripts: BTreeSet<String>,
     /// The seed, as a decimal string.
     pub seed: String,
     /// The expected verdict.
     verdict: Verdict,
     /// The checks that have a finding, in alphabetical order.
-    findings: Vec<CheckId>,
+    pub findings: Vec<CheckId>,
+    /// The expected amount of the symptom for which an audit saved the scenario.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptom: Option<PinnedSymptom>,
     /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --bless` fills it in.
+    /// It stays empty for real servers and programs, whose traces change with every build.
     trace_hash: String,
     /// The reason for keeping the entry.
     note: String,
@@ -49,7 +65,7 @@ pub(crate) struct RegressionEntry {
     model: Option<String>,
     /// The random choices that the findings depend on; every other choice has its default. `check`
     /// replays them if the seed no longer gives the findings. `check --bless` writes them for every
-    /// flagged entry.
+    /// flagged entry of the model alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<Schedule>,
 }
@@ -84,6 +100,101 @@ impl RegressionFile {
 }
 
 impl RegressionEntry {
+    /// Creates the entry that expects `run`, a run of `plan` with `subject`.
+    pub fn new(
+        subject: &CheckSubject<'_>,
+        plan: &Plan,
+        run: &RunReport,
+        symptom: Option<&str>,
+    ) -> RegressionEntry {
+        let file_name = Path::new(&plan.path).file_name().unwrap_or_default();
+        let entry = RegressionEntry {
+            scenario: file_name.to_string_lossy().into_owned(),
+            behaviour: subject
+                .servers
+                .map_or(&*run.behaviour, |_| REAL_SERVERS)
+                .to_owned(),
+            programs: subject.program_groups.clone(),
+            scripts: subject.scripts(),
+            seed: run.seed.clone(),
+            verdict: run.verdict,
+            findings: Vec::new(),
+            symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
+            trace_hash: String::new(),
+            note: String::new(),
+            model: None,
+            schedule: None,
+        };
+        let mut entry = entry.blessed(plan, run);
+        entry.note = format!(
+            "first kept under {} as {}",
+            run.behaviour,
+            entry.describe_without_trace()
+        );
+        entry
+    }
+
+    /// Returns whether real servers or programs take part in the run.
+    pub fn has_real_software(&self) -> bool {
+        self.behaviour == REAL_SERVERS || !self.programs.is_empty()
+    }
+
+    /// Returns whether `subject` has real software in the same places as this entry.
+    pub fn applies_to(&self, subject: &CheckSubject<'_>) -> bool {
+        (self.behaviour == REAL_SERVERS) == subject.servers.is_some()
+            && self.programs == subject.program_groups
+            && self.scripts == subject.scripts()
+    }
+
+    /// Returns the options with which the entry applies, with placeholders for their values.
+    pub fn required_options(&self) -> Vec<String> {
+        let server = (self.behaviour == REAL_SERVERS).then(|| "--server PATH".to_owned());
+        let scripts = self
+            .scripts
+            .iter()
+            .map(|name| format!("--{} COMMAND", shell_word(name)));
+        let programs = self
+            .programs
+            .iter()
+            .map(|group| format!("--program {}=COMMAND", shell_word(group)));
+        server.into_iter().chain(scripts).chain(programs).collect()
+    }
+
+    /// Compares a run of `plan` with the expected result.
+    pub fn judge(&self, plan: &Plan, run: &RunReport) -> CheckOutcome {
+        let agrees = |pinned: &PinnedSymptom| {
+            pinned.agrees_with(&PinnedSymptom::measure(&pinned.name, plan, run))
+        };
+        let outcome = self.regression().judge(run);
+        if !self.symptom.iter().all(agrees) {
+            CheckOutcome::Failed
+        } else if outcome == CheckOutcome::Drifted && self.has_real_software() {
+            CheckOutcome::Passed
+        } else {
+            outcome
+        }
+    }
+
+    /// Describes the expected result.
+    pub fn describe(&self) -> String {
+        let result = self.describe_without_trace();
+        match &*self.trace_hash {
+            _ if self.has_real_software() => result,
+            "" => format!("{result}, trace unknown"),
+            hash => format!("{result}, trace {hash}"),
+        }
+    }
+
+    fn describe_without_trace(&self) -> String {
+        let mut text = self.verdict.name().to_owned();
+        let checks: BTreeSet<&str> = self.findings.iter().map(|check| check.name()).collect();
+        if !checks.is_empty() {
+            text += &format!(" ({})", Vec::from_iter(checks).join(", "));
+        }
+        text.extend(self.symptom.iter().map(|symptom| format!(", {symptom}")));
+        text
+    }
+
     /// Returns the run and its expected result.
     pub fn regression(&self) -> RegressionSeed {
         RegressionSeed {
@@ -97,19 +208,29 @@ impl RegressionEntry {
         }
     }
 
-    /// Returns the model version of the trace hash, if there is a hash and it is from another one.
+    /// Returns the model version under which the entry was blessed, if it is not the current one.
     pub(crate) fn other_model_error(&self) -> Option<&str> {
         let model = self.model.as_deref().unwrap_or("1");
-        (model != MODEL && !self.trace_hash.is_empty()).then_some(model)
+        let is_blessed =
+            !self.trace_hash.is_empty() || (self.has_real_software() && self.model.is_some());
+        (model != MODEL && is_blessed).then_some(model)
     }
 
     /// Returns the entry that expects the result of `run`, with the schedule unchanged.
-    pub fn blessed(&self, run: &RunReport) -> RegressionEntry {
+    pub fn blessed(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
         let blessed = self.regression().blessed(run);
         RegressionEntry {
             verdict: blessed.verdict,
             findings: blessed.findings,
-            trace_hash: blessed.trace_hash,
+            symptom: self
+                .symptom
+                .as_ref()
+                .map(|pinned| PinnedSymptom::measure(&pinned.name, plan, run)),
+            trace_hash: if self.has_real_software() {
+                String::new()
+            } else {
+                blessed.trace_hash
+            },
             model: Some(run.model.clone()),
             ..self.clone()
         }

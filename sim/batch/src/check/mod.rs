@@ -5,7 +5,9 @@ mod execute;
 mod expectation;
 mod file;
 mod location;
+mod new_seeds;
 mod selection;
+mod subject;
 mod tasks;
 
 use std::path::{Path, PathBuf};
@@ -21,12 +23,15 @@ use crate::memory_limit;
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
+use new_seeds::NewSeedSearch;
+use selection::TaskSelection;
 
 pub use execute::RegressionTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
 pub use file::RegressionFile;
 pub use location::FileLocation;
 pub use selection::SkippedFile;
+pub use subject::CheckSubject;
 pub use tasks::{
     InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
     scenario_files,
@@ -122,9 +127,9 @@ pub fn check(
 /// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
 ///
 /// Real servers get a scenario's first expectation that names their release. Without one, they get
-/// those that name the modelled version nearest to theirs, and those that name no behaviour. With
-/// servers or overrides, regression entries are left out, because they pin runs of the model on
-/// unchanged scenarios.
+/// those that name the modelled version nearest to theirs, and those that name no behaviour. A
+/// regression entry is for either the model or real servers. With overrides all entries are left
+/// out, because they pin runs of unchanged scenarios.
 ///
 /// # Errors
 /// As [`check`], and if an override does not fit a scenario.
@@ -147,24 +152,67 @@ pub fn check_and_list_skipped(
     overrides: &[ScenarioOverride],
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
+    let subject = CheckSubject {
+        servers,
+        overrides,
+        ..CheckSubject::default()
+    };
+    // This function has never written the file for real servers.
+    let options = RegressionCheckOptions {
+        bless: options.bless && servers.is_none(),
+        ..options.clone()
+    };
+    check_subject(&options, &subject, observer)
+}
+
+/// Like [`check_and_list_skipped`], for any software. Blessing also adds the flagged seeds of real
+/// servers and programs.
+///
+/// # Errors
+/// As [`check_with_overrides`], and if a program cannot run.
+#[doc(hidden)]
+pub fn check_subject(
+    options: &RegressionCheckOptions,
+    subject: &CheckSubject<'_>,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
     let file = regression_file(&options.folder);
-    let has_regressions = servers.is_none() && overrides.is_empty();
-    let entries = if has_regressions {
+    let has_regressions = subject.overrides.is_empty();
+    let blesses = options.bless && has_regressions;
+    let stored = if has_regressions {
         RegressionFile::read(&file)?
     } else {
         Vec::new()
     };
-    let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
-    let tasks = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
-    let (mut items, mut skipped) = selection::select(&tasks, servers);
-    if !has_regressions && file.exists() {
-        skipped.push(SkippedFile::regression_file(&file));
+    let (pinned, scenarios) = tasks::discover(
+        &options.folder,
+        options.seeds_per_scenario,
+        &stored,
+        subject,
+    )?;
+    let mut selection = TaskSelection::new(pinned, &scenarios, subject)?;
+    selection.skip_other_entries(&file, &stored, subject);
+    let mut entries = stored.clone();
+    if blesses && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
+        let mut search = NewSeedSearch {
+            options,
+            subject,
+            entries: &mut entries,
+            selection: &mut selection,
+            observer,
+        };
+        scenarios
+            .iter()
+            .try_for_each(|scenario| search.search(scenario))?;
     }
-    for item in items.iter_mut().filter(|_| !overrides.is_empty()) {
-        item.plan = item.plan.with_overrides(overrides)?.into();
-    }
+    let items: Vec<RegressionTask> = selection.tasks().cloned().collect();
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
-    let judged = judge_all(&items, &entries, &file, threads, observer)?;
+    let selected: Vec<_> = selection
+        .pinned
+        .iter()
+        .map(|pinned| &entries[pinned.entry])
+        .collect();
+    let judged = judge_all(&items, &selected, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -173,11 +221,20 @@ pub fn check_and_list_skipped(
         });
     }
     let mut judged: Vec<RegressionTaskResult> = judged.into_iter().flatten().collect();
-    let blessed = if options.bless && has_regressions {
-        bless::bless(&file, &entries, &items, &mut judged, threads)?
+    let blessed = if blesses {
+        bless::bless(
+            &mut entries,
+            stored.len(),
+            &selection.pinned,
+            &mut judged,
+            threads,
+        )?
     } else {
         Vec::new()
     };
+    if entries != stored {
+        RegressionFile::write(&file, entries)?;
+    }
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
     let results = RegressionCheckResults {
         report: ScenarioTestReport {
@@ -189,14 +246,14 @@ pub fn check_and_list_skipped(
         items: items.into_iter().zip(judged).collect(),
         blessed,
     };
-    Ok((results, skipped))
+    Ok((results, selection.skipped))
 }
 
 /// Judges items in parallel; the results are in the items' order. The first items belong to
 /// `entries`, which were read from `file`.
 fn judge_all(
     items: &[RegressionTask],
-    entries: &[RegressionEntry],
+    entries: &[&RegressionEntry],
     file: &Path,
     threads: usize,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
@@ -204,7 +261,7 @@ fn judge_all(
     // Errors count as results, so that one broken task does not stop the others.
     let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
         Ok::<_, Error>(match &item.what {
-            RegressionTaskKind::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+            RegressionTaskKind::Seed(seed, _) => item.judge_entry(*seed, entries[index], file),
             RegressionTaskKind::Expectation(index, seeds) => {
                 item.judge_expectation(&item.plan.expect[*index], *seeds)
             }

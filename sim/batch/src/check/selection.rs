@@ -4,13 +4,17 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use rebound_sim::scenario::ServerExpectation;
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::tasks::{RegressionTask, RegressionTaskKind};
+use super::file::RegressionEntry;
+use super::subject::CheckSubject;
+use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks};
+use crate::error::Error;
 
-/// A scenario or regression file of which nothing was checked.
+/// A scenario whose expectations were not checked, or a regression file with seeds that were not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -21,45 +25,108 @@ pub struct SkippedFile {
     pub reason: String,
 }
 
-impl SkippedFile {
-    pub(super) fn regression_file(file: &Path) -> SkippedFile {
-        SkippedFile {
-            file: file.to_string_lossy().into_owned(),
-            reason: "regression seeds pin runs of the model on unchanged scenarios".to_owned(),
+/// The work that applies to the software under test. Its plans have the overrides and the programs.
+#[derive(Default)]
+pub(super) struct TaskSelection {
+    pub pinned: Vec<PinnedTask>,
+    pub expectations: Vec<RegressionTask>,
+    pub skipped: Vec<SkippedFile>,
+}
+
+impl TaskSelection {
+    /// Selects the tasks that `subject` can run.
+    pub fn new(
+        pinned: Vec<PinnedTask>,
+        scenarios: &[ScenarioTasks],
+        subject: &CheckSubject<'_>,
+    ) -> Result<TaskSelection, Error> {
+        let mut selection = TaskSelection::default();
+        for mut entry in pinned {
+            if let Some(reason) = subject.obstacle(&entry.task.plan) {
+                selection.skip(&entry.task.plan.path, reason);
+            } else {
+                entry.task.plan = subject.apply(&entry.task.plan)?;
+                selection.pinned.push(entry);
+            }
         }
+        for ScenarioTasks { plan, expectations } in scenarios {
+            let applicable = match (subject.obstacle(plan), subject.servers) {
+                _ if expectations.is_empty() => continue,
+                (Some(reason), _) => Err(reason),
+                (None, Some(servers)) => for_servers(expectations, servers),
+                (None, None) => for_model(expectations),
+            };
+            match applicable {
+                Ok(mut tasks) => {
+                    let plan = subject.apply(plan)?;
+                    tasks
+                        .iter_mut()
+                        .for_each(|task| task.plan = Arc::clone(&plan));
+                    selection.expectations.extend(tasks);
+                }
+                Err(reason) => selection.skip(&plan.path, reason),
+            }
+        }
+        Ok(selection)
+    }
+
+    /// Lists `file` as skipped, once for each reason.
+    pub fn skip(&mut self, file: &str, reason: String) {
+        let skipped = SkippedFile {
+            file: file.to_owned(),
+            reason,
+        };
+        if !self.skipped.contains(&skipped) {
+            self.skipped.push(skipped);
+        }
+    }
+
+    /// Lists the regression file if it has entries that are not about `subject`.
+    pub fn skip_other_entries(
+        &mut self,
+        file: &Path,
+        entries: &[RegressionEntry],
+        subject: &CheckSubject<'_>,
+    ) {
+        let path = file.to_string_lossy();
+        if !subject.overrides.is_empty() && file.exists() {
+            self.skip(
+                &path,
+                "regression seeds pin runs of unchanged scenarios".to_owned(),
+            );
+        }
+        for entry in entries.iter().filter(|entry| !entry.applies_to(subject)) {
+            let reason = match &*entry.required_options().join(" ") {
+                "" => "regression seeds of the model, which run without --server and programs"
+                    .to_owned(),
+                options => format!("regression seeds that run with exactly {options}"),
+            };
+            self.skip(&path, reason);
+        }
+    }
+
+    /// Returns the tasks in the order of the report.
+    pub fn tasks(&self) -> impl Iterator<Item = &RegressionTask> {
+        self.pinned
+            .iter()
+            .map(|pinned| &pinned.task)
+            .chain(&self.expectations)
     }
 }
 
-/// Returns the tasks to run on `servers`, or on the model, and the scenarios that have none.
-pub(super) fn select(
-    tasks: &[RegressionTask],
-    servers: Option<&'static Behaviour>,
-) -> (Vec<RegressionTask>, Vec<SkippedFile>) {
-    let (mut selected, mut skipped) = (Vec::new(), Vec::new());
-    for of_scenario in tasks.chunk_by(|one, next| Arc::ptr_eq(&one.plan, &next.plan)) {
-        let applicable = match servers {
-            Some(servers) => for_servers(of_scenario, servers),
-            None => for_model(of_scenario),
-        };
-        match applicable {
-            Ok(tasks) => selected.extend(tasks),
-            Err(reason) => {
-                let file = of_scenario[0].plan.path.clone();
-                let entry = SkippedFile { file, reason };
-                // Each regression entry has its own copy of its scenario.
-                if !skipped.contains(&entry) {
-                    skipped.push(entry);
-                }
-            }
-        }
-    }
-    (selected, skipped)
+/// Returns the first expectation that names the release of `servers`.
+pub(super) fn expectation_of<'t>(
+    tasks: &'t [RegressionTask],
+    servers: &Behaviour,
+) -> Option<(&'t RegressionTask, &'t ServerExpectation)> {
+    let builds = servers.binaries()?.builds();
+    tasks.iter().find_map(|task| {
+        let entry = task.server_expectation()?;
+        entry.applies_to(builds.first()?).then_some((task, entry))
+    })
 }
 
 fn for_model(tasks: &[RegressionTask]) -> Result<Vec<RegressionTask>, String> {
-    if tasks[0].plan.needs_real_servers().is_some() {
-        return Err("the model cannot run the scenario; pass --server PATH".to_owned());
-    }
     let modelled = tasks
         .iter()
         .filter(|task| task.server_expectation().is_none());
@@ -78,12 +145,7 @@ fn for_servers(
         behaviour: servers,
         ..task.clone()
     };
-    let builds = servers.binaries().map(|it| it.builds()).unwrap_or_default();
-    let own = tasks.iter().find_map(|task| {
-        let entry = task.server_expectation()?;
-        entry.applies_to(builds.first()?).then_some((task, entry))
-    });
-    match own {
+    match expectation_of(tasks, servers) {
         Some((_, entry)) if entry.skip => return Err(entry.reason.clone()),
         Some((task, _)) => return Ok(vec![retarget(task)]),
         None => {}

@@ -11,7 +11,10 @@ use rebound_sim::scenario::{
 use rebound_sim::valkey::Behaviour;
 
 use super::RegressionCheckError;
+use super::file::RegressionEntry;
 use super::location::FileLocation;
+use super::subject::CheckSubject;
+use crate::audit::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
 
@@ -117,26 +120,43 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     Ok(found)
 }
 
-/// Returns all tasks of a folder, including those for real servers. Each expectation runs the seeds `0..seeds`.
+/// The task of a regression entry.
+pub(super) struct PinnedTask {
+    /// The entry's index in the regression file.
+    pub entry: usize,
+    pub task: RegressionTask,
+}
+
+/// A scenario of the folder.
+pub(super) struct ScenarioTasks {
+    pub plan: Arc<Plan>,
+    /// A task for each expectation and behaviour, including those for real servers.
+    pub expectations: Vec<RegressionTask>,
+}
+
+/// Returns the entries that apply to `subject`, and the folder's scenarios. Each expectation runs
+/// the seeds `0..seeds`.
 ///
 /// # Errors
 /// With every problem in the files.
-pub fn discover(
+pub(super) fn discover(
     folder: &Path,
     seeds: u64,
-    regressions: &[RegressionSeed],
-) -> Result<Vec<RegressionTask>, RegressionCheckError> {
+    regressions: &[RegressionEntry],
+    subject: &CheckSubject<'_>,
+) -> Result<(Vec<PinnedTask>, Vec<ScenarioTasks>), RegressionCheckError> {
     let mut problems = InputFileErrors::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
         problems.add(FileLocation::of(folder), failure);
         Vec::new()
     });
-    let mut items = regression_tasks(folder, regressions, &files, &mut problems);
-    for path in &files {
-        items.extend(expectation_tasks(path, seeds, &mut problems));
-    }
+    let pinned = regression_tasks(folder, regressions, subject, &files, &mut problems);
+    let scenarios = files
+        .iter()
+        .filter_map(|path| expectation_tasks(path, seeds, &mut problems))
+        .collect();
     match problems.first_error {
-        None => Ok(items),
+        None => Ok((pinned, scenarios)),
         Some(error) => Err(RegressionCheckError {
             error,
             mistakes: problems.mistakes,
@@ -149,14 +169,18 @@ pub fn discover(
 /// attributed to that scenario.
 fn regression_tasks(
     folder: &Path,
-    regressions: &[RegressionSeed],
+    regressions: &[RegressionEntry],
+    subject: &CheckSubject<'_>,
     files: &[PathBuf],
     problems: &mut InputFileErrors,
-) -> Vec<RegressionTask> {
+) -> Vec<PinnedTask> {
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
+        if !regression.applies_to(subject) {
+            continue;
+        }
         let entry = format!("regressions[{number}]");
         // An error points at the regression file even if `why` concerns another file, because the
         // entry is what needs fixing.
@@ -179,7 +203,18 @@ fn regression_tasks(
             let why = format!("found {found}, expected a seed: a whole number from 0 to 2^64-1");
             field_error("seed", why)
         });
-        let behaviour = behaviour_named(&regression.behaviour)
+        if let Some(symptom) = &regression.symptom
+            && !PinnedSymptom::is_name(&symptom.name)
+        {
+            let found = quoted(&symptom.name);
+            let why =
+                format!("found {found}, expected an audit's symptom, such as \"full-resyncs\"");
+            let (location, error) = field_error("symptom.name", why);
+            problems.add(location, error);
+        }
+        let behaviour = subject
+            .servers
+            .map_or_else(|| behaviour_named(&regression.behaviour), Ok)
             .map_err(|problem| field_error("behaviour", problem));
         let (plan, seed, behaviour) = (
             problems.take(plan),
@@ -187,11 +222,15 @@ fn regression_tasks(
             problems.take(behaviour),
         );
         if let (Some(plan), Some(seed), Some(behaviour)) = (plan, seed, behaviour) {
-            items.push(RegressionTask {
+            let task = RegressionTask {
                 plan,
                 behaviour,
-                what: RegressionTaskKind::Seed(seed, regression.clone()),
+                what: RegressionTaskKind::Seed(seed, regression.regression()),
                 location: FileLocation::inside(&file, json.as_deref(), &entry),
+            };
+            items.push(PinnedTask {
+                entry: number,
+                task,
             });
         }
     }
@@ -203,14 +242,14 @@ fn expectation_tasks(
     path: &Path,
     seeds: u64,
     problems: &mut InputFileErrors,
-) -> Vec<RegressionTask> {
+) -> Option<ScenarioTasks> {
     let plan = match load_with_all_errors(path) {
         Ok(plan) => Arc::new(plan),
         Err(errors) => {
             for error in errors {
                 problems.add(FileLocation::of_error(&error), error.into());
             }
-            return Vec::new();
+            return None;
         }
     };
     let json = read_text(path).ok();
@@ -227,5 +266,8 @@ fn expectation_tasks(
             location: location.clone(),
         }));
     }
-    items
+    Some(ScenarioTasks {
+        plan,
+        expectations: items,
+    })
 }

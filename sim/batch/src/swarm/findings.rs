@@ -320,7 +320,7 @@ fn annotate(
     options: &FaultSearchOptions,
 ) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
-    scenario["description"] = json!(format!("With --seed {seed} it shows {outcome}."));
+    scenario["description"] = json!(crate::saved_seed::describe(seed, outcome));
     scenario["source"] = json!(format!(
         "Found by rebound sweep --swarm in {origin}, under {behaviour}."
     ));

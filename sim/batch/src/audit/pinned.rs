@@ -1,0 +1,116 @@
+//! An audit's symptom in a regression seed. A longer outage or another full resync changes neither
+//! the verdict nor the checks of a run, so the seed also pins the amount.
+
+use std::fmt;
+
+use rebound_engine::Duration;
+use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::scenario::Plan;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::symptom::{RunOutcome, Symptom, compared_amount};
+
+/// The amount of an audit's symptom in one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PinnedSymptom {
+    /// The symptom, as an audit's report names it.
+    pub name: String,
+    /// A count, the nanoseconds of an outage, or 1 for a finding that occurs and 0 for one that does not.
+    amount: u64,
+}
+
+fn measured_symptom(name: &str) -> Option<Symptom> {
+    Symptom::MEASURED
+        .into_iter()
+        .find(|symptom| symptom.name() == name)
+}
+
+impl PinnedSymptom {
+    /// Returns whether `name` has the form of an audit's symptom.
+    pub fn is_name(name: &str) -> bool {
+        let finding = name.strip_prefix("lasting ").unwrap_or(name);
+        let check = finding
+            .split_once(" by ")
+            .map_or(finding, |(check, _)| check);
+        measured_symptom(name).is_some() || CheckId::ALL.iter().any(|known| known.name() == check)
+    }
+
+    /// Returns whether a run with the symptom `name` has no result.
+    pub fn is_run_error(name: &str) -> bool {
+        measured_symptom(name) == Some(Symptom::RunError)
+    }
+
+    /// Measures the symptom `name` in a run of `plan`.
+    pub fn measure(name: &str, plan: &Plan, run: &RunReport) -> PinnedSymptom {
+        let amount = match measured_symptom(name) {
+            Some(symptom) => compared_amount(&symptom, run),
+            None => {
+                let outcome = RunOutcome::new(plan, Ok(run.clone()));
+                let mut found = run.findings.iter();
+                // A fault search names the cause of every check, and an audit only of some.
+                u64::from(
+                    outcome
+                        .finding_symptoms()
+                        .any(|symptom| symptom.name() == name)
+                        || found.any(|finding| {
+                            name.split_once(" by ") == Some((finding.check.name(), &finding.cause))
+                        }),
+                )
+            }
+        };
+        PinnedSymptom {
+            name: name.to_owned(),
+            amount,
+        }
+    }
+
+    /// Returns whether an audit would call neither amount worse than the other.
+    pub fn agrees_with(&self, other: &PinnedSymptom) -> bool {
+        let (low, high) = (self.amount.min(other.amount), self.amount.max(other.amount));
+        measured_symptom(&self.name).map_or(low == high, |symptom| !symptom.exceeds(high, low))
+    }
+}
+
+impl fmt::Display for PinnedSymptom {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let PinnedSymptom { name, amount } = self;
+        match measured_symptom(name) {
+            Some(Symptom::WriteOutage | Symptom::ReadOutage) => {
+                write!(f, "{name} {}", Duration::millis(amount / 1_000_000))
+            }
+            Some(_) => write!(f, "{name} {amount}"),
+            None if *amount == 0 => write!(f, "without {name}"),
+            None => write!(f, "with {name}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_agree_within_the_margins_of_an_audit() {
+        for (name, amounts, agree) in [
+            ("write-outage", [2_000_000_000, 2_400_000_000], true),
+            ("write-outage", [2_000_000_000, 2_500_000_000], false),
+            ("lost-writes", [10, 23], true),
+            ("lost-writes", [10, 24], false),
+            ("lost-writes", [u64::MAX, u64::MAX], true),
+            ("full-resyncs", [0, 1], false),
+            ("lasting no-primary", [0, 1], false),
+        ] {
+            let [low, high] = amounts.map(|amount| PinnedSymptom {
+                name: name.to_owned(),
+                amount,
+            });
+            assert_eq!(
+                [low.agrees_with(&high), high.agrees_with(&low)],
+                [agree; 2],
+                "{low}, {high}"
+            );
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! The search for the seeds that `check --bless` adds to the regression file.
+
+use std::sync::Arc;
+
+use rebound_sim::results::{RunReport, Verdict};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::Behaviour;
+
+use super::file::RegressionEntry;
+use super::selection::{TaskSelection, expectation_of};
+use super::subject::CheckSubject;
+use super::tasks::{
+    PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, regression_file,
+};
+use super::{FileLocation, RegressionCheckOptions, RegressionCheckProgress};
+use crate::audit::pinned::PinnedSymptom;
+use crate::error::Error;
+use crate::observer::ProgressListener;
+use crate::pool::{Pool, ResultOrder};
+use crate::verify::RunSpec;
+use crate::{files, memory_limit, saved_seed};
+
+/// The most reports that are in memory at once.
+const BATCH: usize = 256;
+
+/// A search that appends to `entries`, and adds a task for each new entry to `selection`.
+pub(super) struct NewSeedSearch<'a, O> {
+    pub options: &'a RegressionCheckOptions,
+    pub subject: &'a CheckSubject<'a>,
+    pub entries: &'a mut Vec<RegressionEntry>,
+    pub selection: &'a mut TaskSelection,
+    pub observer: &'a mut O,
+}
+
+impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
+    /// Searches a scenario on the real servers, or else under each behaviour that it names.
+    pub fn search(&mut self, scenario: &ScenarioTasks) -> Result<(), Error> {
+        if let Some(reason) = self.subject.obstacle(&scenario.plan) {
+            self.selection.skip(&scenario.plan.path, reason);
+            return Ok(());
+        }
+        let plan = self.subject.apply(&scenario.plan)?;
+        let tasks = &scenario.expectations;
+        let mut behaviours = match self.subject.servers {
+            Some(servers) if expectation_of(tasks, servers).is_some_and(|(_, own)| own.skip) => {
+                Vec::new()
+            }
+            Some(servers) => vec![servers],
+            None if tasks.is_empty() => vec![plan.behaviour],
+            None => tasks.iter().map(|task| task.behaviour).collect(),
+        };
+        behaviours.sort_by_key(|behaviour| behaviour.name);
+        behaviours.dedup_by_key(|behaviour| behaviour.name);
+        for behaviour in behaviours {
+            match (self.subject.seeds_to_keep, saved_seed::parse(&plan)) {
+                ([], Some((seed, symptom))) => {
+                    self.keep_saved(RunSpec::new(Arc::clone(&plan), behaviour, seed), symptom)?
+                }
+                ([], None) => {
+                    self.keep_flagged(&plan, behaviour, 0..self.options.seeds_per_scenario)?
+                }
+                (seeds, _) => self.keep_flagged(&plan, behaviour, seeds.iter().copied())?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps the seed for which a scenario was saved, whatever its verdict: the build may have the
+    /// fix already.
+    fn keep_saved(&mut self, case: RunSpec, symptom: &str) -> Result<(), Error> {
+        if self.is_kept(&case) {
+            return Ok(());
+        }
+        match case.run(&mut NoTrace) {
+            Ok(run) => {
+                let symptom = Some(symptom).filter(|name| PinnedSymptom::is_name(name));
+                self.add(
+                    RegressionEntry::new(self.subject, &case.plan, &run, symptom),
+                    case,
+                );
+            }
+            Err(Error::Input(why)) if PinnedSymptom::is_run_error(symptom) => {
+                let reason = format!("its seed can be kept only with a build that runs it: {why}");
+                self.selection.skip(&case.plan.path, reason);
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Keeps the flagged seeds that the caller has named, or else the first with each set of checks.
+    fn keep_flagged(
+        &mut self,
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        seeds: impl Iterator<Item = u64>,
+    ) -> Result<(), Error> {
+        let mut cases = seeds
+            .map(|seed| RunSpec::new(Arc::clone(plan), behaviour, seed))
+            .peekable();
+        let mut seen = Vec::new();
+        while cases.peek().is_some() {
+            let batch: Vec<RunSpec> = cases.by_ref().take(BATCH).collect();
+            let runs = self.run_all(&batch)?;
+            for (case, run) in batch.into_iter().zip(runs) {
+                let entry = RegressionEntry::new(self.subject, plan, &run, None);
+                if run.verdict != Verdict::Flagged || seen.contains(&entry.findings) {
+                    continue;
+                }
+                if self.subject.seeds_to_keep.is_empty() {
+                    seen.push(entry.findings.clone());
+                }
+                if !self.is_kept(&case) {
+                    self.add(entry, case);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn run_all(&mut self, cases: &[RunSpec]) -> Result<Vec<RunReport>, Error> {
+        let threads =
+            memory_limit::max_threads(self.options.threads, cases.iter().map(|case| &*case.plan));
+        let run = |(): &mut (), case: &RunSpec| case.run(&mut NoTrace);
+        let tick = |runs: &[RunReport]| {
+            self.observer.progress(&RegressionCheckProgress {
+                judged: runs.len(),
+                of: cases.len(),
+                failed: Vec::new(),
+            })
+        };
+        let runs = Pool::new(threads, ResultOrder::OfJobs).results_observed(
+            cases.iter(),
+            || (),
+            run,
+            tick,
+        )?;
+        if runs.len() < cases.len() {
+            return Err(Error::Stopped);
+        }
+        Ok(runs)
+    }
+
+    fn is_kept(&self, case: &RunSpec) -> bool {
+        self.selection.pinned.iter().any(|PinnedTask { task, .. }| {
+            matches!(task.what, RegressionTaskKind::Seed(seed, _) if seed == case.seed)
+                && task.behaviour.name == case.behaviour.name
+                && files::are_same(task.plan.path.as_ref(), case.plan.path.as_ref())
+        })
+    }
+
+    fn add(&mut self, entry: RegressionEntry, case: RunSpec) {
+        let task = RegressionTask {
+            plan: case.plan,
+            behaviour: case.behaviour,
+            what: RegressionTaskKind::Seed(case.seed, entry.regression()),
+            location: FileLocation::of(regression_file(&self.options.folder)),
+        };
+        self.selection.pinned.push(PinnedTask {
+            entry: self.entries.len(),
+            task,
+        });
+        self.entries.push(entry);
+    }
+}
