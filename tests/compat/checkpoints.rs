@@ -166,3 +166,21 @@ fn timing_adds_three_fields_and_shards_of_a_built_in_scenario_merge() {
     );
     assert_eq!(release.report("merge part.json", 0), timed);
 }
+
+#[test]
+fn a_hazard_in_an_audit_checkpoint_gets_its_identifier_and_keeps_its_title() {
+    for release in Release::with("audit-hazard-state.json") {
+        let merged = release.report("merge audit-hazard-state.json --out again.json", 0);
+        assert_eq!(
+            merged["known"][0]["known_as"],
+            "One Sentinel can replace a healthy primary"
+        );
+        let symptoms = &release.json("again.json")["content"]["tally"]["symptoms"];
+        let mut keys = symptoms.as_object().expect("an object").keys();
+        assert!(
+            keys.any(|key| key.ends_with(" sentinel-stale-reports")),
+            "{symptoms}"
+        );
+        assert_eq!(release.report("merge again.json", 0), merged);
+    }
+}

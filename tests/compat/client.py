@@ -1,4 +1,4 @@
-"""A client for `rebound serve` that follows every redirect. It gives a release its `session.json`."""
+"""A client that follows every redirect, for a release's session and its runs of a program."""
 
 import os
 import socket

@@ -9,7 +9,7 @@ use crate::interface::Offered;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "349da80";
+const TEMPLATE: &str = "69a27bf";
 
 /// The files that people or real servers wrote. The commands below write all others.
 const INPUTS: [&str; 4] = ["scenarios", "failing", "typed.yaml", "recording.jsonl"];
@@ -32,13 +32,26 @@ sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 2/2 --resum
 compare scenarios/small.json --seeds 0..4 -j 1 --behaviours 8.0.0-rc1,7.2.7 --format json > compare.json
 compare scenarios/small.json --seeds 0..6 -j 1 --behaviours 8.0.0-rc1,8.0.1 --resume compare-state.json
 compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json > vary.json
+audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --format json > audit.json
+audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --shard 1/2 --resume shard-audit-1.json
+audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --shard 2/2 --resume shard-audit-2.json
+audit sentinel-stale-reports --seeds 1 -j 1 --server SERVER --resume audit-hazard-state.json
+run scenarios/small.json --format json -- /usr/bin/env python3 client.py > run-program.json
+sweep scenarios/small.json --seeds 0..2 -j 1 --format json -- /usr/bin/env python3 client.py > sweep-program.json
+sweep scenarios/small.json --seeds 0..2 -j 1 --shard 1/2 --resume shard-program-1.json -- /usr/bin/env python3 client.py
+sweep scenarios/small.json --seeds 0..2 -j 1 --shard 2/2 --resume shard-program-2.json -- /usr/bin/env python3 client.py
+check --scenarios scenarios -j 1 --bless --seed 1 --seeds-per-scenario 1 --server SERVER
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
 init --clients 2 --drill primary-crash --out drill.json
 report sweep.json --out pages/sweep.html";
 
 /// The commands whose outputs are pinned in addition to those that the template pins.
-const MORE_OUTPUTS: [&str; 1] = ["merge shard-1.json shard-2.json --format json"];
+const MORE_OUTPUTS: [&str; 3] = [
+    "merge shard-1.json shard-2.json --format json",
+    "merge audit-hazard-state.json --format json",
+    "merge shard-program-1.json shard-program-2.json --format json",
+];
 
 /// Keeps the fixtures only if `REBOUND_RELEASE` names the release.
 #[test]
@@ -53,6 +66,7 @@ fn the_current_binary_writes_all_fixtures() {
     let text = serde_json::to_string_pretty(&offered).expect("JSON");
     fs::write(release.path("offered.json"), text).expect("a writable copy");
     remove(&release.path("page.html"));
+    remove(&release.path("rebound-audit"));
 
     let files = names(&release.path(""));
     assert!(

@@ -1,5 +1,6 @@
 //! Stored files keep opening: scenarios, schedules, results and recordings of every release.
 
+use rebound_batch::explain::ExplainedRunReport;
 use rebound_sim::results::MODEL;
 use serde_json::{Value, json};
 
@@ -189,4 +190,43 @@ fn a_session_opens_when_another_model_version_replied_differently() {
     std::fs::write(release.path("session.json"), current).expect("a writable copy");
     let stderr = release.expect("run session.json", &[2]).stderr;
     assert!(stderr.contains("the file was edited"), "{stderr}");
+}
+
+#[test]
+fn results_and_shards_of_audits_and_programs_open() {
+    for release in Release::with("audit.json") {
+        for input in ["audit.json", "sweep-program.json", "run-program.json"] {
+            release.expect(&format!("report {input} --out page.html"), &[0]);
+        }
+        assert!(release.read("page.html").contains("python3 client.py"));
+        for (kind, whole, code, fields) in [
+            ("audit", "audit.json", 0, ["verdict", "expected", "seeds"]),
+            (
+                "program",
+                "sweep-program.json",
+                1,
+                ["verdicts", "digest", "overrides"],
+            ),
+        ] {
+            let merged = release.report(
+                &format!("merge shard-{kind}-1.json shard-{kind}-2.json"),
+                code,
+            );
+            for field in fields {
+                assert_eq!(merged[field], release.json(whole)[field], "{field}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_programs_of_a_stored_run_are_in_their_released_field_and_are_written_once() {
+    for release in Release::with("run-program.json") {
+        let run: ExplainedRunReport =
+            serde_json::from_str(&release.read("run-program.json")).expect("a run");
+        assert_eq!(run.explanation.programs[0].group, "clients");
+        let rebuilt = ExplainedRunReport::new(run.report, run.explanation);
+        let text = serde_json::to_string(&rebuilt).expect("JSON");
+        assert_eq!(text.matches(r#""programs":[{"#).count(), 1);
+    }
 }
