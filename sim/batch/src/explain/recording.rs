@@ -130,7 +130,12 @@ impl<'a> OutageRecorder<'a> {
         {
             let cluster = self.plan.cluster.as_ref();
             let owner = cluster.and_then(|cluster| {
-                cluster.initial_owner(HashSlot::of_key(keys.key(0), cluster.keys_per_tag))
+                let slot = if self.plan.is_external(client) {
+                    self.plan.visit.as_ref()?.command_slot(client, command)?
+                } else {
+                    HashSlot::of_key(keys.key(0), cluster.keys_per_tag)
+                };
+                cluster.initial_owner(slot)
             });
             let issued = IssuedCommand {
                 number: command,
