@@ -7,9 +7,9 @@ use crate::connection::{
     Connection, HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState,
 };
 use crate::network::Network;
-use crate::time_limits::TcpTimeLimits;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
+    TcpTimeLimits,
 };
 use rebound_engine::{Duration, Scheduler, Time};
 

@@ -35,9 +35,9 @@ mod types;
 #[doc(hidden)]
 pub use compat::*;
 pub use network::Network;
-#[doc(hidden)]
-pub use time_limits::TcpTimeLimits;
 pub use trace::{OutgoingMessage, TcpEvent};
+#[doc(hidden)]
+pub use types::TcpTimeLimits;
 pub use types::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, LatencyLossProfile,
     MoreArrivalsHint, NetEvent, NetworkNotification, Received, TcpKeepalive, TcpTimers,

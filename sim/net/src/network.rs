@@ -15,9 +15,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState};
+use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState, TimeLimitedEnd};
 use crate::path::{NONE, PathTable};
-use crate::time_limits::TimeLimitedEnd;
 use crate::types::{
     CloseReason, ConnId, ConnectionSide, Direction, HostId, LatencyLossProfile, MoreArrivalsHint,
     NetEvent, NetworkNotification, Received, TcpTimers,

@@ -3,27 +3,12 @@
 //! Few sockets have them, so they live in a side table. The user timeout has a periodic timer of its
 //! own, which keeps it out of the send path.
 
-use crate::connection::TcpState;
+use crate::connection::{TcpState, TimeLimitedEnd};
 use crate::network::Network;
-use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification, TcpTimers};
-use rebound_engine::{Duration, Scheduler, Time};
-
-/// The options of one socket. `None` leaves the decision to the host's [`TcpTimers`].
-#[doc(hidden)]
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct TcpTimeLimits {
-    /// `TCP_USER_TIMEOUT`: the longest wait for the answer to a SYN, to data or to keepalive probes.
-    pub user_timeout: Option<Duration>,
-    /// `TCP_SYNCNT`, which replaces `tcp_syn_retries`.
-    pub syn_retries: Option<u32>,
-}
-
-/// The limits of one end, with the time of its next check for unacknowledged data.
-#[derive(Copy, Clone)]
-pub(super) struct TimeLimitedEnd {
-    limits: TcpTimeLimits,
-    check_at: Time,
-}
+use crate::types::{
+    ConnId, ConnectionSide, NetEvent, NetworkNotification, TcpTimeLimits, TcpTimers,
+};
+use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
     /// Sets the limits of one end. They also apply to a handshake or to data that is under way.

@@ -235,6 +235,16 @@ impl TcpKeepalive {
     }
 }
 
+/// The options of one socket. `None` leaves the decision to the host's [`TcpTimers`].
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct TcpTimeLimits {
+    /// `TCP_USER_TIMEOUT`: the longest wait for the answer to a SYN, to data or to keepalive probes.
+    pub user_timeout: Option<Duration>,
+    /// `TCP_SYNCNT`, which replaces `tcp_syn_retries`.
+    pub syn_retries: Option<u32>,
+}
+
 /// The kernel's TCP timers. Defaults are Linux's, as measured on 6.18.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct TcpTimers {

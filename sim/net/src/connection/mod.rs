@@ -9,7 +9,7 @@ mod recovery;
 pub(super) use self::nagle::{NagleDecision, NagleState};
 
 use crate::path::{CachedPathParameters, NONE, SegmentRandomDraws};
-use crate::types::{HostId, TcpKeepalive, TcpTimers};
+use crate::types::{HostId, TcpKeepalive, TcpTimeLimits, TcpTimers};
 use rebound_engine::{Duration, ListArena, ListIndex, Time};
 
 /// The payload of a pipe item.
@@ -435,6 +435,13 @@ impl KeepaliveTimer {
         heard_at: Time::ZERO,
         fires_at: Time::NEVER,
     };
+}
+
+/// The limits of one end, with the time of its next check for unacknowledged data.
+#[derive(Copy, Clone)]
+pub(super) struct TimeLimitedEnd {
+    pub limits: TcpTimeLimits,
+    pub check_at: Time,
 }
 
 /// The phase of a connection.
