@@ -37,6 +37,9 @@ pub struct ProgramArguments {
     /// Pass a variable that is no secret. Programs inherit only search paths such as PATH
     #[arg(long = "plain-env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     plain_variables: Vec<OsString>,
+    /// Lead an address in the programs' own configuration to a node, a name or a Sentinel
+    #[arg(long = "map", value_name = "HOST:PORT=TARGET", help_heading = HEADING)]
+    address_map: Vec<String>,
     /// Warn unless the programs have these hashes; printed replay commands include this
     #[arg(long, value_name = "HASH,…", value_delimiter = ',', help_heading = HEADING)]
     program_hash: Vec<String>,
@@ -80,6 +83,10 @@ impl ProgramArguments {
             return Err(Failure::usage(
                 "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));
+        } else if !self.address_map.is_empty() {
+            return Err(Failure::usage(
+                "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND",
+            ));
         } else if self.kept_files.is_some() {
             return Err(Failure::usage(
                 "--keep-files is for programs: add -- PROGRAM or --program GROUP=COMMAND",
@@ -119,6 +126,7 @@ impl ProgramArguments {
                 resolve_command(&text, &variables)?,
             );
         }
+        set.map_addresses(&self.address_map);
         if let Some(directory) = &self.kept_files {
             recreate_directory(directory)?;
             set.keep_files_in(directory.clone());

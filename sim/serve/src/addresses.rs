@@ -10,6 +10,41 @@ use serde::Serialize;
 
 use crate::config::SessionConfig;
 
+/// The way in which the model's replies on one connection name the servers.
+#[derive(Copy, Clone)]
+pub(crate) struct AnnouncedAddresses<'a> {
+    pub config: &'a SessionConfig,
+    /// True for the servers' own addresses, and false for loopback ports.
+    pub is_direct: bool,
+}
+
+impl AnnouncedAddresses<'_> {
+    pub(crate) fn socket(self, address: Addr) -> SocketAddr {
+        if self.is_direct {
+            self.config.simulated_socket(address).into()
+        } else {
+            self.config.socket(address)
+        }
+    }
+
+    /// Returns an IP address, or the DNS name for which `address` stands.
+    pub(crate) fn host(self, address: Addr) -> String {
+        let dns = self.config.plan.dns();
+        match dns.record_at(address).filter(|_| self.is_direct) {
+            Some(record) => dns.records[record].name.clone(),
+            None => self.socket(address).ip().to_string(),
+        }
+    }
+
+    pub(crate) fn port(self, address: Addr) -> u16 {
+        self.socket(address).port()
+    }
+
+    pub(crate) fn host_and_port(self, address: Addr) -> String {
+        format!("{}:{}", self.host(address), self.port(address))
+    }
+}
+
 /// The addresses at which clients reach the servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename = "Addresses")]
@@ -40,14 +75,18 @@ pub struct NamedListenAddress {
 
 impl ServerAddresses {
     /// Returns the addresses for clients that start at `now`, with `pace` virtual seconds in each of
-    /// their own.
+    /// their own. Programs in virtual time get the servers' own addresses.
     pub(crate) fn of(config: &SessionConfig, now: Time, pace: f64) -> ServerAddresses {
         let plan = &config.plan;
+        let announced = AnnouncedAddresses {
+            config,
+            is_direct: plan.programs().is_some(),
+        };
         let mut all = config
             .listeners()
             .map(|(address, name)| NamedListenAddress {
                 name: name.to_owned(),
-                address: config.socket(address),
+                address: announced.socket(address),
             });
         let load = plan.limits.load_until.since(now);
         ServerAddresses {
@@ -56,7 +95,7 @@ impl ServerAddresses {
                 (None, Some(_)) => "sentinel",
                 (None, None) => "standalone",
             },
-            start: config.socket(config.start()),
+            start: announced.socket(config.start()),
             nodes: all.by_ref().take(plan.nodes.len()).collect(),
             names: all.by_ref().take(plan.names.len()).collect(),
             sentinels: all.take(plan.sentinels().count()).collect(),
@@ -85,7 +124,7 @@ impl ServerAddresses {
     }
 }
 
-/// Returns the variables that give a program the scenario's host names in place of loopback ports.
+/// Returns the variables that give a program the scenario's host names in place of IP addresses.
 pub(crate) fn host_name_variables(config: &SessionConfig) -> [(String, String); 4] {
     let plan = &config.plan;
     let host = |address| plan.host_name_of(address).unwrap_or_default().to_owned();

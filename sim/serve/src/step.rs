@@ -73,8 +73,11 @@ pub(crate) enum BridgeStep {
         conn: u32,
         count: usize,
     },
-    /// A program ends its own direction of a connection.
-    HalfClose(u32),
+    /// A program ends its own direction of a connection. The FIN follows as an event.
+    HalfClose {
+        conn: u32,
+        is_stopping: bool,
+    },
     /// A connection closes because its program has ended.
     Abandon(u32),
     /// The program with this index does something other than RESP traffic.
@@ -92,7 +95,7 @@ pub(crate) struct ProgramConnection {
     pub process: u32,
     /// The local port.
     pub port: u16,
-    /// True if it leads to a server's simulated address, and not to a loopback port.
+    /// False if replies name the servers by their loopback ports.
     pub is_direct: bool,
 }
 

@@ -5,6 +5,7 @@ mod explanations;
 mod failures;
 mod files;
 mod judging;
+pub mod network;
 pub mod secrets;
 
 use serde_json::{Value, json};
@@ -319,6 +320,14 @@ fn mistakes_name_their_fix() {
         ("--program true", "expected GROUP=COMMAND"),
         ("--program app=true --program app=false", "two programs"),
         ("--program 'app=echo \"'", "closing quote"),
+        ("--map db:1=a", "add -- PROGRAM"),
+        ("--map db=a -- true", "expected HOST:PORT=TARGET"),
+        ("--map [::1]:1=a -- true", "IPv4"),
+        ("--map db:1=c -- true", "node, name or Sentinel"),
+        (
+            "--map localhost:1=a --map 127.0.0.1:1=b -- true",
+            "mapped twice",
+        ),
         ("--env A=1", "add -- PROGRAM"),
         ("--env NOT_SET_ANYWHERE -- true", "export it"),
     ] {

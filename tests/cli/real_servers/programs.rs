@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Workspace, server};
+use crate::programs::network;
 
 /// Runs a command with a program, and with the server's own `valkey-cli` in `PATH`. The run must be
 /// clean.
@@ -58,4 +59,12 @@ fn a_program_shares_the_servers_clock_and_follows_a_name_to_a_new_address() {
         valkey-cli ping && exit 1
         valkey-cli -h db ping"#;
     run_clean(&workspace, "run s.json --verify", script);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_program_is_a_host_on_the_network() {
+    let options = format!("--server '{}'", server("9.1.0").display());
+    network::assert_addresses(&options);
+    network::assert_tcp_rules(&["none", "real", "down", "cut", "pause", "crash"], &options);
 }

@@ -304,6 +304,11 @@ impl RealServerDeployment {
             Input::Closed(socket, how) => {
                 Relay::notify_closed(&mut self.servers, FileId(socket.0), how)
             }
+            Input::WindowOpened(socket, count) => {
+                let socket = FileId(socket.0);
+                self.servers
+                    .with_files(socket, |files| files.acknowledge(socket, count));
+            }
             // Only a pre-stop script reacts to this.
             Input::GraceOver => {}
             // `Input` is non-exhaustive.

@@ -3,6 +3,7 @@
 //! The world reports each start, death and move of a process. A record shows the state of its
 //! `delay` ago, and the resolver keeps an answer for the record's `ttl`.
 
+mod programs;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use rebound_scenario::scenario::{DnsFault, DnsTarget, Plan, truncate};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
+pub use self::programs::{command_line_host_ip, program_ip};
 use self::wire::DnsQuestion;
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
@@ -208,13 +210,22 @@ impl DnsResolver {
         query: &[u8],
     ) -> Option<(Duration, Vec<u8>)> {
         let question = DnsQuestion::parse(query)?;
-        let answer = if question.asks_for_ipv4 {
-            self.look_up(now, host, &question.name)?
-        } else {
-            self.answer(now, &question.name)?
-        };
+        let answer = self.answer_question(now, host, &question)?;
         let ips: Vec<Ipv4Addr> = answer.addresses.into_iter().map(simulated_ip).collect();
         Some((answer.latency, question.response(&ips, answer.ttl)))
+    }
+
+    fn answer_question(
+        &mut self,
+        now: Time,
+        host: HostId,
+        question: &DnsQuestion<'_>,
+    ) -> Option<DnsAnswer> {
+        if question.asks_for_ipv4 {
+            self.look_up(now, host, &question.name)
+        } else {
+            self.answer(now, &question.name)
+        }
     }
 
     fn note_outcome(&mut self, host: HostId, name: &str, answer: Option<&DnsAnswer>) {

@@ -8,13 +8,12 @@
 //! behaviour can therefore run it on real servers.
 
 #[doc(inline)]
-pub use crate::dns::simulated_ip;
+pub use crate::dns::{program_ip, simulated_ip};
 pub use rebound_scenario::results::RealServersReport;
 pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
 use std::fmt;
-use std::net::Ipv4Addr;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
@@ -33,11 +32,6 @@ use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
     Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable, WriteId,
 };
-
-/// Returns the IP address of the program with this index.
-pub fn program_ip(program: usize) -> Ipv4Addr {
-    Ipv4Addr::from_bits(Ipv4Addr::new(198, 19, 255, 254).to_bits() - program as u32)
-}
 
 /// Server binaries that can be started.
 pub trait ServerLauncher: OpaqueServerBinaries {
@@ -230,6 +224,9 @@ pub enum Input {
     DiskFaultEnds(DiskFault),
     /// The grace period after [`Input::Terminate`] has ended, and the process is about to be killed.
     GraceOver,
+    /// A program has read this many bytes of what the process wrote to a socket.
+    #[doc(hidden)]
+    WindowOpened(SocketId, usize),
 }
 
 /// The target of a connection attempt.

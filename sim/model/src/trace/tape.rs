@@ -43,6 +43,9 @@ pub(crate) struct TraceTape {
     calls: Vec<(usize, SinkCall)>,
     /// The bytes that `calls` point to.
     boxed_bytes: usize,
+    /// The hosts of programs. The traffic between them is not kept, because checks and views
+    /// expect a server at one end of each connection.
+    program_hosts: Vec<HostId>,
 }
 
 impl Default for TraceTape {
@@ -53,6 +56,7 @@ impl Default for TraceTape {
             recent_shapes: vec![0; CACHED_SHAPES],
             calls: Vec::new(),
             boxed_bytes: 0,
+            program_hosts: Vec::new(),
         }
     }
 }
@@ -99,6 +103,13 @@ fn replace_message_number(message: &mut Message, new: u32) -> u32 {
 }
 
 impl TraceTape {
+    pub(crate) fn new(program_hosts: Vec<HostId>) -> TraceTape {
+        TraceTape {
+            program_hosts,
+            ..TraceTape::default()
+        }
+    }
+
     fn push_row(&mut self, kind: u64, at: Time, mut shape: Event) {
         let number = replace_number(&mut shape, 0);
         let mut in_transit = 0;
@@ -178,6 +189,14 @@ impl Sink for TraceTape {
     }
 
     fn record(&mut self, record: &Record) {
+        if let Event::Net(TcpEvent::Delivered { from, to, .. } | TcpEvent::Closed { from, to, .. }) =
+            record.event
+            && [from, to]
+                .iter()
+                .all(|host| self.program_hosts.contains(host))
+        {
+            return;
+        }
         self.push_row(RECORD_ROW, record.at, record.event);
     }
 

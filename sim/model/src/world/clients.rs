@@ -6,6 +6,7 @@ use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
 use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_scenario::scenario::programs::sockets::PeerArrival;
 use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
 
 /// A simulated client, with its connections and random streams.
@@ -43,8 +44,8 @@ impl SimulatedClient {
 pub(super) struct ClientHandle(pub(super) ClientId);
 
 impl SocketOwner for ClientHandle {
-    fn accept(self, _run: &mut ActiveRun<'_>, _conn: ConnId, _sched: &mut Scheduler) {
-        unreachable!("a client does not listen");
+    fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
+        run.deliver_from_peer(conn, ConnectionSide::Acceptor, PeerArrival::Accepted, sched);
     }
 
     fn connected(
@@ -74,10 +75,8 @@ impl SocketOwner for ClientHandle {
     ) {
         if let Message::Reply { tag, reply } = message {
             run.deliver_client_reply(self.0, ConnSlot(end.cookie), *tag, reply, sched);
-        } else if let Some(clients) = &mut run.external {
-            clients
-                .external
-                .deliver_partial_reply(sched.now(), ConnSlot(end.cookie));
+        } else {
+            run.deliver_opaque_segment(end.conn, end.side, sched);
         }
     }
 
@@ -88,6 +87,9 @@ impl SocketOwner for ClientHandle {
         how: CloseReason,
         sched: &mut Scheduler,
     ) {
+        if run.is_between_programs(end.conn) {
+            return run.deliver_from_peer(end.conn, end.side, PeerArrival::Closed(how), sched);
+        }
         let slot = ConnSlot(end.cookie);
         run.forget_client_slot(self.0, slot);
         run.deliver_client_input(self.0, Input::Closed(slot, how), sched);

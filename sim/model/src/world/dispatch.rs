@@ -8,6 +8,7 @@ use rebound_net::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
     NetworkNotification, TcpEvent,
 };
+use rebound_scenario::scenario::programs::sockets::{PeerArrival, SynResponse};
 use rebound_server::valkey::Message;
 
 /// The receiving end of a connection.
@@ -33,7 +34,7 @@ impl ReceivingEndpoint {
         }
     }
 
-    fn closed_event(self, how: CloseReason) -> TcpEvent<Message> {
+    pub(super) fn closed_event(self, how: CloseReason) -> TcpEvent<Message> {
         TcpEvent::Closed {
             conn: self.conn,
             from: self.from,
@@ -45,7 +46,11 @@ impl ReceivingEndpoint {
 
 impl ActiveRun<'_> {
     #[inline(always)]
-    fn receiving_endpoint(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
+    pub(super) fn receiving_endpoint(
+        &self,
+        conn: ConnId,
+        side: ConnectionSide,
+    ) -> ReceivingEndpoint {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         ReceivingEndpoint {
             conn,
@@ -63,6 +68,13 @@ impl ActiveRun<'_> {
             let host = self.state.net.host(conn, ConnectionSide::Acceptor);
             if with_owner!(self.state.owner_of(host), it => it.is_backlog_full(self, host)) {
                 return self.state.net.drop_syn(sched, conn);
+            }
+            if self.is_between_programs(conn) && self.state.net.is_open(conn) {
+                match self.answer_peer_syn(conn) {
+                    SynResponse::Accept => {}
+                    SynResponse::Refuse => self.state.net.miss_host(sched, conn, true),
+                    SynResponse::Drop => return self.state.net.drop_syn(sched, conn),
+                }
             }
         }
         match self.state.net.handle(sched, event) {
@@ -90,6 +102,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let end = self.receiving_endpoint(conn, ConnectionSide::Initiator);
+        if self.is_between_programs(conn) {
+            return self.deliver_from_peer(conn, end.side, PeerArrival::Connected(outcome), sched);
+        }
         // The trace names a connection from its initiator, which is the receiver here.
         let (from, to) = (end.to, end.from);
         let event = match outcome {

@@ -3,8 +3,12 @@
 use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
+use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
+use rebound_scenario::scenario::programs::sockets::{
+    DeliveryProgress, PeerArrival, ProgramEndpoint,
+};
 use rebound_server::valkey::{Addr, ExternalCommandHandler, Message, WriteId};
 
 /// The external clients of a run, with their connections.
@@ -12,6 +16,26 @@ pub(super) struct ExternalClientConnections<'a> {
     pub(super) external: &'a mut dyn ExternalClients,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
+    /// Indexed by the number in a [`ProgramEndpoint`].
+    pub(super) between_programs: Vec<ConnId>,
+    /// The half-closed connections that a modelled process has yet to close.
+    pub(super) half_closed: Vec<ConnId>,
+}
+
+/// One end of a connection of the network.
+type NetworkEnd = (ConnId, ConnectionSide);
+
+fn locate_in(
+    slots: &[Option<ConnId>],
+    between_programs: &[ConnId],
+    endpoint: ProgramEndpoint,
+) -> Option<NetworkEnd> {
+    use ConnectionSide::{Acceptor, Initiator};
+    Some(match endpoint {
+        ProgramEndpoint::ToServer(slot) => (slots[slot as usize]?, Initiator),
+        ProgramEndpoint::ToPeer(number) => (between_programs[number as usize], Initiator),
+        ProgramEndpoint::FromPeer(number) => (between_programs[number as usize], Acceptor),
+    })
 }
 
 impl<'a> ExternalClientConnections<'a> {
@@ -19,7 +43,25 @@ impl<'a> ExternalClientConnections<'a> {
         ExternalClientConnections {
             external,
             slots: Vec::new(),
+            between_programs: Vec::new(),
+            half_closed: Vec::new(),
         }
+    }
+
+    /// Returns the connection of an endpoint, unless it led to a server and has been closed.
+    pub(super) fn locate(&self, endpoint: ProgramEndpoint) -> Option<NetworkEnd> {
+        locate_in(&self.slots, &self.between_programs, endpoint)
+    }
+
+    pub(super) fn collect_acknowledgements(
+        &mut self,
+        until: Time,
+        mut progress: impl FnMut(Option<NetworkEnd>) -> DeliveryProgress,
+    ) {
+        self.external
+            .collect_acknowledgements(until, &mut |endpoint| {
+                progress(locate_in(&self.slots, &self.between_programs, endpoint))
+            });
     }
 
     /// Returns the module through which servers execute these clients' commands. Their writes get
@@ -90,9 +132,20 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Returns the connection in a slot, unless its client has closed it.
-    pub(super) fn external_connection(&self, slot: ConnSlot) -> Option<ConnId> {
-        self.external.as_ref()?.slots[slot.0 as usize]
+    /// Delivers a segment that completes no reply: a part of one, or the bytes of another program.
+    #[cold]
+    pub(super) fn deliver_opaque_segment(
+        &mut self,
+        conn: ConnId,
+        side: ConnectionSide,
+        sched: &Scheduler,
+    ) {
+        if self.is_between_programs(conn) {
+            self.deliver_from_peer(conn, side, PeerArrival::Segment, sched);
+        } else if let Some(clients) = &mut self.external {
+            let slot = ConnSlot(self.state.net.cookie(conn, side));
+            clients.external.deliver_partial_reply(sched.now(), slot);
+        }
     }
 
     /// Opens a connection. The clients of one machine share the paths of the first of them.

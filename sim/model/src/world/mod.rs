@@ -24,6 +24,7 @@ mod outages;
 mod playback;
 mod prefetch;
 mod process;
+mod program_sockets;
 mod programs;
 mod progress;
 mod real;
@@ -284,12 +285,19 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
+        if now < until && self.due_half_close().is_some() {
+            return Some(now);
+        }
+        self.acknowledge_program_writes(until);
         let clients = self.external.as_mut()?;
         (clients.external).next_step(now, until, self.state.net.listening())
     }
 
     fn take_input(&mut self, sched: &mut Scheduler) {
-        self.run_external_turn(None, sched);
+        match self.due_half_close() {
+            Some((conn, at)) => self.answer_half_close(conn, at, sched),
+            None => self.run_external_turn(None, sched),
+        }
     }
 
     fn backlog(&self) -> u64 {

@@ -1,7 +1,7 @@
 //! The hosts of the user's programs: their start, their faults, and their events other than traffic.
 
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StopReason, StreamId};
-use rebound_net::{ConnectionSide, HostId};
+use rebound_net::HostId;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::programs::{ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
@@ -99,7 +99,12 @@ impl ActiveRun<'_> {
         group.checked_sub(self.state.plan.programs()?.first_group)
     }
 
-    fn control_program(&mut self, program: usize, input: ProgramInput, sched: &Scheduler) {
+    pub(super) fn control_program(
+        &mut self,
+        program: usize,
+        input: ProgramInput,
+        sched: &Scheduler,
+    ) {
         if let Some(clients) = &mut self.external {
             clients
                 .external
@@ -119,31 +124,15 @@ impl ActiveRun<'_> {
         event: ProgramEvent,
         sched: &mut Scheduler,
     ) {
-        let (now, side) = (sched.now(), ConnectionSide::Initiator);
+        let now = sched.now();
         match event {
             ProgramEvent::Log(text) => self.log_program(program, &text, sched),
-            ProgramEvent::Keepalive(slot, options) => {
-                if let Some(conn) = self.external_connection(slot) {
-                    self.state.net.set_keepalive(sched, conn, side, options);
-                }
-            }
-            ProgramEvent::Abort(slot) => {
-                if let Some(conn) = self.external_connection(slot) {
-                    self.state.net.abort(sched, now, conn, side);
-                }
+            ProgramEvent::DialPeer(peer) => self.dial_peer(program, peer, sched),
+            ProgramEvent::Socket(endpoint, action) => {
+                self.apply_endpoint_action(endpoint, action, sched)
             }
             ProgramEvent::DnsQuery { socket, bytes } => {
-                let host = self.program_host(program);
-                if let Some((delay, bytes)) = self.state.resolver.answer_datagram(now, host, &bytes)
-                {
-                    let at = now + delay;
-                    self.control_program(
-                        program,
-                        ProgramInput::DnsAnswer { at, socket, bytes },
-                        sched,
-                    );
-                }
-                self.log_dns_notes(now);
+                self.answer_program_query(program, socket, &bytes, sched)
             }
             ProgramEvent::Exited => self.state.programs[program].is_running = false,
             ProgramEvent::Failed { by_signal, why } => {
@@ -158,6 +147,36 @@ impl ActiveRun<'_> {
             // The launcher returns the error, so this reason is never reported.
             ProgramEvent::Broken => sched.stop(StopReason::Deadline),
         }
+    }
+
+    fn answer_program_query(
+        &mut self,
+        program: usize,
+        socket: u32,
+        datagram: &[u8],
+        sched: &Scheduler,
+    ) {
+        let (now, host) = (sched.now(), self.program_host(program));
+        let Some(query) = self.state.resolver.answer_program(now, host, datagram) else {
+            return;
+        };
+        if query.asks_for_ipv4 {
+            if let Some(address) = query.address {
+                let answer = query.response.as_ref().map(|(answer, _)| answer);
+                self.sink.looked_up(now, host, address, answer);
+            } else if !query.is_known {
+                self.control_program(program, ProgramInput::UnknownName(query.name), sched);
+            }
+        }
+        if let Some((answer, bytes)) = query.response {
+            let at = now + answer.latency;
+            self.control_program(
+                program,
+                ProgramInput::DnsAnswer { at, socket, bytes },
+                sched,
+            );
+        }
+        self.log_dns_notes(now);
     }
 
     /// Returns the reason why an action on a group's program would change nothing, if there is one.

@@ -217,6 +217,10 @@ impl ActiveRun<'_> {
         self.state.real.as_mut()?.servers()?.wall_clock()
     }
 
+    pub(super) fn has_unread_real_input(&mut self, socket: SocketId) -> bool {
+        (self.real_driver().servers()).is_some_and(|servers| servers.has_unread_input(socket))
+    }
+
     fn host_of(&self, process: InstanceId) -> HostId {
         self.state.plan.names().party_host(process)
     }

@@ -266,7 +266,7 @@ impl ScenarioRunner {
         self.prepare(choices)?;
         let (clients, mut tape) = (
             ExternalClientConnections::new(external),
-            TraceTape::default(),
+            TraceTape::new(self.plan.program_hosts().collect()),
         );
         let stop = self.simulate(choices.seed, Some(clients), &mut tape)?;
         let state = &mut self.state;

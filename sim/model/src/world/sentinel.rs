@@ -310,6 +310,13 @@ impl ActiveRun<'_> {
         self.sentinel_host(id).is_stopped() || now < self.modelled_sentinel(id).busy_until
     }
 
+    /// Returns the end of a Sentinel's latest turn, if it is running and has read all its input.
+    pub(super) fn sentinel_idle_at(&mut self, id: SentinelId) -> Option<Time> {
+        let is_stopped = self.sentinel_host(id).is_stopped();
+        let model = self.modelled_sentinel(id);
+        (!is_stopped && model.inbox.is_empty()).then_some(model.busy_until)
+    }
+
     /// Handles a Sentinel's timer.
     pub(super) fn wake_sentinel(&mut self, id: SentinelId, generation: u16, sched: &mut Scheduler) {
         if self.sentinel_host(id).generation != generation {

@@ -174,6 +174,14 @@ fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
                 net.assign(from, *to, path.forward, path.backward);
             }
         }
+        for from in plan
+            .program_hosts()
+            .filter(|from| plan.selects(path.from, *from))
+        {
+            for to in plan.program_hosts().filter(|to| plan.selects(path.to, *to)) {
+                net.assign(from, to, path.forward, path.backward);
+            }
+        }
     }
 }
 
@@ -195,6 +203,7 @@ impl WorldState {
             plan.network.tcp,
             chooser,
         );
+        net.set_peers(plan.program_hosts().collect());
         assign_paths(&mut net, &plan, names.len() as u32);
         if plan.buses().count() > MAX_NODES_WITH_OWN_STREAMS {
             let first = plan.bus_host(NodeId(0)).0;

@@ -9,6 +9,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
+use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{ClientStall, CommandCatalog, PossibleWrite};
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
@@ -85,6 +86,22 @@ pub trait ExternalClients: ExternalCommandHandler {
     /// Handles the arrival of such a message at the client.
     #[doc(hidden)]
     fn deliver_partial_reply(&mut self, _now: Time, _on: ConnSlot) {}
+
+    /// Frees the programs' send buffers, ahead of a [`next_step`](Self::next_step) with this `until`.
+    #[doc(hidden)]
+    fn collect_acknowledgements(&mut self, _until: Time, _progress: DeliveryQuery<'_>) {}
+
+    /// Returns whether a client opens a real server's window by reading. Any other takes all output.
+    #[doc(hidden)]
+    fn has_receive_window(&self, _on: ConnSlot) -> bool {
+        false
+    }
+
+    /// Returns the reaction to the SYN of the connection between programs with this number.
+    #[doc(hidden)]
+    fn answer_syn(&self, _number: u32) -> SynResponse {
+        SynResponse::Refuse
+    }
 
     /// Returns the bytes of a request that has reached a real server.
     fn request_bytes(&mut self, _request: Request) -> Vec<u8> {

@@ -501,6 +501,12 @@ impl Plan {
             servers.dedup();
             pairs.extend(servers.drain(..).map(|server| (host, server)));
         }
+        for from in self.program_hosts() {
+            let peers = self
+                .program_hosts()
+                .filter(|to| *to != from && self.joins(paths, from, *to));
+            pairs.extend(peers.map(|to| (from, to)));
+        }
         pairs
     }
 

@@ -12,6 +12,7 @@ mod replies;
 mod requests;
 
 pub(crate) use execution::ModelledRequestState;
+pub(crate) use relay::opaque_message;
 pub(crate) use replay::{ReplayClientIo, execution_plan};
 
 use std::collections::{BTreeMap, VecDeque};
@@ -21,10 +22,11 @@ use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::{ClientId, ConnSlot, Effect, Input};
 use rebound_sim::observed::UnjudgedRun;
-use rebound_sim::real::ServerError;
+use rebound_sim::real::{ServerError, program_ip};
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
+use rebound_sim::scenario::programs::sockets::{DeliveryQuery, PeerArrival, SynResponse};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput, RunChoices};
 use rebound_sim::scenario::wire_evidence::{CommandCatalog, PossibleWrite};
 use rebound_sim::sentinel::SentinelInfo;
@@ -76,6 +78,14 @@ pub(crate) trait RealClientIo {
     /// Hands an input to the program with this index.
     fn control_program(&mut self, _now: Time, _program: usize, _input: ProgramInput) {}
 
+    /// See [`ExternalClients::collect_acknowledgements`].
+    fn collect_acknowledgements(&mut self, _until: Time, _progress: DeliveryQuery<'_>) {}
+
+    /// See [`ExternalClients::answer_syn`].
+    fn answer_syn(&self, _number: u32) -> SynResponse {
+        SynResponse::Refuse
+    }
+
     /// Reports that a request has received its reply.
     fn on_reply(&mut self, _: &TrafficObserver, _: &DeliveredReply) {}
 }
@@ -109,6 +119,8 @@ struct BridgedConnection {
     reader: Option<RequestReader>,
     /// True if the connection closes after the reply to its last request.
     is_quitting: bool,
+    /// The cause of the close with which the server will answer a half-close.
+    half_closed_by: Option<ConnectionCloseCause>,
     /// The messages that a client of `serve` has sent before the simulated handshake.
     unsent: Vec<Message>,
     /// Requests without a reply, in order.
@@ -235,15 +247,20 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         if self.is_real && is_direct {
             reader.accept_any_length();
         }
+        let mut client = ServerSideClientState::new(conn + 1, address, port);
+        if let Some(program) = program.filter(|_| is_direct) {
+            client.ip = program_ip(program);
+        }
         self.connections.push(BridgedConnection {
             is_direct,
             reader: Some(reader),
             is_quitting: false,
+            half_closed_by: None,
             unsent: Vec::new(),
             unanswered: VecDeque::new(),
             reply_mode: ReplyMode::default(),
             relay: RealServerConnectionState::default(),
-            client: ServerSideClientState::new(conn + 1, address, port),
+            client,
             mode: ProtocolAndSubscriptions::default(),
             postponed: Vec::new(),
         });
@@ -270,7 +287,9 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         let by = if connection.is_quitting && connection.unanswered.is_empty() {
             ConnectionCloseCause::Client
         } else {
-            ConnectionCloseCause::Server
+            connection
+                .half_closed_by
+                .unwrap_or(ConnectionCloseCause::Server)
         };
         self.close(conn, by, effects);
     }
@@ -316,13 +335,13 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
                 self.write(conn, thread, &bytes);
             }
             BridgeStep::Read { conn, count } => self.observer.on_read(conn, count),
-            BridgeStep::HalfClose(conn) => {
-                // The FIN waits for the last reply, because the network has no half-closed connections.
-                let connection = &mut self.connections[conn as usize];
-                connection.is_quitting = true;
-                if connection.unanswered.is_empty() {
-                    self.hang_up(conn, CloseReason::Fin, effects);
-                }
+            BridgeStep::HalfClose { conn, is_stopping } => {
+                let by = if is_stopping {
+                    ConnectionCloseCause::End
+                } else {
+                    ConnectionCloseCause::Client
+                };
+                self.connections[conn as usize].half_closed_by = Some(by);
             }
             BridgeStep::Abandon(conn) => self.close(conn, ConnectionCloseCause::End, effects),
             BridgeStep::Event(program, event) => {
@@ -373,7 +392,24 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         if input == ProgramInput::Kill {
             self.observer.program_exits.push((program, now));
         }
+        if let ProgramInput::Peer(_, PeerArrival::Accepted | PeerArrival::Connected(Ok(()))) = input
+        {
+            self.observer.programs_with_peers.insert(program);
+        }
         self.frontend.control_program(now, program, input);
+    }
+
+    fn collect_acknowledgements(&mut self, until: Time, progress: DeliveryQuery<'_>) {
+        self.frontend.collect_acknowledgements(until, progress);
+    }
+
+    fn has_receive_window(&self, conn: ConnSlot) -> bool {
+        // Behind a loopback port, the program reads other bytes than the server has written.
+        self.connections[conn.0 as usize].is_direct
+    }
+
+    fn answer_syn(&self, number: u32) -> SynResponse {
+        self.frontend.answer_syn(number)
     }
 
     fn take_program_event(&mut self) -> Option<(usize, ProgramEvent)> {

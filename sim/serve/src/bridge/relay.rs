@@ -51,7 +51,7 @@ pub(super) struct RealServerConnectionState {
 }
 
 /// Returns the message for a piece that completes no request or reply.
-pub(super) fn opaque_message(bytes: &[u8]) -> Message {
+pub(crate) fn opaque_message(bytes: &[u8]) -> Message {
     Message::Bytes {
         len: bytes.len() as u32,
         sum: xxh3_64(bytes) as u32,

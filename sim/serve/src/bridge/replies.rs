@@ -47,7 +47,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let message = if let Reply::Published(message) = reply {
             self.model.store.messages.get(&message).cloned()
         } else if let Reply::Sentinel(answer) = reply {
-            event(self.config, answer)
+            event(
+                self.connections[conn as usize]
+                    .client
+                    .announced(self.config),
+                answer,
+            )
         } else {
             None
         };
@@ -108,7 +113,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         if reply != Reply::Queued {
             self.requests.remove(&call);
         }
-        if connection.is_quitting && is_last {
+        // A real server's own FIN follows, but stored sessions end the connection with the reply.
+        let awaits_fin = self.is_real && self.connections[conn as usize].is_direct;
+        if connection.is_quitting && is_last && !awaits_fin {
             self.hang_up(conn, CloseReason::Fin, effects);
         }
     }
@@ -144,7 +151,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let epoch = redirect
                     .epoch
                     .map_or(String::new(), |epoch| format!(" {epoch}"));
-                let to = self.config.socket(redirect.to);
+                let client = &self.connections[conn as usize].client;
+                let to = client.announced(self.config).host_and_port(redirect.to);
                 RespFrame::Error(format!("{} {to}{epoch}", redirect.kind))
             }
             (None, other) => unreachable!("no real client's request is answered by {other:?}"),

@@ -90,8 +90,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         }
         let connection = &mut self.connections[conn as usize];
         connection.reader = reader.filter(|_| !connection.is_quitting);
-        if is_unchanged && !rest.is_empty() {
-            connection.relay.outgoing.push_back(rest.to_vec());
+        // The model ignores an incomplete request, but it stays in the send buffer until it arrives.
+        if connection.is_direct && !rest.is_empty() {
+            connection
+                .relay
+                .outgoing
+                .extend(is_unchanged.then(|| rest.to_vec()));
             self.forward(conn, opaque_message(rest));
         }
     }

@@ -9,7 +9,6 @@ use rebound_sim::valkey::{
 };
 
 use super::{CommandCall, HandlerResult, Node, native};
-use crate::config::HOST;
 use crate::resp::RespFrame;
 
 fn cluster_info(node: &Node) -> Result<ClusterInfo, ErrorKind> {
@@ -47,9 +46,9 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let described = |endpoint: &Addr, is_replica: bool| {
         let there = members.iter().filter(|member| member.endpoint == *endpoint);
         let member = there.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
-        let port = RespFrame::number(call.config.port(*endpoint));
+        let port = RespFrame::number(call.announced().port(*endpoint));
         let mut fields = vec![
-            RespFrame::text(HOST),
+            RespFrame::text(call.announced().host(*endpoint)),
             port,
             RespFrame::text(cluster_id(member.node)),
         ];
@@ -83,9 +82,18 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         let role = member.replica_of.map_or("master", |_| "replica");
         RespFrame::Map(vec![
             ("id", RespFrame::text(cluster_id(member.node))),
-            ("port", RespFrame::number(call.config.port(member.endpoint))),
-            ("ip", RespFrame::text(HOST)),
-            ("endpoint", RespFrame::text(HOST)),
+            (
+                "port",
+                RespFrame::number(call.announced().port(member.endpoint)),
+            ),
+            (
+                "ip",
+                RespFrame::text(call.announced().socket(member.endpoint).ip()),
+            ),
+            (
+                "endpoint",
+                RespFrame::text(call.announced().host(member.endpoint)),
+            ),
             ("role", RespFrame::text(role)),
             ("replication-offset", RespFrame::number(member.offset)),
             ("health", RespFrame::text(health)),
@@ -119,7 +127,7 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         text += &format!(
             "{} {}@0 {} {} 0 0 {} {}connected",
             cluster_id(member.node),
-            call.config.socket(member.endpoint),
+            call.announced().socket(member.endpoint),
             flags.into_iter().flatten().collect::<Vec<_>>().join(","),
             member.replica_of.map_or("-".to_owned(), cluster_id),
             member.epoch,

@@ -1,6 +1,7 @@
 //! Connection commands such as `HELLO`, `AUTH` and `CLIENT` (networking.c, acl.c).
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 
 use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, MessageId, Role};
 
@@ -9,7 +10,8 @@ use super::store::DATABASES;
 use super::{
     CommandCall, CommandError, HandlerResult, Node, ProtocolAndSubscriptions, integer, native,
 };
-use crate::config::HOST;
+use crate::addresses::AnnouncedAddresses;
+use crate::config::{HOST, SessionConfig};
 use crate::resp::{Arg, RespFrame, RespVersion};
 
 /// The server's state for a real client's connection, beyond what the model keeps.
@@ -18,6 +20,8 @@ pub(crate) struct ServerSideClientState {
     id: u32,
     /// The address that the client dialled.
     pub address: Addr,
+    /// The address that the connection comes from: loopback, unless it is direct.
+    pub ip: Ipv4Addr,
     pub port: u16,
     name: Option<Arg>,
     library: Option<Arg>,
@@ -35,6 +39,7 @@ impl ServerSideClientState {
         ServerSideClientState {
             id,
             address,
+            ip: HOST,
             port,
             name: None,
             library: None,
@@ -44,6 +49,11 @@ impl ServerSideClientState {
             mode: ProtocolAndSubscriptions::default(),
             own_messages: BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn announced<'a>(&self, config: &'a SessionConfig) -> AnnouncedAddresses<'a> {
+        let is_direct = !self.ip.is_loopback();
+        AnnouncedAddresses { config, is_direct }
     }
 }
 
@@ -227,11 +237,12 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let [name, library, version] = [&client.name, &client.library, &client.version]
         .map(|arg| arg.as_ref().map(Arg::for_error_message).unwrap_or_default());
     Ok(RespFrame::Verbatim(format!(
-        "id={} addr={HOST}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
+        "id={} addr={}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
          lib-ver={version}\n",
         client.id,
+        client.ip,
         client.port,
-        call.config.socket(client.address),
+        call.announced().socket(client.address),
         client.database,
         client.mode.protocol as u8,
     )))

@@ -4,7 +4,6 @@
 use rebound_sim::valkey::{AddressBook, BaseVersion, LinkState, NodeId, ReplId, ReplicationInfo};
 
 use super::{CommandCall, HandlerResult, Node, long_id};
-use crate::config::HOST;
 use crate::resp::{Arg, RespFrame};
 
 /// A section's title and its lines.
@@ -81,7 +80,7 @@ impl CommandCall<'_> {
 
 pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (replication_info, (id, _)) = (node.replication(), node.connection());
-    let port = call.config.port(AddressBook::of(id));
+    let port = call.announced().port(AddressBook::of(id));
     let in_cluster = u8::from(call.config.plan.cluster.is_some());
     let (clients, loading) = (replication_info.clients, u8::from(replication_info.loading));
     Ok(call.sections(&[
@@ -105,8 +104,8 @@ fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationIn
         let (is_up, syncing) = (link == LinkState::Up, u8::from(link == LinkState::Sync));
         lines.extend([
             "role:slave".to_owned(),
-            format!("master_host:{HOST}"),
-            format!("master_port:{}", call.config.port(primary)),
+            format!("master_host:{}", call.announced().host(primary)),
+            format!("master_port:{}", call.announced().port(primary)),
             format!("master_link_status:{}", if is_up { "up" } else { "down" }),
             format!("master_sync_in_progress:{syncing}"),
             format!("slave_repl_offset:{}", server.offset()),
@@ -126,14 +125,15 @@ fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationIn
         replication_info.replicas.len()
     ));
     for (place, replica) in replication_info.replicas.iter().enumerate() {
-        let port = call.config.port(replica.address);
+        let host = call.announced().host(replica.address);
+        let port = call.announced().port(replica.address);
         let state = if replica.online {
             "online"
         } else {
             "wait_bgsave"
         };
         lines.push(format!(
-            "slave{place}:ip={HOST},port={port},state={state},offset={},lag={}",
+            "slave{place}:ip={host},port={port},state={state},offset={},lag={}",
             replica.offset, replica.lag
         ));
     }
@@ -160,8 +160,9 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             .iter()
             .filter(|replica| replica.online);
         let replicas = online.map(|replica| {
-            let port = RespFrame::text(call.config.port(replica.address));
-            RespFrame::array([RespFrame::text(HOST), port, RespFrame::text(replica.offset)])
+            let host = RespFrame::text(call.announced().host(replica.address));
+            let port = RespFrame::text(call.announced().port(replica.address));
+            RespFrame::array([host, port, RespFrame::text(replica.offset)])
         });
         return Ok(RespFrame::array([
             RespFrame::text("master"),
@@ -172,8 +173,8 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let is_up = replication_info.belief.link == LinkState::Up;
     Ok(RespFrame::array([
         RespFrame::text("slave"),
-        RespFrame::text(HOST),
-        RespFrame::number(call.config.port(primary)),
+        RespFrame::text(call.announced().host(primary)),
+        RespFrame::number(call.announced().port(primary)),
         RespFrame::text(replication_info.link),
         if is_up {
             offset

@@ -33,6 +33,7 @@ use rebound_sim::valkey::{
 };
 
 use self::table::CommandHandler;
+use crate::addresses::AnnouncedAddresses;
 use crate::config::SessionConfig;
 use crate::resp::{Arg, RespFrame};
 
@@ -45,7 +46,11 @@ pub(crate) struct CommandCall<'a> {
     pub server: ExecutingServerInfo,
 }
 
-impl CommandCall<'_> {
+impl<'a> CommandCall<'a> {
+    fn announced(&self) -> AnnouncedAddresses<'a> {
+        self.client.announced(self.config)
+    }
+
     pub(crate) fn on_node(&mut self, spec: &CommandTableEntry, node: &mut Node) -> HandlerResult {
         match spec.handler {
             CommandHandler::Node(handler) => handler(self, node),

@@ -8,38 +8,40 @@ use rebound_sim::valkey::{AddressBook, Role};
 
 use super::info::run_id;
 use super::{CommandCall, CommandError, HandlerResult, long_id};
-use crate::config::{HOST, SessionConfig};
+use crate::addresses::AnnouncedAddresses;
 use crate::resp::{Arg, RespFrame};
 
 fn id(sentinel: SentinelId) -> String {
     long_id(u64::from(sentinel.0) + 1)
 }
 
-fn port(session: &SessionConfig, instance_id: InstanceId) -> u16 {
-    session.port(match instance_id {
+fn host_and_port(announced: AnnouncedAddresses<'_>, instance_id: InstanceId) -> (String, u16) {
+    let address = match instance_id {
         InstanceId::Node(node) => AddressBook::of(node),
-        InstanceId::Sentinel(sentinel) => session.plan.sentinel_address(sentinel),
-    })
+        InstanceId::Sentinel(sentinel) => announced.config.plan.sentinel_address(sentinel),
+    };
+    (announced.host(address), announced.port(address))
 }
 
 /// Returns an instance's type and name, as Sentinel prints them.
 fn instance(
-    session: &SessionConfig,
+    announced: AnnouncedAddresses<'_>,
     instance_id: InstanceId,
     primary: InstanceId,
 ) -> (&'static str, String) {
     match instance_id {
-        InstanceId::Node(_) if instance_id == primary => {
-            ("master", session.plan.sentinel_service().to_owned())
-        }
-        InstanceId::Node(_) => ("slave", format!("{HOST}:{}", port(session, instance_id))),
+        InstanceId::Node(_) if instance_id == primary => (
+            "master",
+            announced.config.plan.sentinel_service().to_owned(),
+        ),
+        InstanceId::Node(node) => ("slave", announced.host_and_port(AddressBook::of(node))),
         InstanceId::Sentinel(sentinel) => ("sentinel", id(sentinel)),
     }
 }
 
 /// Returns the channel and the message of a Sentinel event.
 pub(crate) fn event(
-    session: &SessionConfig,
+    announced: AnnouncedAddresses<'_>,
     answer: sentinel::SentinelReply,
 ) -> Option<(Arg, Arg)> {
     let sentinel::SentinelReply::Event {
@@ -52,11 +54,13 @@ pub(crate) fn event(
         return None;
     };
     let primary = InstanceId::Node(primary);
-    let (kind, name) = instance(session, about, primary);
-    let [at, primary_at] =
-        [about, primary].map(|instance_id| format!("{HOST} {}", port(session, instance_id)));
-    let quorum = session.plan.sentinel.as_ref()?.config.quorum;
-    let service = session.plan.sentinel_service();
+    let (kind, name) = instance(announced, about, primary);
+    let [at, primary_at] = [about, primary].map(|instance_id| {
+        let (host, port) = host_and_port(announced, instance_id);
+        format!("{host} {port}")
+    });
+    let quorum = announced.config.plan.sentinel.as_ref()?.config.quorum;
+    let service = announced.config.plan.sentinel_service();
     let text = match (what, about == primary) {
         (SentinelEvent::SwitchPrimary, _) => format!("{service} {at} {primary_at}"),
         (SentinelEvent::NewEpoch, _) => number.to_string(),
@@ -79,7 +83,8 @@ fn describe(
     entry: &MonitoredInstanceInfo,
 ) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
-    let (session, config) = (call.config, sentinel_info.config);
+    let (announced, config) = (call.announced(), sentinel_info.config);
+    let (host, port) = host_and_port(announced, entry.who);
     let process = match entry.who {
         InstanceId::Node(node) => entry.run_id.map(|process| run_id(node, process)),
         InstanceId::Sentinel(sentinel) => Some(id(sentinel)),
@@ -87,10 +92,10 @@ fn describe(
     let mut fields = vec![
         (
             "name",
-            instance(session, entry.who, sentinel_info.primary.who).1,
+            instance(announced, entry.who, sentinel_info.primary.who).1,
         ),
-        ("ip", HOST.to_string()),
-        ("port", port(session, entry.who).to_string()),
+        ("ip", host),
+        ("port", port.to_string()),
         ("runid", process.unwrap_or_default()),
         ("flags", entry.flags.join(",")),
         ("link-pending-commands", entry.pending.to_string()),
@@ -118,8 +123,8 @@ fn describe(
         let (follows, down_ms) = (entry.follows, i32::from(entry.link_down_seconds) * 1_000);
         let is_up = follows.is_some() && down_ms == 0;
         let status = if is_up { "ok" } else { "err" };
-        let host = follows.map_or("?".to_owned(), |_| HOST.to_string());
-        let port = follows.map_or(0, |at| session.port(at));
+        let host = follows.map_or("?".to_owned(), |at| announced.host(at));
+        let port = follows.map_or(0, |at| announced.port(at));
         fields.extend([
             ("role-reported", role),
             ("master-link-down-time", down_ms.to_string()),
@@ -179,8 +184,8 @@ fn describe_all(
 }
 
 pub(super) fn address(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> HandlerResult {
-    let port = port(call.config, InstanceId::Node(sentinel_info.address));
-    let address = RespFrame::array([RespFrame::text(HOST), RespFrame::text(port)]);
+    let (host, port) = host_and_port(call.announced(), InstanceId::Node(sentinel_info.address));
+    let address = RespFrame::array([RespFrame::text(host), RespFrame::text(port)]);
     Ok(check_name(call).map_or(RespFrame::NullArray, |()| address))
 }
 
@@ -201,18 +206,18 @@ pub(super) fn info(call: &mut CommandCall, sentinel_info: &SentinelInfo) -> Hand
         ["s_down", ..] => "sdown",
         _ => "ok",
     };
+    let (host, port) = host_and_port(call.announced(), sentinel_info.primary.who);
     let lines = vec![
         "sentinel_masters:1".to_owned(),
         format!("sentinel_tilt:{}", u8::from(sentinel_info.tilt)),
         format!(
-            "master0:name={},status={status},address={HOST}:{},slaves={},sentinels={}",
+            "master0:name={},status={status},address={host}:{port},slaves={},sentinels={}",
             call.config.plan.sentinel_service(),
-            port(call.config, sentinel_info.primary.who),
             sentinel_info.replicas.len(),
             sentinel_info.sentinels.len() + 1,
         ),
     ];
-    let own = port(call.config, InstanceId::Sentinel(sentinel_info.id));
+    let (_, own) = host_and_port(call.announced(), InstanceId::Sentinel(sentinel_info.id));
     Ok(call.sections(&[
         call.server_section(&id(sentinel_info.id), own),
         ("Sentinel", lines),

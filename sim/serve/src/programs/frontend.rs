@@ -4,6 +4,9 @@ use rebound_engine::Time;
 use rebound_host::programs::{ProgramError, ProgramMachine, ProgramSocket};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::scenario::TimelineAction;
+use rebound_sim::scenario::programs::sockets::{
+    DeliveryQuery, PeerArrival, ProgramEndpoint, SynResponse,
+};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
 
 use super::ListedProgram;
@@ -22,6 +25,8 @@ pub(super) struct ProgramClientIo<'a> {
     /// For each program, the latest time at which the scenario may still start it.
     may_start_until: Vec<Time>,
     table: ProgramConnectionTable,
+    /// The ends at which an acknowledgement could wake a program, as of the latest turn.
+    blocked_senders: Vec<ProgramEndpoint>,
     /// The first program that ignored the final `SIGTERM`.
     overdue: Option<usize>,
     is_full: bool,
@@ -36,6 +41,7 @@ impl<'a> ProgramClientIo<'a> {
             instances: programs.iter().map(|_| None).collect(),
             may_start_until: vec![config.plan.limits.load_until; programs.len()],
             table: ProgramConnectionTable::default(),
+            blocked_senders: Vec::new(),
             overdue: None,
             is_full: false,
             error: None,
@@ -72,7 +78,7 @@ impl<'a> ProgramClientIo<'a> {
     fn run_turn(&mut self, now: Time, program: usize) {
         let instance = self.instances[program].as_mut().expect("it has a turn");
         match instance.run_turn(now, &mut self.table) {
-            Ok(ProgramStatus::Running) => return,
+            Ok(ProgramStatus::Running) => return self.find_blocked_senders(),
             Ok(ProgramStatus::Ended) => {}
             Ok(ProgramStatus::Overdue) => self.overdue = self.overdue.or(Some(program)),
             Err(error) => return self.fail(program, &error),
@@ -82,8 +88,10 @@ impl<'a> ProgramClientIo<'a> {
     }
 
     fn kill(&mut self, program: usize) {
-        self.instances[program] = None;
-        self.table.abandon(program);
+        if let Some(instance) = self.instances[program].take() {
+            self.table
+                .abandon(program, |socket| instance.machine.resets_on_close(socket));
+        }
     }
 
     fn fail(&mut self, program: usize, error: &ProgramError) {
@@ -99,6 +107,58 @@ impl<'a> ProgramClientIo<'a> {
         let own = self.config.group + program;
         let mut actions = self.config.plan.actions();
         actions.any(|action| matches!(action, TimelineAction::Program(group, _) if *group == own))
+    }
+
+    fn find_blocked_senders(&mut self) {
+        let is_blocked = |endpoint: &ProgramEndpoint| {
+            self.table
+                .socket(*endpoint)
+                .is_some_and(|(program, socket)| {
+                    let instance = self.instances[program].as_ref();
+                    instance.is_some_and(|instance| instance.machine.awaits_acknowledgement(socket))
+                })
+        };
+        self.blocked_senders = self
+            .table
+            .sending
+            .iter()
+            .copied()
+            .filter(is_blocked)
+            .collect();
+    }
+
+    fn acknowledge(&mut self, endpoints: Vec<ProgramEndpoint>, progress: DeliveryQuery<'_>) {
+        for endpoint in endpoints {
+            if let Some((socket, count)) = self.table.take_acknowledged(endpoint, progress) {
+                self.machine_of(socket).acknowledge(socket.1, count);
+            }
+        }
+    }
+
+    fn finish_connect(&mut self, socket: SocketOfProgram, outcome: Result<(), ConnectFailure>) {
+        match outcome {
+            Ok(()) => self.machine_of(socket).complete_connect(socket.1),
+            Err(why) => {
+                self.table.forget(socket);
+                self.machine_of(socket).fail_connect(socket.1, why);
+            }
+        }
+    }
+
+    fn deliver_from_peer(&mut self, endpoint: ProgramEndpoint, arrival: PeerArrival) {
+        let Some(socket) = self.table.socket(endpoint) else {
+            return;
+        };
+        match arrival {
+            PeerArrival::Accepted => unreachable!("an end is accepted before it has a socket"),
+            PeerArrival::Connected(outcome) => self.finish_connect(socket, outcome),
+            PeerArrival::Segment => match self.table.take_segment(endpoint).as_deref() {
+                None => {}
+                Some([]) => self.machine_of(socket).end_input(socket.1),
+                Some(bytes) => self.machine_of(socket).receive(socket.1, bytes),
+            },
+            PeerArrival::Closed(how) => self.machine_of(socket).close(socket.1, how),
+        }
     }
 
     fn machine_of(&mut self, (program, _): SocketOfProgram) -> &mut ProgramMachine {
@@ -140,28 +200,45 @@ impl RealClientIo for ProgramClientIo<'_> {
     }
 
     fn send(&mut self, connection: u32, bytes: &[u8]) {
-        if let Some(socket) = self.table.socket(connection) {
+        if let Some(socket) = self.table.socket(ProgramEndpoint::ToServer(connection)) {
             self.machine_of(socket).receive(socket.1, bytes);
         }
     }
 
     fn hang_up(&mut self, connection: u32, how: CloseReason) {
-        if let Some(socket) = self.table.socket(connection) {
+        if let Some(socket) = self.table.socket(ProgramEndpoint::ToServer(connection)) {
             // The socket stays in the table, because the program can still read what has arrived.
             self.machine_of(socket).close(socket.1, how);
         }
     }
 
     fn on_connect(&mut self, connection: u32, outcome: Result<(), ConnectFailure>) {
-        let Some(socket) = self.table.socket(connection) else {
+        if let Some(socket) = self.table.socket(ProgramEndpoint::ToServer(connection)) {
+            self.finish_connect(socket, outcome);
+        }
+    }
+
+    fn collect_acknowledgements(&mut self, until: Time, progress: DeliveryQuery<'_>) {
+        // The network would report a write that it has not got yet as delivered.
+        if !self.table.steps.is_empty() {
             return;
-        };
-        match outcome {
-            Ok(()) => self.machine_of(socket).complete_connect(socket.1),
-            Err(why) => {
-                self.table.forget(socket);
-                self.machine_of(socket).fail_connect(socket.1, why);
-            }
+        }
+        self.acknowledge(self.blocked_senders.clone(), progress);
+        // No program can notice the other acknowledgements before its next turn.
+        if !self.table.sending.is_empty() && self.next_turn().is_some_and(|(at, _)| at < until) {
+            self.acknowledge(self.table.sending.iter().copied().collect(), progress);
+        }
+    }
+
+    fn answer_syn(&self, number: u32) -> SynResponse {
+        let dial = self.table.peer_dials[number as usize];
+        let machine = self.instances[dial.to]
+            .as_ref()
+            .map(|instance| &instance.machine);
+        match machine.filter(|machine| machine.listens_on(dial.port)) {
+            None => SynResponse::Refuse,
+            Some(machine) if machine.is_backlog_full(dial.port) => SynResponse::Drop,
+            Some(_) => SynResponse::Accept,
         }
     }
 
@@ -179,6 +256,16 @@ impl RealClientIo for ProgramClientIo<'_> {
             }
             (ProgramInput::Kill, _) => self.kill(program),
             (_, None) => {}
+            (
+                ProgramInput::Peer(ProgramEndpoint::FromPeer(number), PeerArrival::Accepted),
+                Some(instance),
+            ) => instance.accept(now, number, &mut self.table),
+            (ProgramInput::Peer(endpoint, arrival), Some(_)) => {
+                self.deliver_from_peer(endpoint, arrival)
+            }
+            (ProgramInput::UnknownName(name), Some(instance)) => {
+                instance.warn_of_unknown_name(&name)
+            }
             (ProgramInput::Pause, Some(instance)) => instance.is_paused = true,
             (ProgramInput::Continue, Some(instance)) => instance.is_paused = false,
             (ProgramInput::Terminate(grace), Some(instance)) => instance.terminate(now, grace),

@@ -10,13 +10,14 @@ use rebound_host::programs::{
 use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
 use rebound_sim::scenario::escape;
+use rebound_sim::scenario::programs::sockets::{EndpointAction, ProgramEndpoint};
 use rebound_sim::scenario::programs::{EXIT_GRACE, ProgramEvent};
 
-use super::ListedProgram;
 use super::connections::ProgramConnectionTable;
+use super::routes::{ProgramRoute, ProgramRoutes};
+use super::{ListedProgram, advice};
 use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
-use crate::step::BridgeStep;
 
 const SIGTERM: i32 = 15;
 
@@ -39,7 +40,9 @@ pub(super) enum ProgramStatus {
 pub(super) struct ProgramInstance<'a> {
     pub machine: ProgramMachine,
     pub is_paused: bool,
-    config: &'a SessionConfig,
+    /// The configuration with its own group.
+    config: SessionConfig,
+    routes: ProgramRoutes,
     program: &'a ListedProgram,
     index: usize,
     /// The time of its first turn, until it has had it.
@@ -74,7 +77,8 @@ impl<'a> ProgramInstance<'a> {
         Ok(ProgramInstance {
             machine: ProgramMachine::start(&program.command, options)?,
             is_paused: false,
-            config,
+            config: own,
+            routes: ProgramRoutes::new(config),
             program,
             index,
             starts_at: Some(starts_at),
@@ -127,8 +131,28 @@ impl<'a> ProgramInstance<'a> {
         for (_, socket, bytes) in self.dns_answers.extract_if(.., |(at, ..)| *at <= now) {
             self.machine.answer_dns(socket, &bytes);
         }
-        let (index, mut thread) = (self.index, 0);
-        for activity in self.machine.run_observed(now)? {
+        let activities = self.machine.run_observed(now)?;
+        Ok(self.queue_steps(now, activities, table))
+    }
+
+    /// Takes the connection between programs with this number.
+    pub(super) fn accept(&mut self, now: Time, number: u32, table: &mut ProgramConnectionTable) {
+        let dial = table.peer_dials[number as usize];
+        if let Some(socket) = self.machine.accept(dial.port, program_ip(dial.from)) {
+            self.machine.limit_send_buffer(socket);
+            table.insert((self.index, socket), ProgramEndpoint::FromPeer(number));
+            self.queue_steps(now, self.machine.initial_options(socket), table);
+        }
+    }
+
+    fn queue_steps(
+        &mut self,
+        now: Time,
+        activities: Vec<ProgramActivity>,
+        table: &mut ProgramConnectionTable,
+    ) -> ProgramStatus {
+        let (index, is_stopping, mut thread) = (self.index, self.kill_at.is_some(), 0);
+        for activity in activities {
             let output = match activity {
                 ProgramActivity::Output(output) => output,
                 ProgramActivity::Thread { thread: next, .. } => {
@@ -136,60 +160,76 @@ impl<'a> ProgramInstance<'a> {
                     continue;
                 }
                 ProgramActivity::Read { socket, count } => {
-                    table.push_step((index, socket), |conn| BridgeStep::Read { conn, count });
+                    table.read((index, socket), count);
                     continue;
                 }
-                ProgramActivity::TimeLimits(..) => continue,
+                ProgramActivity::TimeLimits(socket, limits) => {
+                    table.push_action((index, socket), EndpointAction::SetTimeLimits(limits));
+                    continue;
+                }
             };
             match output {
                 ProgramOutput::Connect {
                     socket,
                     to,
                     process,
-                } => {
-                    if !table.connect(self.config, (index, socket), to, process) {
-                        self.refuse(socket, to);
-                    }
-                }
+                } => self.connect(socket, to, process, table),
                 ProgramOutput::Wrote { socket, bytes } => {
-                    table.push_step((index, socket), |conn| BridgeStep::Write {
-                        conn,
-                        thread,
-                        bytes,
-                    })
+                    if advice::is_tls_handshake(&bytes)
+                        && table.is_new_server_connection((index, socket))
+                    {
+                        self.warn(advice::NO_TLS.to_owned());
+                    }
+                    table.write(now, (index, socket), thread, bytes);
                 }
                 ProgramOutput::Keepalive(socket, options) => {
-                    table.set_keepalive((index, socket), options)
+                    table.push_action((index, socket), EndpointAction::SetKeepalive(options))
                 }
                 ProgramOutput::HalfClosed(socket) => {
-                    table.push_step((index, socket), BridgeStep::HalfClose)
+                    table.half_close(now, (index, socket), is_stopping)
                 }
-                // After `SIGTERM`, a request without a reply has not timed out.
-                ProgramOutput::Closed { socket, .. } if self.kill_at.is_some() => {
-                    table.abandon_socket((index, socket))
+                ProgramOutput::Closed { socket, reset } => {
+                    table.close((index, socket), reset, is_stopping)
                 }
-                ProgramOutput::Closed { socket, reset } => table.close((index, socket), reset),
                 ProgramOutput::DnsQuery {
                     socket: ProgramSocket(socket),
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
                 ProgramOutput::Line(line) => self.log(format!("prints: {line}"), table),
-                ProgramOutput::Exited(exit) => return Ok(self.judge_exit(exit, table)),
+                ProgramOutput::Exited(exit) => return self.judge_exit(exit, table),
                 ProgramOutput::ServerExec { .. } => {}
             }
         }
-        Ok(ProgramStatus::Running)
+        ProgramStatus::Running
     }
 
     fn log(&self, text: impl Into<String>, table: &mut ProgramConnectionTable) {
         table.push_event(self.index, ProgramEvent::Log(text.into()));
     }
 
-    fn refuse(&mut self, socket: ProgramSocket, to: SocketAddrV4) {
-        self.machine.fail_connect(socket, ConnectFailure::Refused);
-        self.warn(format!(
-            "connections to {to} were refused, because the scenario has no server there"
-        ));
+    fn connect(
+        &mut self,
+        socket: ProgramSocket,
+        to: SocketAddrV4,
+        process: u32,
+        table: &mut ProgramConnectionTable,
+    ) {
+        let Some(route) = self.routes.find(self.index, to) else {
+            self.machine.fail_connect(socket, ConnectFailure::Refused);
+            return self.warn(advice::unknown_address(&self.config, to));
+        };
+        if let ProgramRoute::Program { index, port } = route {
+            self.log(
+                format!("dials {}:{port}", self.config.plan.program_name(index)),
+                table,
+            );
+        }
+        self.machine.limit_send_buffer(socket);
+        table.connect((self.index, socket), route, process);
+    }
+
+    pub(super) fn warn_of_unknown_name(&self, name: &str) {
+        self.warn(advice::unknown_name(&self.config, name));
     }
 
     fn warn(&self, warning: String) {

@@ -3,13 +3,16 @@
 //! `frontend` schedules the programs and feeds their steps to the bridge, `instance` follows one
 //! program from its start to its exit, and `connections` turns socket output into steps.
 //!
-//! A program reaches each server in two ways: on a loopback port, as under `serve`, and at the
-//! simulated address that DNS returns. Both lead through the simulated network.
+//! `routes` decides where a connection leads. Those to servers pass the bridge and its observer, and
+//! those to other programs only the simulated network.
 
+mod advice;
 mod connections;
 mod ending;
 mod frontend;
 mod instance;
+mod routes;
+mod send_window;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -60,6 +63,14 @@ impl ProgramSet {
             report: Arc::new(Mutex::new(report)),
             ended: EndedExecutions::default(),
         });
+    }
+
+    /// Sets the values of `--map` for the programs that have been added.
+    #[doc(hidden)]
+    pub fn map_addresses(&mut self, mappings: &[String]) {
+        for program in &self.programs {
+            program.report().address_map = mappings.to_vec();
+        }
     }
 }
 

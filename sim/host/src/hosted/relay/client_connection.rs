@@ -38,7 +38,7 @@ pub(super) struct ServerSideClientConnection {
     node: Option<NodeId>,
     client: HostId,
     /// The number by which real clients know the connection.
-    slot: ConnSlot,
+    pub(super) slot: ConnSlot,
     decoder: RespDecoder,
     /// `None` stands for the `AUTH` that Rebound sends for the client.
     pending: VecDeque<Option<PendingRequest>>,

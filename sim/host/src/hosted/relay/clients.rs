@@ -138,6 +138,15 @@ impl ClientConnections {
             .take_opaque_bytes(context)
     }
 
+    /// Returns whether a client reports its reads. Any other takes whatever arrives.
+    pub(super) fn has_receive_window(&self, socket: FileId, context: &Context<'_>) -> bool {
+        context.external.as_ref().is_some_and(|external| {
+            self.connections.get(&socket).is_some_and(|connection| {
+                connection.is_external(&self.plan) && external.has_receive_window(connection.slot)
+            })
+        })
+    }
+
     /// Records that a server has read `bytes` bytes from a client.
     pub(super) fn mark_read(&mut self, socket: FileId, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&socket) {

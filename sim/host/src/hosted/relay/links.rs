@@ -11,6 +11,7 @@ use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, Effect};
 use rebound_sim::results::Cause;
+use rebound_sim::scenario::programs::sockets::HALF_CLOSE;
 use rebound_sim::scenario::{Plan, Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{
@@ -310,15 +311,13 @@ impl PeerLinks {
         }
     }
 
-    /// Ends one direction of a connection. The network's FIN would end both, so an empty segment
-    /// stands for it.
+    /// Ends one direction of a connection.
     pub(crate) fn half_close(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
         let Some(link) = self.ends.get_mut(&socket) else {
             return;
         };
-        let fin = Message::Bytes { len: 0, sum: 0 };
         let outbox = link.held_effects.as_mut().unwrap_or(effects);
-        outbox.push(Effect::Send(socket.0.into(), fin, Duration::ZERO));
+        outbox.push(Effect::Send(socket.0.into(), HALF_CLOSE, Duration::ZERO));
         if let Some(peer) = link.peer.and_then(|peer| self.ends.get_mut(&peer)) {
             peer.arriving_payloads.push_back(Vec::new());
         }

@@ -21,6 +21,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::sockets::HALF_CLOSE;
 use rebound_sim::valkey::{Message, ReplOp, ReplicationStatus, ServerEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -188,6 +189,10 @@ impl Relay {
                 ),
             }
         } else if self.clients.contains(socket) {
+            if message == HALF_CLOSE {
+                servers.with_files(socket, |files| files.end_input(socket));
+                return None;
+            }
             (self.clients.take_opaque_bytes(socket, context)?, None)
         } else {
             let (now, effects) = (context.now, &mut *context.effects);
@@ -245,8 +250,9 @@ impl Relay {
             KernelOutput::Connect { socket, to } => self.links.dial(servers, socket, to, effects),
             KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains(socket) => {
                 self.clients.send_output(socket, &bytes, replies, context)?;
-                // A client reads whatever arrives.
-                servers.with_files(socket, |files| files.acknowledge(socket, bytes.len()));
+                if !self.clients.has_receive_window(socket, context) {
+                    servers.with_files(socket, |files| files.acknowledge(socket, bytes.len()));
+                }
             }
             KernelOutput::Wrote {
                 socket,

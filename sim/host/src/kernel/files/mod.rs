@@ -567,10 +567,12 @@ impl OpenFileTable {
     pub(super) fn shut_down(&mut self, id: FileId, input: bool, output: bool) {
         // With `SO_LINGER`, `close` has yet to decide what becomes of unsent data.
         let closes = input && output && self.linger_seconds(id).is_none();
+        // Any `shutdown` gives up an attempt.
+        let closes = closes || self.stream(id).is_some_and(|stream| stream.connecting);
         let announced = self.update(id, |stream| {
             let is_first_fin = output && !stream.output_ended;
-            stream.input_ended |= input;
-            stream.output_ended |= output;
+            stream.input_ended |= input || closes;
+            stream.output_ended |= output || closes;
             stream.unread_bytes += usize::from(is_first_fin && stream.send_buffer.is_some());
             if closes {
                 (!std::mem::replace(&mut stream.shut_down, true))

@@ -61,6 +61,13 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns the end of a server's latest turn, if it is running and has read all its input.
+    pub(in crate::world) fn server_idle_at(&mut self, id: NodeId) -> Option<Time> {
+        let is_running = self.node_mut(id).is_running();
+        let model = self.modelled_server(id);
+        (is_running && !model.server.has_input()).then_some(model.busy_until)
+    }
+
     /// Handles a scheduled wake-up.
     pub(in crate::world) fn wake_node(&mut self, id: NodeId, sched: &mut Scheduler) {
         let (now, is_running) = (sched.now(), self.node_mut(id).is_running());

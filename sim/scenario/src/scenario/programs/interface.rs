@@ -3,12 +3,11 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use rebound_client::ConnSlot;
 use rebound_engine::{Duration, ReplayFallback, Schedule, Time};
-use rebound_net::TcpKeepalive;
 use rebound_server::valkey::Behaviour;
 
 use super::ProgramReport;
+use super::sockets::{EndpointAction, PeerArrival, ProgramEndpoint};
 use crate::scenario::Plan;
 
 /// A list of programs that can be run.
@@ -63,7 +62,7 @@ impl<'a> RunChoices<'a> {
     }
 }
 
-/// Something that the simulation does to a program, apart from TCP.
+/// Something that the simulation does to a program, apart from its traffic with servers.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProgramInput {
@@ -82,6 +81,10 @@ pub enum ProgramInput {
     Terminate(Duration),
     /// It is killed.
     Kill,
+    /// It has looked up a name that the scenario does not have.
+    UnknownName(String),
+    /// Something arrives from another program.
+    Peer(ProgramEndpoint, PeerArrival),
     /// The answer to a [`ProgramEvent::DnsQuery`] arrives at this time.
     DnsAnswer {
         at: Time,
@@ -90,16 +93,16 @@ pub enum ProgramInput {
     },
 }
 
-/// Something that a program does, apart from connecting, sending and closing.
+/// Something that a program does, apart from its traffic with servers.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProgramEvent {
     /// A line for the story, as a predicate such as `prints: done`.
     Log(String),
-    /// It turns TCP keepalive on or off.
-    Keepalive(ConnSlot, Option<TcpKeepalive>),
-    /// It resets a connection.
-    Abort(ConnSlot),
+    /// It opens a connection to the program with this index.
+    DialPeer(usize),
+    /// It acts on its end of a connection.
+    Socket(ProgramEndpoint, EndpointAction),
     /// It sends a datagram to the resolver.
     DnsQuery { socket: u32, bytes: Vec<u8> },
     /// It has ended, other than by [`ProgramInput::Kill`].

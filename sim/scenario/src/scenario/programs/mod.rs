@@ -5,10 +5,15 @@
 //! contains. The checks then read that recording, with the plan from
 //! [`Plan::with_program_recording`].
 
+mod address_map;
 mod execution;
 mod interface;
 mod report;
+#[doc(hidden)]
+pub mod sockets;
 
+#[doc(hidden)]
+pub use address_map::AddressMapping;
 #[doc(hidden)]
 pub use execution::{FailedChild, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
@@ -46,6 +51,7 @@ pub struct ProgramPlan {
     pub first_group: usize,
     /// The plan before the execution, if this one holds a recording.
     pub unrecorded: Option<Arc<Plan>>,
+    address_map: Vec<AddressMapping>,
     /// The recorded clients of each program.
     clients: Vec<Vec<ExternalClientIdentity>>,
     /// The recorded executions of each program.
@@ -61,7 +67,7 @@ impl Plan {
     /// Returns this plan with a program in place of each group that `launcher` targets.
     ///
     /// # Errors
-    /// If a target is not one of the groups.
+    /// If a target is not one of the groups, or an address is mapped to no server.
     pub fn with_programs(&self, launcher: Arc<dyn ProgramLauncher>) -> Result<Plan, ScenarioError> {
         let programs = launcher.reports();
         let targets: Vec<&str> = programs.iter().map(|it| &*it.group).collect();
@@ -108,6 +114,8 @@ impl Plan {
             launcher,
             scenario: Arc::new(self.clone()),
             first_group,
+            address_map: self
+                .resolve_address_map(programs.first().map_or(&[], |first| &first.address_map))?,
             unrecorded: None,
             clients: Vec::new(),
             executions: Vec::new(),
@@ -194,6 +202,15 @@ impl Plan {
     pub fn first_client_of_program(&self, program: usize) -> ClientId {
         let before = &self.groups[..self.modelled_groups().len() + program];
         ClientId(before.iter().map(|group| group.count).sum())
+    }
+
+    /// Returns the hosts of the programs, which accept connections from each other.
+    #[doc(hidden)]
+    pub fn program_hosts(&self) -> impl Iterator<Item = HostId> {
+        let count = self
+            .programs()
+            .map_or(0, |programs| self.groups.len() - programs.first_group);
+        (0..count).map(|program| self.client_host(self.first_client_of_program(program)))
     }
 
     /// Returns a program's name, which is that of its group.

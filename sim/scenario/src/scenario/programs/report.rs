@@ -26,6 +26,10 @@ pub struct ProgramReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub plain_variables: BTreeMap<String, String>,
+    /// The values of `--map`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub address_map: Vec<String>,
     /// The system calls that failed because Rebound does not simulate them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unsupported_calls: BTreeSet<String>,
@@ -51,7 +55,7 @@ pub fn split_program_option(text: &str) -> Option<(&str, &str)> {
     parts.filter(|(option, _)| {
         matches!(
             *option,
-            "--program" | "--program-hash" | "--env" | "--plain-env"
+            "--program" | "--program-hash" | "--map" | "--env" | "--plain-env"
         )
     })
 }
@@ -86,6 +90,12 @@ impl Plan {
             options.extend(first.variables.iter().map(|name| format!("--env {name}")));
             let plain = first.plain_variables.iter();
             options.extend(plain.map(|(name, value)| format!("--plain-env {name}={value}")));
+            options.extend(
+                first
+                    .address_map
+                    .iter()
+                    .map(|mapping| format!("--map {mapping}")),
+            );
             let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
             options.push(format!("--program-hash {}", hashes.join(",")));
         }

@@ -1,0 +1,42 @@
+//! The warnings for a program whose configuration does not lead to the scenario's servers.
+
+use std::net::SocketAddrV4;
+
+use rebound_sim::dns::{command_line_host_ip, simulated_ip};
+use rebound_sim::scenario::quoted;
+
+use crate::config::SessionConfig;
+
+pub(super) const NO_TLS: &str = "it began a TLS handshake, but the simulated servers have no TLS; \
+    turn TLS off for this test, for example with redis:// in place of rediss://";
+
+/// Returns whether the first bytes of a connection are a TLS handshake record (RFC 8446, 5.1).
+pub(super) fn is_tls_handshake(bytes: &[u8]) -> bool {
+    matches!(bytes, [22, 3, 0..=4, ..])
+}
+
+pub(super) fn unknown_name(config: &SessionConfig, name: &str) -> String {
+    // The quotes may hold an escaped or masked name, which the option then repeats.
+    let quoted = quoted(name);
+    format!(
+        "the name {quoted} does not resolve; if it stands for a server, add an option such as --map {}:6379={}",
+        quoted.trim_matches('"'),
+        config.name(config.start())
+    )
+}
+
+pub(super) fn unknown_address(config: &SessionConfig, to: SocketAddrV4) -> String {
+    let plan = &config.plan;
+    let mut mapped = plan.address_map().iter().map(|mapping| &*mapping.host);
+    let mapped = mapped.find(|host| command_line_host_ip(plan, host) == Some(*to.ip()));
+    let server = config
+        .listeners()
+        .find(|(address, _)| simulated_ip(*address) == *to.ip());
+    let target = server.map_or(config.start(), |(address, _)| address);
+    let to = mapped.map_or(to.to_string(), |host| format!("{host}:{}", to.port()));
+    format!(
+        "connections to {to} were refused, because the scenario has no server there; if one \
+         belongs there, add an option such as --map {to}={}",
+        config.name(target)
+    )
+}
