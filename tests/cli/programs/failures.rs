@@ -9,7 +9,8 @@ fn a_run_shows_failed_children_and_the_end_of_the_output() {
     let lab = lab_with(json!([]));
     lab.write(
         "start.sh",
-        "for n in $(seq 25); do grep -q $n /dev/null; done
+        "for n in $(seq 25); do grep -q $n /dev/null || grep -s $n missing; done
+         cat missing 2> worker.log &
          for n in 1 2; do sh -c 'sleep 0.5; echo no tasks >&2; exit 3'; done
          sh -c 'kill -KILL $$'
          sleep 9 & kill $!
@@ -20,15 +21,15 @@ fn a_run_shows_failed_children_and_the_end_of_the_output() {
     assert_in_order(
         &output(&lab, run, 0),
         &[
-            "exit 3'`, exited with code 3 at 50",
+            "exit 3'`, exited with code 3 at 0.",
             "and 1 time later. Its last message was: no tasks",
             "was killed by signal 9",
-            "25 more of its child processes failed",
+            "26 more of its child processes failed",
             "lines: | 126 | 127 | 128 | 129 | 130",
         ],
     );
     let execution = &report(&lab, run)["programs"][0]["executions"][0];
-    assert_eq!(execution["failed_children_total"], 28);
+    assert_eq!(execution["failed_children_total"], 29);
     assert_eq!(execution["output_tail"][0], "111");
 }
 

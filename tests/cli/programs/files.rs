@@ -12,11 +12,12 @@ use crate::program::wait_until;
 
 #[test]
 fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
-    const WRITES_FOREVER: &str = "app=while :; do : > $TMPDIR/token; done";
+    const WRITES_FOREVER: &str =
+        "app=mkdir -m 700 $TMPDIR/d; while :; do : > $TMPDIR/d/token; done";
     for (command, signals) in [
         ("run", &[Signal::INT][..]),
         ("run", &[Signal::TERM]),
-        ("sweep", &[Signal::INT, Signal::TERM]),
+        ("sweep --seeds 1", &[Signal::INT, Signal::TERM]),
     ] {
         let (lab, parent) = (lab_with(json!([])), tempfile::tempdir().unwrap());
         let directories = || -> Vec<PathBuf> {
@@ -26,36 +27,34 @@ fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
         let mut rebound = Command::new(env!("CARGO_BIN_EXE_rebound"));
         rebound
             .current_dir(lab.path("."))
-            .args([command, "s.json", "--program", WRITES_FOREVER]);
+            .args(command.split(' '))
+            .args(["s.json", "--program", WRITES_FOREVER]);
         rebound.env("TMPDIR", parent.path()).stderr(Stdio::null());
         let mut child = rebound.spawn().unwrap();
         wait_until("the program writes", || {
             directories()
                 .iter()
-                .any(|path| path.join("root/_tmp/token").exists())
+                .any(|path| path.join("root/_tmp/d/token").exists())
         });
-        let mode = directories()[0].metadata().unwrap().permissions().mode();
+        let modes = [".", "root/_tmp/d"].map(|name| {
+            directories()[0]
+                .join(name)
+                .metadata()
+                .unwrap()
+                .permissions()
+                .mode()
+                & 0o777
+        });
         for signal in signals {
             kill_process(Pid::from_child(&child), *signal).unwrap();
         }
         assert!(matches!(child.wait().unwrap().code(), None | Some(130)));
         assert_eq!(
-            (mode & 0o777, directories()),
-            (0o700, Vec::new()),
+            (modes, directories()),
+            ([0o700; 2], Vec::new()),
             "{command}"
         );
     }
-}
-
-#[test]
-fn a_new_directory_has_the_requested_mode() {
-    let program = r#"import os, sys; os.mkdir("d", 0o700); sys.exit(oct(os.stat("d").st_mode))"#;
-    let text = output(
-        &lab_with(json!([])),
-        &format!("run s.json -- python3 -S -c '{program}'"),
-        1,
-    );
-    assert!(text.contains("0o40700"), "{text}");
 }
 
 #[test]

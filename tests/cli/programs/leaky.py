@@ -9,8 +9,9 @@ import time
 import urllib.parse
 
 TOKEN = os.environ["TOKEN"]
-ADDRESS = (os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]))
-connection = socket.create_connection(ADDRESS)
+NODES = [address.split(":") for address in os.environ["REBOUND_NODES"].split(",")]
+PRIMARY, REPLICA = [(host, int(port)) for host, port in NODES]
+connection = socket.create_connection(PRIMARY)
 
 
 def call(*words: str) -> None:
@@ -21,7 +22,8 @@ def call(*words: str) -> None:
 
 call("CLIENT", "SETNAME", TOKEN)
 call("CONFIG", "SET", "masterauth", TOKEN)
-call("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", "0", TOKEN)
+if "REAL_SERVERS" in os.environ:
+    call("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", "0", TOKEN)
 call(TOKEN, TOKEN)
 # These writes are lost, so findings quote them. Some are cut within the secret.
 time.sleep(0.6)
@@ -36,4 +38,7 @@ with open(urllib.parse.quote(TOKEN, safe=""), "w") as file:
 os.spawnlp(os.P_WAIT, "ls", "ls", TOKEN)
 print(urllib.parse.quote(TOKEN), json.dumps(TOKEN), TOKEN.encode(), TOKEN[:8])
 time.sleep(1)
+# A run is judged only if a client is connected after the failover.
+connection = socket.create_connection(REPLICA)
+call("SET", TOKEN, TOKEN)
 sys.exit(TOKEN)

@@ -60,7 +60,7 @@ fn lines_that_repeat_are_counted_and_do_not_reach_the_limit() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn no_log_or_reply_shows_a_secret() {
     assert_every_output_is_masked(&format!(
-        "--logs out --server '{}'",
+        "--plain-env REAL_SERVERS=1 --logs out --server '{}'",
         server("9.1.0").display()
     ));
 }

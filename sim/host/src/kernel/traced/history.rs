@@ -65,14 +65,23 @@ impl ProgramHistory {
         }
     }
 
-    pub(super) fn on_child_exit(&mut self, now: Time, pid: u32, wait_status: i32) {
+    /// `is_foreground` says that the parent is a shell which waits for the child.
+    pub(super) fn on_child_exit(
+        &mut self,
+        now: Time,
+        pid: u32,
+        wait_status: i32,
+        is_foreground: bool,
+    ) {
         let command = self.commands.remove(&pid).unwrap_or_default();
         let message = self.messages.remove(&pid);
         let exit_code = libc::WIFEXITED(wait_status).then(|| libc::WEXITSTATUS(wait_status));
         let signal = exit_code.is_none().then(|| libc::WTERMSIG(wait_status));
         let is_ended_by =
             |orderly| signal == Some(orderly) || exit_code == Some(SIGNAL_EXIT_BASE + orderly);
-        if exit_code == Some(0) || ORDERLY_SIGNALS.into_iter().any(is_ended_by) {
+        // Scripts and launchers such as pyenv test conditions with commands like `grep -q`.
+        let is_condition = is_foreground && exit_code == Some(1) && message.is_none();
+        if exit_code == Some(0) || is_condition || ORDERLY_SIGNALS.into_iter().any(is_ended_by) {
             return;
         }
         self.failed_children_total += 1;
@@ -96,7 +105,7 @@ impl ProgramHistory {
                 last_message,
             }),
         }
-        // A script's conditions, such as `grep -q`, fail silently and must not crowd out a crash.
+        // Silent failures must not crowd out a crash.
         failed.sort_by_key(|child| child.signal.is_none() && child.last_message.is_none());
         failed.truncate(MAX_FAILED_COMMANDS);
     }

@@ -72,6 +72,15 @@ impl TracedProcess {
         })
     }
 
+    /// Returns whether this is a shell that waits for `child`. POSIX makes a command that ends in `&`
+    /// ignore `SIGINT`.
+    fn runs_in_foreground(&self, child: &TracedProcess) -> bool {
+        const SHELLS: [&str; 5] = ["sh", "bash", "busybox", "dash", "zsh"];
+        let ignores = |process: &TracedProcess| process.signal_actions.discards(libc::SIGINT);
+        SHELLS.iter().any(|name| self.executable.ends_with(name))
+            && (ignores(self) || !ignores(child))
+    }
+
     /// Returns the path of an entry in the process's real directory below `/proc`.
     pub(super) fn real_proc_path(&self, entry: &str) -> PathBuf {
         format!("/proc/{}/{entry}", self.leader.real_id()).into()
@@ -289,12 +298,18 @@ impl TracedKernel {
         pid: u32,
         wait_status: i32,
     ) -> Result<(), TracedKernelError> {
-        let Some(TracedProcess { parent, group, .. }) = self.remove_process(pid) else {
+        let Some(ended) = self.remove_process(pid) else {
             return Ok(());
         };
+        let TracedProcess { parent, group, .. } = ended;
         if pid != self.first_pid {
             let now = Time(self.clock().saturating_sub(UPTIME));
-            self.history.on_child_exit(now, pid, wait_status);
+            let is_foreground = self
+                .processes
+                .get(&parent)
+                .is_some_and(|shell| shell.runs_in_foreground(&ended));
+            self.history
+                .on_child_exit(now, pid, wait_status, is_foreground);
         }
         let is_terminated =
             wait_status == libc::SIGTERM && self.timers.contains_key(&KernelTimerId::Termination);

@@ -42,7 +42,7 @@ pub(super) struct SignalActions {
 }
 
 impl SignalActions {
-    fn discards(self, signal: i32) -> bool {
+    pub(super) fn discards(self, signal: i32) -> bool {
         (self.ignored | IGNORED_BY_DEFAULT & !self.handled) & set_of(signal) != 0
     }
 
