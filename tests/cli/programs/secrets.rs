@@ -38,7 +38,7 @@ pub fn assert_every_output_is_masked(options: &str) {
         "replay s.json --all --format json",
         "replay s.json --all --format svg",
         "replay s.json --all --format mermaid",
-        "report s.json --seed 1 -o out/page.html",
+        "report s.json --seed 1 --out out/page.html",
         "sweep s.json --seeds 1 --annotations --junit out/j --sarif out/s --summary out/m --html out/h --resume out/r",
     ] {
         let lab = lossy_failover();
