@@ -93,7 +93,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
 }
 
 #[test]
-#[ignore = "needs real servers"]
+#[ignore = "slow: audits a Sentinel scenario"]
 fn the_reverse_is_an_improvement_and_expected_findings_are_only_counted() {
     let (workspace, patched, sound) = patched();
     let command = format!("audit link.json --baseline {} --seeds 1", patched.display());
@@ -137,7 +137,7 @@ fn shards_a_resumed_audit_and_more_threads_give_the_same_report() {
 }
 
 #[test]
-#[ignore = "needs real servers"]
+#[ignore = "slow: confirms and shrinks a Sentinel scenario"]
 fn a_known_hazard_is_named_and_fails_only_against_a_baseline_without_it() {
     let workspace = Workspace::new();
     let command = "audit sentinel-stale-reports --seeds 1";
@@ -151,7 +151,7 @@ fn a_known_hazard_is_named_and_fails_only_against_a_baseline_without_it() {
 }
 
 #[test]
-#[ignore = "needs real servers"]
+#[ignore = "slow: audits a generated setup"]
 fn an_interrupted_audit_prints_what_it_has() {
     let workspace = Workspace::new();
     let mut command = workspace.command("audit --resume state.json", &server("9.1.0"));

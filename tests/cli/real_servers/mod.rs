@@ -139,13 +139,18 @@ fn servers() -> Vec<PathBuf> {
     std::env::split_paths(&listed).collect()
 }
 
-/// Returns the listed server of this version.
+/// Returns the server of this version. It may also be in `REBOUND_OLD_SERVERS`, which lists releases
+/// that lack features of the other tests, and which only `.ci/full` sets.
 fn server(version: &str) -> PathBuf {
     let has_version = |path: &PathBuf| {
         let printed = Command::new(path).arg("--version").output().unwrap().stdout;
         String::from_utf8_lossy(&printed).contains(&format!("v={version} "))
     };
-    (servers().into_iter().find(has_version))
+    let old = std::env::var_os("REBOUND_OLD_SERVERS");
+    servers()
+        .into_iter()
+        .chain(old.iter().flat_map(std::env::split_paths))
+        .find(has_version)
         .unwrap_or_else(|| panic!("REBOUND_SERVERS has no {version}"))
 }
 

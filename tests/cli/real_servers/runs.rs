@@ -426,7 +426,7 @@ fn a_served_client_can_use_any_command_and_a_failed_assertion_is_a_finding() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: waits for the watchdog"]
 fn a_server_that_spins_during_a_run_is_a_finding() {
     let workspace = Workspace::new();
     // A pattern match runs without Lua's hook, so the server cannot notice that the script is slow.
