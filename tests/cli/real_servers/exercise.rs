@@ -173,8 +173,20 @@ fn writes_to_a_replaced_primary_are_lost() {
 fn a_demoted_node_must_release_its_blocked_clients() {
     let workspace = Workspace::new();
     let server = server_without("disconnectOrRedirectAllBlockedClients", &workspace);
-    let report = run(&pair(&[exercise(&["blocking"]), failover()]), &server);
-    assert_finds(&report, "still-blocked", "although a has been a replica");
+    let mut scenario = pair(&[exercise(&["blocking"]), failover()]);
+    assert_finds(
+        &run(&scenario, &server),
+        "still-blocked",
+        "although a has been a replica",
+    );
+    for settings in [json!({"enabled": false}), json!({"within": "10m"})] {
+        scenario["checks"]["still-blocked"] = settings;
+        let report = run(&scenario, &server);
+        assert!(
+            report["findings_total"]["still-blocked"].is_null(),
+            "{report}"
+        );
+    }
 }
 
 #[test]
