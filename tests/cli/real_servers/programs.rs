@@ -57,7 +57,7 @@ fn a_program_shares_the_servers_clock_and_follows_a_name_to_a_new_address() {
         [ "$(valkey-cli time | head -1)" = "$(date +%s)" ]
         sleep 5
         valkey-cli ping && exit 1
-        valkey-cli -h db ping"#;
+        valkey-cli -h db get k"#;
     run_clean(&workspace, "run s.json --verify", script);
 }
 
