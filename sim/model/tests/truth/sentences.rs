@@ -67,7 +67,7 @@ const SENTENCES: &[Sentence] = &[
             let target = c.node("c")?;
             let was_repointed = c.seen.events().any(|(at, event)| {
                 matches!(*event, Event::Node(node, ServerEvent::Process(ProcessEvent::ReachedBy { .. })) if node == target)
-                    && c.is_printed("t", at)
+                    && c.is_printed("t", *at)
             });
             let mut pairs = c.finding.chain.windows(2);
             let came_back = pairs.any(|hops| hops.iter().all(|hop| hop.what.node == c.text("d")));
