@@ -80,6 +80,24 @@ fn a_redirect_loop_is_one_phase_with_the_reason_for_each_leg() {
 }
 
 #[test]
+fn the_new_owner_of_a_slot_is_not_the_wrong_node() {
+    assert_says(
+        "owners-disagree",
+        &["a answered MOVED c, the owner in its own slot map"],
+    );
+    let outages = report("owners-disagree")["outages"].to_string();
+    assert!(!outages.contains("from a to the primary"), "{outages}");
+}
+
+#[test]
+fn a_replica_that_is_not_in_sync_explains_failed_reads() {
+    assert_says(
+        "replica-not-in-sync",
+        &["app read from the replica a2, which answered MASTERDOWN"],
+    );
+}
+
+#[test]
 fn a_leader_names_the_old_primary_until_it_switches() {
     let outage = &report("leader-names-old-primary")["outages"][0];
     // The old primary serves writes until it is terminated.

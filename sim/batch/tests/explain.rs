@@ -6,7 +6,7 @@ use rebound_sim::scenario::parse;
 
 #[test]
 fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {
-    let (mut total, mut unexplained) = (0, 0);
+    let (mut total, mut unexplained, mut idle) = (0, 0, 0);
     for number in 0..150 {
         let plan = parse(&rebound_generate::scenario(number).to_string(), "s.json").unwrap();
         let behaviour = plan.behaviour;
@@ -18,6 +18,11 @@ fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {
                 assert_eq!(phase.since_ns, at, "{number}: {outage:?}");
                 assert!(phase.length_ns > 0 && !phase.why.is_empty(), "{number}");
                 at += phase.length_ns;
+                if phase.why.ends_with("had not sent its next command") {
+                    idle += phase.length_ns;
+                }
+                let is_loop = phase.cause == OutagePhaseCause::RedirectLoop;
+                assert!(!is_loop || report.hops.max_chain > 0, "{number}: {phase:?}");
                 if phase.cause == OutagePhaseCause::Unexplained {
                     unexplained += phase.length_ns;
                 }
@@ -34,6 +39,7 @@ fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {
             total += outage.length_ns();
         }
     }
-    println!("{unexplained} of {total} ns are unexplained");
-    assert!(unexplained * 20 < total);
+    println!("{unexplained} of {total} ns are unexplained, and {idle} are idle");
+    // Idle time that no failure accounts for explains nothing either.
+    assert!((unexplained + idle) * 20 < total);
 }

@@ -101,3 +101,30 @@ fn a_lasting_state_names_the_sentinel_behind_it() {
         );
     }
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_stalled_failover_has_its_reason() {
+    for (name, reason) in [
+        (
+            "renamed-config",
+            "had answered Sentinel with \"ERR unknown command 'CONFIG'",
+        ),
+        (
+            "replaced-sentinels",
+            "Sentinel IDs, of which it could reach only 2",
+        ),
+        (
+            "tilt-without-dns",
+            "TILT mode, after a DNS lookup without an answer",
+        ),
+        (
+            "one-voting-primary",
+            "0 of 1 primaries with slots could vote",
+        ),
+    ] {
+        let text = Workspace::new().text(&format!("run {}", input(name)), &server("9.1.0"));
+        assert_opens_with(&text, &[reason]);
+        assert!(!text.contains("CLIENT PAUSE"), "{text}");
+    }
+}

@@ -178,12 +178,18 @@ impl<'a> AttemptScan<'a> {
 
     /// Returns whether a command may need the connection that is being made. Libraries also
     /// reconnect in the background.
-    fn needs_connection(&self) -> bool {
-        self.is_external
-            || self.open.iter().any(|command| {
-                command.shard == self.shard
-                    && matches!(command.wait_reason, WaitReason::Connection(_))
-            })
+    fn needs_connection(&self, peer: HostId) -> bool {
+        let is_awaited = |command: &OpenCommand| {
+            let WaitReason::Connection(address) = command.wait_reason else {
+                return false;
+            };
+            let node = self.plan.addresses.node(address);
+            command.shard == self.shard
+                && node.map_or(self.is_in_shard(peer), |node| {
+                    self.plan.node_host(node) == peer
+                })
+        };
+        (self.is_external && self.is_in_shard(peer)) || self.open.iter().any(is_awaited)
     }
 
     /// A modelled client abandons a connection attempt without a trace event.
@@ -266,7 +272,7 @@ impl<'a> AttemptScan<'a> {
     }
 
     fn on_connect_failed(&mut self, at: Time, peer: HostId, why: ConnectFailure) {
-        if why != ConnectFailure::Refused || !self.is_in_shard(peer) || !self.needs_connection() {
+        if why != ConnectFailure::Refused || !self.needs_connection(peer) {
             return;
         }
         // The event names no connection.

@@ -52,11 +52,24 @@ impl ClientView<'_> {
             Some(node) if able.nodes.contains(&node) => {
                 self.at_server(state, node, command, length)
             }
-            Some(node) if reads_replicas && state.node(node).primary.is_some() => state
-                .obstacle_at(node, self.requests)
-                .unwrap_or_else(|| self.at_server(state, node, command, length)),
+            Some(node)
+                if (reads_replicas && state.node(node).primary.is_some())
+                    || self.may_have_taken_slot(state, node) =>
+            {
+                state
+                    .obstacle_at(node, self.requests)
+                    .unwrap_or_else(|| self.at_server(state, node, command, length))
+            }
             Some(_) | None => self.misrouted_obstacle(state, able, address, command, length),
         }
+    }
+
+    /// Returns whether `node` is the current primary of another shard, to which the slot may have moved.
+    pub(super) fn may_have_taken_slot(&self, state: &DeploymentState<'_>, node: NodeId) -> bool {
+        let shard = state.node(node).shard;
+        shard != self.requests.shard
+            && state.plan.moves_slots()
+            && state.primaries(shard).first() == Some(&node)
     }
 
     /// Returns what was wrong with the last lookup of `address`, if `command` lacks a connection.
@@ -276,7 +289,11 @@ impl ClientView<'_> {
             return self.held_obstacle(state, node);
         }
         if answers && is_brief {
-            let why = format!("{name} was on its way from {old} to the primary");
+            let why = if target.is_some_and(|node| state.node(node).shard == self.requests.shard) {
+                format!("{name} was on its way from {old} to the primary")
+            } else {
+                format!("{name}'s command was on its way to {old}")
+            };
             return Obstacle::new(ClientDelay, why);
         }
         self.stale_obstacle(state, able, target, &old, None)

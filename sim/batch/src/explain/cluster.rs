@@ -131,7 +131,9 @@ impl DeploymentState<'_> {
             running.partition(|id| self.node(*id).forgotten.contains(&primary));
         let running = aware.len() + unaware.len();
         let why = if running < needed {
-            format!("only {running} of {all} primaries could vote, while a failover needs {needed}")
+            format!(
+                "{running} of {all} primaries with slots could vote, while a failover needs {needed}"
+            )
         } else if aware.len() < needed {
             format!(
                 "CLUSTER FORGET had removed it from {}, which cost its replica their votes",

@@ -2,6 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
+use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{ErrorKind, NodeId, Reply};
@@ -54,7 +55,7 @@ impl AttemptFailure {
             AttemptFailure::NotAccepted(host) | AttemptFailure::Unanswered(host) => {
                 (host, "did not answer".to_owned())
             }
-            AttemptFailure::Disconnected(host) => (host, "dropped the connection".to_owned()),
+            AttemptFailure::Disconnected(host) => (host, "lost the connection".to_owned()),
             AttemptFailure::Rejected(host, error) => {
                 (host, format!("answered {}", error_code(error)))
             }
@@ -130,6 +131,9 @@ impl<'a> ClientView<'a> {
         {
             return obstacle;
         }
+        if let Some(obstacle) = self.obstacle_beside_primary(state, host, failure) {
+            return obstacle;
+        }
         let activity = if total.all == 1 {
             "had last used"
         } else if is_dial {
@@ -180,6 +184,36 @@ impl<'a> ClientView<'a> {
             }
             None => Obstacle::new(StaleClient, evidence),
         }
+    }
+
+    /// Explains a failure at a node that the client may rightly use: a replica for reads, or the new
+    /// owner of a slot.
+    fn obstacle_beside_primary(
+        &self,
+        state: &DeploymentState<'_>,
+        host: HostId,
+        failure: &AttemptFailure,
+    ) -> Option<Obstacle> {
+        let id = state.plan.node_at(host)?;
+        let (node, name) = (state.node(id), state.name(id));
+        if self.may_have_taken_slot(state, id) {
+            return state.obstacle_at(id, self.requests);
+        }
+        node.primary
+            .filter(|_| self.requests.kind == ReadOrWrite::Read)?;
+        let habit = format!("{} read from the replica {name}", self.name);
+        if matches!(failure, AttemptFailure::Rejected(_, error) if error_code(*error) == "MASTERDOWN")
+        {
+            let times = times(self.attempts.counts[failure].all);
+            let why =
+                format!("{habit}, which answered MASTERDOWN {times}, because it was not in sync");
+            return Some(Obstacle::new(StaleClient, why).governed_by("replica-serve-stale-data"));
+        }
+        self.policy.filter(|policy| policy.readonly)?;
+        Some(
+            Obstacle::new(StaleClient, state.obstacle_at(id, self.requests)?.why)
+                .with_condition(&habit),
+        )
     }
 
     /// Explains the time after a failure whose cause is gone.

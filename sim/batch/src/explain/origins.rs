@@ -47,11 +47,12 @@ pub(super) fn find(
         let data = finding.data.as_ref().filter(|_| is_about_state(finding))?;
         let (node, (since, until)) = data.node.zip(data.period)?;
         let mut state = DeploymentState::new(plan);
-        let earlier = recorder
-            .events
-            .iter()
-            .take_while(|record| record.at < until);
-        earlier.for_each(|record| state.apply(record));
+        let last_instant = Time(until.0.saturating_sub(1));
+        state.advance(
+            last_instant,
+            &mut &recorder.events[..],
+            &mut &recorder.log_facts[..],
+        );
         let bad = BadState {
             state,
             refusals: &recorder.refusals,
@@ -179,6 +180,8 @@ impl BadState<'_> {
             .peekable();
         let reason = if sentinels().next().is_none() {
             "No Sentinel was running".to_owned()
+        } else if let Some(refusal) = state.describe_refusal(plan.node_host(node)) {
+            refusal
         } else if aware.peek().is_some() {
             if !aware.all(|(_, sentinel)| sentinel.sdown_nodes.contains(&node)) {
                 return None;

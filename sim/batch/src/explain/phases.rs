@@ -140,6 +140,7 @@ fn obstacle_segments(
 
     let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
+    times.extend(recorder.log_facts.iter().map(|(at, _)| *at));
     times.retain(|at| (first..outage.until).contains(at));
     times.sort_unstable();
     times.dedup();
@@ -151,13 +152,11 @@ fn obstacle_segments(
     let mut state = DeploymentState::new(plan);
     let (mut events, mut changes) = (&recorder.events[..], changes);
 
+    let mut facts = &recorder.log_facts[..];
     let (mut servers, mut able_since) = (state.servers_of(client.requests), Time::ZERO);
     let mut segments: Vec<Segment> = Vec::new();
     for now in times {
-        let (due, later) = events.split_at(events.partition_point(|it| it.at <= now));
-        events = later;
-        due.iter().for_each(|record| state.apply(record));
-        if !due.is_empty() {
+        if state.advance(now, &mut events, &mut facts) {
             let before = std::mem::replace(&mut servers, state.servers_of(client.requests));
             if before.ok().map(|it| it[0]) != servers.as_ref().ok().map(|it| it[0]) {
                 able_since = now;

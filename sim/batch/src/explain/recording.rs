@@ -11,6 +11,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Event, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, Message, NodeId, ServerEvent};
 
+use super::log_facts::{LogFact, TimedLogFact};
 use super::refusals::Refusals;
 use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
 
@@ -86,6 +87,7 @@ pub(super) struct OutageRecorder<'a> {
     pub(super) events: Vec<Record>,
     pub(super) clients: BTreeMap<ClientId, ClientHistory>,
     pub(super) refusals: Refusals,
+    pub(super) log_facts: Vec<TimedLogFact>,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
 }
@@ -109,6 +111,7 @@ impl<'a> OutageRecorder<'a> {
             events: Vec::new(),
             clients,
             refusals: Refusals::default(),
+            log_facts: Vec::new(),
             write_gates: vec![None; plan.nodes.len()],
         }
     }
@@ -185,6 +188,8 @@ impl Sink for OutageRecorder<'_> {
     fn log(&mut self, at: Time, host: HostId, line: &str) {
         if host.0 < self.plan.servers() {
             self.refusals.observe_log(at, host, line);
+            self.log_facts
+                .extend(LogFact::parse(self.plan, host, line).map(|fact| (at, fact)));
         }
     }
 

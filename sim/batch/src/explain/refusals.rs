@@ -114,16 +114,15 @@ impl Refusals {
         }
     }
 
-    /// Takes a line of a server's or a Sentinel's log.
+    /// Takes a line of a server's or a Sentinel's log. Rebound's own notes and the servers'
+    /// "(Non critical)" lines are no complaints.
     pub(super) fn observe_log(&mut self, at: Time, host: HostId, line: &str) {
         if let Some(note) = line
             .strip_prefix("(DNS: ")
             .and_then(|rest| rest.strip_suffix(')'))
         {
             self.lookups.push((at, host, note.to_owned()));
-        } else if !line.starts_with("(Non critical)")
-            && (has_any(line, REASONS) || has_any(line, SYMPTOMS))
-        {
+        } else if !line.starts_with('(') && (has_any(line, REASONS) || has_any(line, SYMPTOMS)) {
             let lines = self.complaints.entry(host).or_default();
             lines.retain(|(_, earlier)| earlier != line);
             if lines.len() == MAX_LINES {

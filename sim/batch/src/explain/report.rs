@@ -251,6 +251,12 @@ impl Obstacle {
         Obstacle { setting, ..self }
     }
 
+    /// Appends a clause that says more.
+    pub(super) fn with_detail(mut self, detail: Option<String>) -> Obstacle {
+        self.why.extend(detail.map(|detail| format!(": {detail}")));
+        self
+    }
+
     /// Puts a `condition` before the reason why that lasts.
     pub(super) fn with_condition(self, condition: &str) -> Obstacle {
         let why = format!("{condition}, and {}", self.why);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, SentinelPlan};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::valkey::{LinkState, NodeId};
@@ -43,6 +44,12 @@ pub(super) struct SentinelState {
     primary_down_at: Time,
     has_odown: bool,
     is_in_tilt: bool,
+    /// The last thing that has stalled it, as the end of a clause about TILT mode.
+    stall: Option<&'static str>,
+    /// The peers that it is known to have met.
+    peers: BTreeSet<SentinelId>,
+    /// The number of times that one of them has returned with a new ID.
+    replaced_peers: u64,
     attempt: Option<FailoverAttempt>,
 }
 
@@ -59,6 +66,12 @@ impl SentinelState {
             primary_down_at: Time::ZERO,
             has_odown: false,
             is_in_tilt: false,
+            stall: None,
+            peers: plan
+                .sentinels()
+                .filter(|_| plan.sentinel.as_ref().is_some_and(|sentinel| !sentinel.new))
+                .collect(),
+            replaced_peers: 0,
             attempt: None,
         };
         plan.sentinels().map(|_| state.clone()).collect()
@@ -67,6 +80,10 @@ impl SentinelState {
     /// Returns false if `node` is certainly not among its replicas.
     pub(super) fn may_list(&self, node: NodeId) -> bool {
         self.relisted.is_none() || self.replicas.contains(&node)
+    }
+
+    pub(super) fn record_unanswered_lookup(&mut self) {
+        self.stall = Some(", after a DNS lookup without an answer had blocked it");
     }
 
     fn forget_failure(&mut self) {
@@ -93,8 +110,16 @@ impl SentinelState {
             self.relisted = Some((at, what));
             self.replicas.clear();
         }
+        if matches!(what, E::Dies | E::HostDown | E::Reset | E::Removed) {
+            (self.peers, self.replaced_peers) = (BTreeSet::new(), 0);
+        } else if let (E::MetSentinel, InstanceId::Sentinel(peer)) = (what, about) {
+            self.replaced_peers += u64::from(!self.peers.insert(peer));
+        }
         match what {
-            E::Stopped => self.is_running = false,
+            E::Stopped => {
+                (self.is_running, self.stall) =
+                    (false, Some(", after its process had been stopped"))
+            }
             E::Dies | E::HostDown => {
                 (self.is_running, self.is_in_tilt) = (false, false);
                 self.forget_failure();
@@ -110,7 +135,8 @@ impl SentinelState {
             }
             E::Up => self.sdown_nodes.retain(|down| Some(*down) != node),
             E::ObjectivelyDown | E::ObjectivelyUp => self.has_odown = what == E::ObjectivelyDown,
-            E::TiltBegins | E::TiltEnds => self.is_in_tilt = what == E::TiltBegins,
+            E::TiltBegins => self.is_in_tilt = true,
+            E::TiltEnds => (self.is_in_tilt, self.stall) = (false, None),
             E::TryFailover => self.attempt = Some(FailoverAttempt::Electing),
             E::ElectedLeader => self.attempt = Some(FailoverAttempt::Selecting),
             E::Selected => self.attempt = node.map(FailoverAttempt::Promoting),
@@ -133,6 +159,54 @@ impl DeploymentState<'_> {
             .sentinels()
             .zip(&self.sentinels)
             .filter(|(_, sentinel)| sentinel.is_running)
+    }
+
+    /// Returns a clause on the error with which the process on `host` has refused a Sentinel.
+    pub(super) fn describe_refusal(&self, host: HostId) -> Option<String> {
+        let error = self.sentinel_refusals.get(&host)?;
+        Some(format!(
+            "{} had answered Sentinel with \"{error}\"",
+            self.plan.names().host(host)
+        ))
+    }
+
+    /// Returns a clause on what can keep a candidate from winning its election.
+    fn describe_handicap(&self) -> Option<String> {
+        let plan = self.plan;
+        let mut candidates = self
+            .running_sentinels()
+            .filter(|(_, sentinel)| sentinel.attempt.is_some());
+        candidates.find_map(|(id, sentinel)| {
+            let name = plan.names().sentinel(id);
+            let reached = self
+                .running_sentinels()
+                .filter(|(peer, _)| !self.is_cut(plan.sentinel_host(id), plan.sentinel_host(*peer)))
+                .count() as u64;
+            let (all, replaced) = (self.sentinels.len() as u64, sentinel.replaced_peers);
+            if reached <= all / 2 {
+                Some(format!("{name} was cut off from a majority"))
+            } else {
+                (reached <= (all + replaced) / 2).then(|| {
+                    format!(
+                        "{name} had known {} Sentinel IDs, of which it could reach only {reached}",
+                        all + replaced
+                    )
+                })
+            }
+        })
+    }
+
+    /// Says why the Sentinels have not replaced `primary`, with the last refusal that they met.
+    pub(super) fn sentinel_stage(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
+        let chosen = self.running_sentinels().filter_map(|(_, sentinel)| {
+            let FailoverAttempt::Promoting(replica) = sentinel.attempt? else {
+                return None;
+            };
+            Some(self.plan.node_host(replica))
+        });
+        let mut hosts = chosen.chain(self.sentinel_refusals.keys().copied());
+        self.failover_progress(plan, primary)
+            .with_detail(hosts.find_map(|host| self.describe_refusal(host)))
     }
 
     /// Returns the end of a clause which says that a running node was marked down.
@@ -172,8 +246,7 @@ impl DeploymentState<'_> {
         })
     }
 
-    /// Says why the Sentinels have not replaced `primary`.
-    pub(super) fn sentinel_stage(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
+    fn failover_progress(&self, plan: &SentinelPlan, primary: NodeId) -> Obstacle {
         let running = || self.sentinels.iter().filter(|it| it.is_running);
         let attempts = || running().filter_map(|it| it.attempt);
         let (count, all) = (running().count(), self.sentinels.len());
@@ -188,6 +261,13 @@ impl DeploymentState<'_> {
                 }
                 FailoverAttempt::Selecting => {
                     return Obstacle::describe_no_primary("Sentinel was looking for a replica");
+                }
+                FailoverAttempt::Promoting(replica)
+                    if self
+                        .sentinel_refusals
+                        .contains_key(&self.plan.node_host(replica)) =>
+                {
+                    return Obstacle::describe_no_primary("Sentinel waited for a promotion");
                 }
                 FailoverAttempt::Promoting(_) => {
                     return Obstacle::describe_no_primary("Sentinel was promoting a replica");
@@ -224,14 +304,23 @@ impl DeploymentState<'_> {
         } else if last_abort == Some(SentinelEvent::NoGoodReplica) {
             return self.why_no_good_replica(plan, primary);
         } else if attempts().any(|it| it == FailoverAttempt::Electing) {
-            ("the Sentinels were electing a leader", None)
+            return Obstacle::describe_no_primary("the Sentinels were electing a leader")
+                .with_detail(self.describe_handicap());
         } else if last_abort == Some(SentinelEvent::NotElected) {
             let why = "the Sentinels had elected no leader, and waited before the next attempt";
-            (why, Some("failover-timeout"))
+            return Obstacle::describe_no_primary(why)
+                .with_detail(self.describe_handicap())
+                .governed_by("failover-timeout");
         } else if watching().filter(|it| !it.is_in_tilt).count() < quorum
             && watching().any(|it| it.is_in_tilt)
         {
-            ("Sentinel was in TILT mode", None)
+            let stall = watching()
+                .filter(|sentinel| sentinel.is_in_tilt)
+                .find_map(|sentinel| sentinel.stall);
+            return Obstacle::describe_no_primary(format!(
+                "Sentinel was in TILT mode{}",
+                stall.unwrap_or_default()
+            ));
         } else if is_odown {
             let why = "the Sentinels waited after an earlier failover attempt";
             (why, Some("failover-timeout"))

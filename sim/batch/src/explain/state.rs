@@ -15,6 +15,7 @@ use rebound_sim::valkey::{
 };
 
 use super::cluster::ElectionState;
+use super::log_facts::{LogFact, TimedLogFact};
 use super::reconfiguration::ReplicaOfSender;
 use super::recording::closed_gate;
 use super::sentinel::SentinelState;
@@ -95,6 +96,8 @@ pub(super) struct DeploymentState<'a> {
     names: BTreeMap<Addr, NameTarget>,
     /// The last event that can give a client's next attempt another outcome, apart from a new primary.
     pub(super) routing_changed_at: Time,
+    /// By host: the last error with which its process has refused a Sentinel.
+    pub(super) sentinel_refusals: BTreeMap<HostId, String>,
 }
 
 impl<'a> DeploymentState<'a> {
@@ -124,6 +127,7 @@ impl<'a> DeploymentState<'a> {
                 })
                 .collect(),
             routing_changed_at: Time::ZERO,
+            sentinel_refusals: BTreeMap::new(),
         }
     }
 
@@ -218,7 +222,45 @@ impl<'a> DeploymentState<'a> {
         (paths.iter()).any(|path| self.healed_at.get(path).is_some_and(|at| *at >= time))
     }
 
-    pub(super) fn apply(&mut self, record: &Record) {
+    /// Applies the events and the facts up to `now` in order, and removes them from their lists.
+    /// Returns whether there were any.
+    pub(super) fn advance(
+        &mut self,
+        now: Time,
+        events: &mut &[Record],
+        facts: &mut &[TimedLogFact],
+    ) -> bool {
+        let before = events.len() + facts.len();
+        loop {
+            let event = events.first().filter(|record| record.at <= now);
+            let limit = event.map_or(now, |record| record.at);
+            if let Some((_, fact)) = facts.first().filter(|(at, _)| *at <= limit) {
+                self.apply_log_fact(fact);
+                *facts = &facts[1..];
+            } else if let Some(record) = event {
+                self.apply(record);
+                *events = &events[1..];
+            } else {
+                return events.len() + facts.len() < before;
+            }
+        }
+    }
+
+    fn apply_log_fact(&mut self, fact: &LogFact) {
+        match fact {
+            LogFact::RefusedSentinel(host, error) => {
+                self.sentinel_refusals.insert(*host, error.clone());
+            }
+            LogFact::UnansweredLookup(by) => {
+                self.sentinels[usize::from(by.0)].record_unanswered_lookup()
+            }
+            LogFact::WaitsToShutDown(node) => {
+                self.nodes[usize::from(node.0)].is_shutting_down = true
+            }
+        }
+    }
+
+    fn apply(&mut self, record: &Record) {
         match record.event {
             Event::Node(id, event) => self.apply_server_event(record.at, id, event),
             Event::Sentinel {
@@ -277,6 +319,10 @@ impl<'a> DeploymentState<'a> {
             | FaultKind::Pause
             | FaultKind::Slow => return *self.faults.entry((from, to, kind)).or_default() += 1,
         };
+        // The refusals of a dead primary explain why the Sentinels know no replica.
+        if process == ProcessState::Starting {
+            self.sentinel_refusals.remove(&from);
+        }
         let Some(id) = self.plan.node_at(from) else {
             return;
         };

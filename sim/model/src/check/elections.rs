@@ -66,7 +66,9 @@ impl ShardElections<'_> {
             .map(|epoch| format!(" {name} {}.", self.describe_election(node, *epoch)))
             .collect();
         if tries.len() > MAX_ATTEMPTS_SHOWN {
-            described += &format!(" It tried {} more times.", tries.len() - MAX_ATTEMPTS_SHOWN);
+            let more = tries.len() - MAX_ATTEMPTS_SHOWN;
+            let noun = if more == 1 { "time" } else { "times" };
+            described += &format!(" It tried {more} more {noun}.");
         }
         described
     }

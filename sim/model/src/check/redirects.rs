@@ -357,6 +357,13 @@ impl<'a> RedirectChainAnalysis<'a> {
             given_since = hop.at;
         }
         let last = self.hops[self.hops.len() - 1].at;
+        // Correct redirects from one node mean that the client did not stay where they led.
+        if let Some(series) = self
+            .longest_repeated_series()
+            .filter(|series| series.len() == self.hops.len())
+        {
+            return RedirectLoopDiagnosis::Repeated(series);
+        }
         let taken = |owner: &&SlotOwner| owner.epoch.is_some() && owner.since <= last;
         RedirectLoopDiagnosis::SlotMoved(slot, owners.iter().rfind(taken).copied())
     }

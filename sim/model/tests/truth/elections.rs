@@ -147,7 +147,7 @@ pub const SENTENCES: &[Sentence] = &[
             Some(took && lost && had && x != b)
         },
     ),
-    (&[CheckId::NoPrimary], r"It tried {n} more times\.", |c| {
+    (&[CheckId::NoPrimary], r"It tried {n} more times?\.", |c| {
         c.tried(c.number("n")?)
     }),
     (

@@ -21,6 +21,7 @@ use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::atomicity::TransactionFraming;
+use super::sentinel_refusals::first_refusal;
 use super::stream_arrivals::StreamArrivals;
 use crate::hosted::addresses;
 use crate::hosted::launch::{RealServers, is_script_socket, owning_server};
@@ -56,6 +57,8 @@ struct PeerConnectionEnd {
     stream: StreamArrivals,
     /// On a primary's end: the transactions in the stream that it has sent.
     framing: TransactionFraming,
+    /// On the end that has accepted a Sentinel's connection: the last refusal that was noted.
+    last_refusal: Option<String>,
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
@@ -219,6 +222,7 @@ impl PeerLinks {
     pub(super) fn detach_all(&mut self) {
         for link in self.ends.values_mut() {
             (link.held_effects, link.nagle) = (Some(Vec::new()), false);
+            link.last_refusal = None;
         }
     }
 
@@ -245,6 +249,34 @@ impl PeerLinks {
         effects.extend(held.into_iter().flatten());
     }
 
+    /// Returns a line for the story if `bytes` refuse a Sentinel's command in a new way.
+    fn note_refusal(
+        &mut self,
+        servers: &RealServers,
+        socket: FileId,
+        bytes: &[u8],
+    ) -> Option<Effect> {
+        let link = self
+            .ends
+            .get_mut(&socket)
+            .filter(|link| link.origin.is_none())?;
+        let peer = link.peer.filter(|peer| !is_script_socket(*peer))?;
+        let InstanceId::Sentinel(sentinel) = servers[owning_server(peer)].id() else {
+            return None;
+        };
+        let refusal = first_refusal(bytes).filter(|new| link.last_refusal.as_ref() != Some(new))?;
+        let text = format!(
+            "(refuses {}: {refusal})",
+            self.plan.names().sentinel(sentinel)
+        );
+        link.last_refusal = Some(refusal);
+        // The trace hash covers the bytes.
+        Some(Effect::Log {
+            text,
+            hashed: false,
+        })
+    }
+
     /// Sends what a server has written, with or without `TCP_NODELAY`.
     pub(crate) fn send(
         &mut self,
@@ -260,6 +292,7 @@ impl PeerLinks {
             .replication_status()
             .failover
             != FailoverState::NoFailover;
+        effects.extend(self.note_refusal(servers, socket, bytes));
         for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
             let Some(link) = self.ends.get_mut(&socket) else {
                 return;

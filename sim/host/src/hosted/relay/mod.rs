@@ -11,6 +11,7 @@ mod clients;
 mod links;
 mod operator;
 mod replies;
+mod sentinel_refusals;
 mod stream_arrivals;
 mod translation;
 
