@@ -65,7 +65,7 @@ fn a_redirect_loop_is_one_phase_with_the_reason_for_each_leg() {
             "ask-moved-loop-after-failover",
             [
                 "c was migrating the slot, and answered ASK a",
-                "a2 was not importing it",
+                "a2 was not importing it, and",
             ],
         ),
     ] {

@@ -118,6 +118,7 @@ fn a_stalled_failover_has_its_reason() {
             "tilt-without-dns",
             "TILT mode, after a DNS lookup without an answer",
         ),
+        ("monitored-again", "too few Sentinels had marked it down"),
         (
             "one-voting-primary",
             "0 of 1 primaries with slots could vote",

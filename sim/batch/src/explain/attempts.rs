@@ -344,6 +344,9 @@ impl<'a> AttemptScan<'a> {
         {
             self.end_wait(at, &mut progress);
             progress.in_flight = Some((over, at));
+            if progress.unfollowed.is_none() {
+                progress.redirects = FollowedRedirects::default();
+            }
         }
         if let Some(redirect) = progress.unfollowed.take()
             && !progress.redirects.resend(self.plan, over)

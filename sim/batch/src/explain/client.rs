@@ -1,6 +1,6 @@
 //! The reason why a client is not served although a node could serve it.
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_sim::client::{CommandOutcome, Policy, RefreshPolicy, RefreshTrigger, WaitReason};
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::sentinel::SentinelReply;
@@ -154,7 +154,13 @@ impl ClientView<'_> {
         }
         let old = state.name(named);
         let why = if able.nodes.contains(&named) {
-            is_reported_down.then(|| format!("{name} still had {old} marked down"))?
+            let is_unanimous = state
+                .running_sentinels()
+                .all(|(_, other)| other.sdown_nodes.contains(&named));
+            let subject = if is_unanimous { "the Sentinels" } else { &name };
+            let obstacle = Obstacle::new(StaleClient, format!("{subject} had {old} marked down"));
+            let refusal = state.describe_refusal(state.plan.node_host(named));
+            return is_reported_down.then(|| obstacle.with_detail(refusal));
         } else if sentinel.primary == Some(named) {
             format!("{name} still named {old} as the primary")
         } else {
@@ -377,7 +383,10 @@ impl ClientView<'_> {
             Some(None) if is_replica => {
                 stale(&format!(": {old} was a replica")).governed_by("on_readonly")
             }
-            Some(None) => stale(": nothing told it of the new primary"),
+            Some(None) if state.node(able.nodes[0]).promoted_at > Time::ZERO => {
+                stale(": nothing told it of the new primary")
+            }
+            Some(None) => stale(""),
         }
     }
 

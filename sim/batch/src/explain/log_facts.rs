@@ -4,7 +4,7 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::SentinelId;
-use rebound_sim::valkey::NodeId;
+use rebound_sim::valkey::{Addr, NodeId};
 
 /// A fact with its time.
 pub(super) type TimedLogFact = (Time, LogFact);
@@ -14,6 +14,8 @@ pub(super) type TimedLogFact = (Time, LogFact);
 pub(super) enum LogFact {
     /// The process on this host has answered a Sentinel with this error.
     RefusedSentinel(HostId, String),
+    /// A Sentinel has logged `+monitor`, at its start or for `SENTINEL MONITOR`.
+    Monitors(SentinelId, NodeId),
     UnansweredLookup(SentinelId),
     WaitsToShutDown(NodeId),
 }
@@ -30,6 +32,10 @@ impl LogFact {
             {
                 Some(LogFact::UnansweredLookup(by))
             }
+            HostRole::Sentinel(by) if line.starts_with("+monitor ") => Some(LogFact::Monitors(
+                by,
+                node_called(plan, line.split(' ').nth(3)?)?,
+            )),
             HostRole::Node(node)
                 if line.starts_with("Waiting for replicas before shutting down") =>
             {
@@ -41,4 +47,17 @@ impl LogFact {
             | HostRole::Operator => None,
         }
     }
+}
+
+/// Returns the node that has this name, host name or address.
+fn node_called(plan: &Plan, host: &str) -> Option<NodeId> {
+    let book = &plan.addresses;
+    let addresses = (0..)
+        .map(Addr)
+        .take_while(|address| book.contains(*address));
+    addresses
+        .filter(|address| {
+            book.entry(*address).host == host || plan.names().host_at(*address) == host
+        })
+        .find_map(|address| book.node(address))
 }

@@ -178,9 +178,7 @@ impl Sink for OutageRecorder<'_> {
         if let Message::Request(request) = sent.message
             && let Some(history) = self.history_at(sent.from)
         {
-            let event = history
-                .traffic
-                .decode_request(sent.conn, sent.to, request.tag);
+            let event = history.traffic.decode_request(sent.conn, sent.to, request);
             history.push(sent.at, ClientChange::Traffic(event));
         }
     }

@@ -17,6 +17,8 @@ pub(super) struct RedirectLeg {
     pub(super) from: NodeId,
     pub(super) to: Addr,
     role: Role,
+    /// The client followed it with `ASKING`.
+    with_asking: bool,
     /// The node at which the client arrived, if `to` is a name that can lead to several.
     arrival: Option<NameArrival>,
 }
@@ -41,6 +43,7 @@ impl RedirectLeg {
             from,
             to: redirect.to,
             role: redirect.belief.role,
+            with_asking: false,
             arrival: None,
         }
     }
@@ -54,6 +57,7 @@ impl FollowedRedirects {
     /// Records a resend, and returns whether it follows the last redirect.
     pub(super) fn resend(&mut self, plan: &Plan, over: PeerConnection) -> bool {
         if let Some(((at, leg), node)) = self.0.last_mut().zip(plan.node_at(over.peer)) {
+            leg.with_asking = over.is_asking;
             if plan.dns_name_at(leg.to).is_some() {
                 leg.arrival = Some(NameArrival {
                     node,
@@ -94,12 +98,17 @@ impl DeploymentState<'_> {
         legs: &[RedirectLeg],
         commands: u64,
     ) -> Obstacle {
-        let is_migrating = legs.iter().any(|leg| leg.code == "ASK");
-        let describe = |leg: &RedirectLeg| {
+        let describe = |(previous, leg): (&RedirectLeg, &RedirectLeg)| {
             let detour = self.describe_arrival(client, leg).unwrap_or_default();
-            self.describe_leg(leg, is_migrating) + &detour
+            self.describe_leg(previous, leg) + &detour
         };
-        let reasons: Vec<String> = legs.iter().map(describe).collect();
+        let reasons: Vec<String> = legs
+            .last()
+            .into_iter()
+            .chain(legs)
+            .zip(legs)
+            .map(describe)
+            .collect();
         let why = format!(
             "{} looped: {}",
             count(commands, "command"),
@@ -117,7 +126,7 @@ impl DeploymentState<'_> {
         }
     }
 
-    fn describe_leg(&self, leg: &RedirectLeg, is_migrating: bool) -> String {
+    fn describe_leg(&self, previous: &RedirectLeg, leg: &RedirectLeg) -> String {
         let (name, node) = (self.name(leg.from), self.node(leg.from));
         let names = self.plan.names();
         let answer = format!("answered {} {}", leg.code, names.host_at(leg.to));
@@ -126,8 +135,10 @@ impl DeploymentState<'_> {
         } else if leg.role == Role::Replica {
             let since = node.demoted_at.map(|at| format!(" since {at}"));
             format!("{name}, a replica{}, {answer}", since.unwrap_or_default())
-        } else if is_migrating {
-            format!("{name} was not importing it or got no ASKING, and {answer}")
+        } else if previous.code == "ASK" && previous.with_asking {
+            format!("{name} was not importing it, and {answer}")
+        } else if previous.code == "ASK" {
+            format!("{name} got the command without ASKING, and {answer}")
         } else {
             format!("{name} {answer}, the owner in its own slot map")
         }

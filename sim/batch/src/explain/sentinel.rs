@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, SentinelPlan};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
@@ -10,9 +10,6 @@ use rebound_sim::valkey::{LinkState, NodeId};
 
 use super::report::Obstacle;
 use super::state::DeploymentState;
-
-/// The time within which a new process reads its configuration.
-const START_UP: Duration = Duration::secs(1);
 
 /// The progress of one Sentinel's own failover attempt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -36,8 +33,7 @@ pub(super) struct SentinelState {
     pub(super) relisted: Option<(Time, SentinelEvent)>,
     /// The replicas that it has added since then.
     replicas: BTreeSet<NodeId>,
-    /// The time of its last restart.
-    started_at: Option<Time>,
+
     /// The nodes that it has in SDOWN.
     pub(super) sdown_nodes: BTreeSet<NodeId>,
     /// The last time at which it put its primary in SDOWN.
@@ -61,7 +57,7 @@ impl SentinelState {
             monitored: plan.sentinel.as_ref().map(|sentinel| sentinel.primary),
             relisted: None,
             replicas: BTreeSet::new(),
-            started_at: None,
+
             sdown_nodes: BTreeSet::new(),
             primary_down_at: Time::ZERO,
             has_odown: false,
@@ -105,7 +101,7 @@ impl SentinelState {
             self.monitored = node;
         }
         // At its start, a Sentinel logs `+monitor` and reads its replicas from its file.
-        let is_starting = self.started_at.is_some_and(|start| at <= start + START_UP);
+        let is_starting = self.primary.is_some();
         if matches!(what, E::SwitchPrimary | E::Reset) || (what == E::Monitor && !is_starting) {
             self.relisted = Some((at, what));
             self.replicas.clear();
@@ -124,8 +120,7 @@ impl SentinelState {
                 (self.is_running, self.is_in_tilt) = (false, false);
                 self.forget_failure();
             }
-            E::GoesOn => self.is_running = true,
-            E::StartsAgain => (self.is_running, self.started_at) = (true, Some(at)),
+            E::GoesOn | E::StartsAgain => self.is_running = true,
             E::MetReplica => self.replicas.extend(node),
             E::Down => {
                 self.sdown_nodes.extend(node);
@@ -233,7 +228,17 @@ impl DeploymentState<'_> {
                     self.despite_running(*node)
                 ))
             } else {
-                (!leader.may_list(*node)).then(|| format!("did not list {name} as a replica"))
+                let replica = self.node(*node);
+                let is_unsynced = replica.is_as_restarted
+                    && replica.primary.is_some()
+                    && replica.link != LinkState::Up
+                    && replica.link_lost_at.is_none();
+                if leader.may_list(*node) {
+                    is_unsynced
+                        .then(|| format!("knew {name}, which had not synced since its restart"))
+                } else {
+                    Some(format!("did not list {name} as a replica"))
+                }
             }
         };
         let reasons: Vec<String> = running.iter().filter_map(describe).take(2).collect();

@@ -234,8 +234,8 @@ impl<'a> DeploymentState<'a> {
         loop {
             let event = events.first().filter(|record| record.at <= now);
             let limit = event.map_or(now, |record| record.at);
-            if let Some((_, fact)) = facts.first().filter(|(at, _)| *at <= limit) {
-                self.apply_log_fact(fact);
+            if let Some((at, fact)) = facts.first().filter(|(at, _)| *at <= limit) {
+                self.apply_log_fact(*at, fact);
                 *facts = &facts[1..];
             } else if let Some(record) = event {
                 self.apply(record);
@@ -246,10 +246,13 @@ impl<'a> DeploymentState<'a> {
         }
     }
 
-    fn apply_log_fact(&mut self, fact: &LogFact) {
+    fn apply_log_fact(&mut self, at: Time, fact: &LogFact) {
         match fact {
             LogFact::RefusedSentinel(host, error) => {
                 self.sentinel_refusals.insert(*host, error.clone());
+            }
+            LogFact::Monitors(by, node) => {
+                self.apply_sentinel_event(at, *by, SentinelEvent::Monitor, InstanceId::Node(*node))
             }
             LogFact::UnansweredLookup(by) => {
                 self.sentinels[usize::from(by.0)].record_unanswered_lookup()

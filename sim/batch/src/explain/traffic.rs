@@ -6,7 +6,7 @@ use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::results::ReadOrWrite;
-use rebound_sim::valkey::{Message, NodeId, Reply, RequestTag};
+use rebound_sim::valkey::{CommandKind, Message, NodeId, Reply, Request, RequestTag};
 
 /// A command of the application. Resends keep its number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub(super) struct PeerConnection {
     pub(super) id: ConnId,
     pub(super) peer: HostId,
     pub(super) dialled_at: Time,
+    /// Its last request is `ASKING`, or directly follows one.
+    pub(super) is_asking: bool,
 }
 
 /// An event at the client's end. A message without a command is the library's own, such as a
@@ -50,7 +52,15 @@ pub(super) struct TrafficDecoder {
     /// The open commands, by number.
     pub(super) commands: BTreeMap<u32, IssuedCommand>,
     /// By slot of the connection table, so that a new connection replaces a closed one.
-    dialled_at: BTreeMap<u32, Time>,
+    connections: BTreeMap<u32, ConnectionHistory>,
+}
+
+/// The past of one connection.
+#[derive(Copy, Clone, Default)]
+struct ConnectionHistory {
+    dialled_at: Time,
+    /// The kinds of its last two requests.
+    requests: [Option<CommandKind>; 2],
 }
 
 /// Returns the host that observes `event`.
@@ -65,11 +75,15 @@ pub(super) fn observing_host(event: &TcpEvent<Message>) -> HostId {
 
 impl TrafficDecoder {
     fn connection(&self, id: ConnId, peer: HostId) -> PeerConnection {
-        let dialled_at = self.dialled_at.get(&id.index).copied().unwrap_or_default();
+        let ConnectionHistory {
+            dialled_at,
+            requests,
+        } = self.connections.get(&id.index).copied().unwrap_or_default();
         PeerConnection {
             id,
             peer,
             dialled_at,
+            is_asking: requests.contains(&Some(CommandKind::Asking)),
         }
     }
 
@@ -77,14 +91,27 @@ impl TrafficDecoder {
         self.commands.get(&tag.number()?).copied()
     }
 
-    pub(super) fn decode_request(&self, conn: ConnId, to: HostId, tag: RequestTag) -> TrafficEvent {
-        TrafficEvent::Sent(self.connection(conn, to), self.command(tag))
+    pub(super) fn decode_request(
+        &mut self,
+        conn: ConnId,
+        to: HostId,
+        request: Request,
+    ) -> TrafficEvent {
+        let history = self.connections.entry(conn.index).or_default();
+        history.requests = [history.requests[1], Some(request.command.kind())];
+        TrafficEvent::Sent(self.connection(conn, to), self.command(request.tag))
     }
 
     pub(super) fn decode(&mut self, at: Time, event: &TcpEvent<Message>) -> Option<TrafficEvent> {
         Some(match *event {
             TcpEvent::Dialled { conn, to, .. } => {
-                self.dialled_at.insert(conn.index, at);
+                self.connections.insert(
+                    conn.index,
+                    ConnectionHistory {
+                        dialled_at: at,
+                        ..ConnectionHistory::default()
+                    },
+                );
                 TrafficEvent::Dialled(self.connection(conn, to))
             }
             TcpEvent::Connected { conn, to, .. } => {

@@ -1,6 +1,6 @@
 //! The errors with which servers refuse a Sentinel's commands. Neither side logs them.
 
-use rebound_sim::text::excerpt;
+use rebound_sim::text::truncate;
 
 /// The starts of the errors that are noted. Others are routine, such as `LOADING`.
 const REFUSALS: [&str; 7] = [
@@ -14,7 +14,7 @@ const REFUSALS: [&str; 7] = [
 ];
 
 /// The longest quotation of an error.
-const MAX_QUOTED_BYTES: usize = 100;
+const MAX_QUOTED: usize = 100;
 
 /// Returns the first refusal among replies, without the arguments that it quotes.
 pub(super) fn first_refusal(replies: &[u8]) -> Option<String> {
@@ -26,7 +26,7 @@ pub(super) fn first_refusal(replies: &[u8]) -> Option<String> {
             .iter()
             .any(|start| error.starts_with(start.as_bytes()))
     })?;
-    let text = excerpt(error.trim_ascii_end(), MAX_QUOTED_BYTES);
+    let text = truncate(&String::from_utf8_lossy(error.trim_ascii_end()), MAX_QUOTED);
     Some(
         text.split(", with args")
             .next()?
