@@ -275,6 +275,7 @@ impl<'a> ClientView<'a> {
         let name = self.name;
         if let Some(obstacle) = self
             .last_lookup
+            .filter(|_| self.is_lookup_unused)
             .and_then(|name| self.lookup_obstacle(state, name))
         {
             return Some(obstacle);

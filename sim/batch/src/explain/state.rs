@@ -249,7 +249,10 @@ impl<'a> DeploymentState<'a> {
     fn apply_log_fact(&mut self, at: Time, fact: &LogFact) {
         match fact {
             LogFact::RefusedSentinel(host, error) => {
-                self.sentinel_refusals.insert(*host, error.clone());
+                // NOAUTH follows a failed login, whose own error says more.
+                if !error.starts_with("NOAUTH") || !self.sentinel_refusals.contains_key(host) {
+                    self.sentinel_refusals.insert(*host, error.clone());
+                }
             }
             LogFact::Monitors(by, node) => {
                 self.apply_sentinel_event(at, *by, SentinelEvent::Monitor, InstanceId::Node(*node))

@@ -55,6 +55,8 @@ pub(super) struct ClientView<'a> {
     pub(super) last_advice: Option<(SentinelId, Reply)>,
     /// The name that it has last looked up.
     pub(super) last_lookup: Option<Addr>,
+    /// It has sent no command for the shard since that lookup.
+    pub(super) is_lookup_unused: bool,
     /// The answer to its last lookup of each name, if one came.
     pub(super) lookups: BTreeMap<Addr, Option<&'a DnsAnswer>>,
 }
@@ -96,6 +98,7 @@ impl<'a> ClientView<'a> {
             is_stalled: false,
             last_advice: None,
             last_lookup: None,
+            is_lookup_unused: false,
             lookups: BTreeMap::new(),
         }
     }
@@ -137,6 +140,7 @@ impl<'a> ClientView<'a> {
                     .is_some_and(|node| state.node(node).shard == self.requests.shard)
                 {
                     self.last_lookup = Some(*name);
+                    self.is_lookup_unused = true;
                 }
             }
             ClientChange::Traffic(event) => self.apply_traffic(state, shard, at, *event),
@@ -169,6 +173,7 @@ impl<'a> ClientView<'a> {
                 self.last_contact = (!is_attempt).then_some((peer, ContactOutcome::Refused));
             }
             TrafficEvent::Sent(over, Some(command)) if command.shard == shard => {
+                self.is_lookup_unused = false;
                 self.peers.insert(command.number, over.peer);
                 (self.dialled_at, self.last_contact) = (over.dialled_at, None);
             }
