@@ -86,7 +86,7 @@ fn the_new_owner_of_a_slot_is_not_the_wrong_node() {
         &["a answered MOVED c, the owner in its own slot map"],
     );
     let outages = report("owners-disagree")["outages"].to_string();
-    assert!(!outages.contains("from a to the primary"), "{outages}");
+    assert!(!outages.contains("still using a"), "{outages}");
 }
 
 #[test]

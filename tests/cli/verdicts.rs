@@ -417,7 +417,7 @@ fn a_run_names_the_causes_of_its_outage() {
     #[rustfmt::skip]
     let cases = [
         (case("no-good-replica"), "no replica that it could promote"),
-        (case("stays-at-old-primary"), "kept using a"),
+        (case("stays-at-old-primary"), "kept writing to a, which answered READONLY"),
         (crashed, "had not yet marked it as failed"),
         (no_quorum, "1 of 3 Sentinels were running, fewer than the quorum of 2"),
     ];

@@ -296,7 +296,7 @@ impl ClientView<'_> {
         }
         if answers && is_brief {
             let why = if target.is_some_and(|node| state.node(node).shard == self.requests.shard) {
-                format!("{name} was on its way from {old} to the primary")
+                format!("{name} was still using {old}")
             } else {
                 format!("{name}'s command was on its way to {old}")
             };
