@@ -1,8 +1,9 @@
 //! Wrappers that run the library's batch operations with a progress bar and Ctrl-C handling.
 
+use std::io::IsTerminal;
 use std::ops::ControlFlow;
 
-use indicatif::ProgressBar;
+use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::check::SkippedFile;
 use rebound_batch::check::{
@@ -23,6 +24,7 @@ use crate::interrupts;
 use crate::output::{Output, print_message};
 use crate::render::text::format::{count, rate};
 
+mod audit_status;
 mod title_bar;
 
 /// The progress bar of a sweep or a search.
@@ -52,18 +54,25 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
     interrupts::enable_graceful_stop()?;
     let seconds = options.max_time.map_or(0, |time| time.as_secs());
     let length = options.seeds.as_ref().map_or(seconds, Seeds::count);
+    let is_redirected = !out.quiet() && !std::io::stderr().is_terminal();
+    let lines = audit_status::MinutelyLines::default();
     let show = |bar: &ProgressBar, progress: &AuditProgress| {
-        let found = match &progress.regressions[..] {
-            [] => "nothing found".to_owned(),
-            [first, ..] => format!("worse: {first}"),
-        };
-        bar.set_message(format!("{}  {found}", count(progress.runs, "run")));
+        if is_redirected && let Some(line) = lines.due(progress) {
+            print_message(&line);
+        }
+        let status = audit_status::describe(progress);
+        // There is no estimate before the first seed has finished.
+        bar.set_message(if options.seeds.is_some() && progress.seeds == 0 {
+            status
+        } else {
+            format!("ETA {:#}  {status}", HumanDuration(bar.eta()))
+        });
         match options.seeds {
             Some(_) => (progress.resumed, progress.seeds),
             None => (0, progress.elapsed.as_secs().min(seconds)),
         }
     };
-    let bar = out.progress(length, "{bar:24} {percent}%  ETA {eta}  {wide_msg}");
+    let bar = out.progress(length, "{bar:24} {percent}%  {wide_msg}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
     Ok(rebound_batch::audit::audit(options, &mut observer)?)
 }

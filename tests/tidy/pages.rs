@@ -142,7 +142,7 @@ fn a_check_without_a_page_and_a_page_without_a_check_are_seen() {
 
 #[test]
 fn each_hazard_that_an_audit_names_is_on_the_findings_page() {
-    let source = crate::repository::read("sim/batch/src/audit/hazards.rs");
+    let source = crate::repository::read("sim/batch/src/audit/hazards/mod.rs");
     let page = crate::repository::read("docs/explanation/findings.md");
     let titles = source.split(" title: \"").skip(1);
     let titles: Vec<&str> = titles.filter_map(|rest| rest.split('"').next()).collect();

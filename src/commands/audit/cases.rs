@@ -7,7 +7,7 @@ use crate::render::report::{ReportDocument, page};
 use crate::render::text::audit as wording;
 
 pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
-    let (verdict, word) = wording::verdict(report);
+    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
     ci_report.heading = format!("{}: {word}", wording::subject(report));
     let others = [
         ("unconfirmed", &report.unconfirmed),
@@ -32,7 +32,7 @@ pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
         seeds: Some(format!("seeds {}", report.seeds)),
         status: verdict.into(),
         expected: "no regression".to_owned(),
-        ..CiCase::broken(CiAssertionKind::Verdict, place, word.to_owned())
+        ..CiCase::broken(CiAssertionKind::Verdict, place, word)
     };
     let regressions = report.regressions.iter();
     let cases = regressions.map(|finding| regression_case(finding, &overall));

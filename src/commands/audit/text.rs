@@ -1,19 +1,22 @@
 //! The terminal output of `rebound audit`.
 
-use rebound_batch::audit::{AuditFinding, AuditReport};
+use itertools::Itertools;
+use rebound_batch::audit::{AuditFinding, AuditReport, BuildStories};
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::text::audit as wording;
-use crate::render::text::format::{in_verdict_colour, row, wrap, wrapped_row};
+use crate::render::text::format::{in_verdict_colour, row, wrap, wrap_to, wrapped_row};
+use crate::render::text::table::TextAlign;
+use crate::render::text::width;
 
 /// The regressions that are printed in full without `--verbose`. One defect often has several
 /// symptoms, and the most serious ones come first.
 const IN_FULL: usize = 3;
 
 pub fn text(out: &Output, report: &AuditReport) -> String {
-    let (verdict, word) = wording::verdict(report);
-    let word = in_verdict_colour(out, verdict, word);
+    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
+    let word = in_verdict_colour(out, verdict, &escape(&word));
     let mut text = format!("{}: {word}\n", wording::subject(report));
     text.extend(wording::caveat(report).map(|caveat| wrap(&caveat, "")));
     if out.quiet() {
@@ -39,6 +42,20 @@ pub fn text(out: &Output, report: &AuditReport) -> String {
     text
 }
 
+fn side_by_side(stories: &BuildStories) -> String {
+    let column = (width::text().saturating_sub("   | ".len()) / 2).max(20);
+    let mut text = String::new();
+    for cells in std::iter::once(wording::STORY_HEADINGS).chain(wording::story_rows(stories)) {
+        let [left, right] = cells.map(|cell| wrap_to(&escape(cell), "", column));
+        for pair in left.lines().zip_longest(right.lines()) {
+            let (left, right) = pair.or("", "");
+            text += format!("  {} | {right}", TextAlign::Left.pad(left, column)).trim_end();
+            text.push('\n');
+        }
+    }
+    text
+}
+
 fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
     let evidence = &finding.evidence;
     let mut text = format!("\n{}\n", out.paint(Style::Bold, &wording::title(finding)));
@@ -46,7 +63,15 @@ fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
     if in_full {
         text += &wrapped_row("seen", &wording::frequency(finding));
         text += &wrapped_row("scenario", &wording::steps(finding));
-        for (index, line) in evidence.log.iter().enumerate() {
+        let mut log = &evidence.log[..];
+        if let Some(stories) = &evidence.stories {
+            text += &side_by_side(stories);
+            let is_shown = |line| stories.server.contains(line) || stories.baseline.contains(line);
+            if log.iter().all(is_shown) {
+                log = &[];
+            }
+        }
+        for (index, line) in log.iter().enumerate() {
             text += &row(if index == 0 { "log" } else { "" }, &escape(line));
         }
     }

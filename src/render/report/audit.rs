@@ -3,11 +3,11 @@
 use rebound_batch::audit::{AuditFinding, AuditReport};
 
 use super::assets;
-use crate::render::html::{self, Markup, command, markup};
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::audit as wording;
 
 pub fn page(report: &AuditReport) -> String {
-    let (verdict, word) = wording::verdict(report);
+    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
     let subtitle = markup!(
         "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
         wording::subject(report),
@@ -48,6 +48,17 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         facts.push(("log", Markup::joined(&Vec::from_iter(lines), "<br>")));
     }
     facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
+    let mut body = html::facts(&facts);
+    if let Some(stories) = &evidence.stories {
+        let [server, baseline] = wording::STORY_HEADINGS;
+        let mut table = Table::new("The logs from where they diverge")
+            .text(server)
+            .text(baseline);
+        for row in wording::story_rows(stories) {
+            table.row(row.map(Cell::text).into());
+        }
+        body.push(table.render());
+    }
     let text = evidence.text();
     let lines = text.lines().map(|line| markup!("{}", line));
     markup!(
@@ -55,7 +66,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
          <pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n",
         wording::title(finding),
         evidence.why,
-        html::facts(&facts),
+        body,
         evidence.run_seed,
         Markup::joined(&Vec::from_iter(lines), "\n")
     )

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::audit::{
-    AuditCoverage, AuditFinding, AuditReport, AuditVerdict, SourceFileCoverage,
+    AuditCoverage, AuditFinding, AuditReport, AuditVerdict, BuildStories, SourceFileCoverage,
 };
 use rebound_sim::results::Verdict;
 
@@ -22,6 +22,32 @@ pub fn verdict(report: &AuditReport) -> (Verdict, &'static str) {
     } else {
         (Verdict::Flagged, "breaks a guarantee")
     }
+}
+
+/// Returns the verdict's text, with everything that qualifies it.
+pub fn headline(report: &AuditReport) -> String {
+    let mut text = verdict(report).1.to_owned();
+    if !report.unconfirmed.is_empty() && report.regressions.is_empty() {
+        if report.verdict == AuditVerdict::NothingFound {
+            "nothing confirmed".clone_into(&mut text);
+        }
+        let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
+        text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
+    }
+    if report.interrupted {
+        text += " (interrupted)";
+    }
+    text
+}
+
+/// The headings of the columns of [`story_rows`].
+pub const STORY_HEADINGS: [&str; 2] = ["audited build", "baseline"];
+
+/// Returns the two builds' log lines in pairs, from where they diverge.
+pub fn story_rows(stories: &BuildStories) -> impl Iterator<Item = [&str; 2]> {
+    let sides = [&stories.server, &stories.baseline];
+    let rows = 0..sides[0].len().max(sides[1].len());
+    rows.map(move |row| sides.map(|lines| lines.get(row).map_or("", String::as_str)))
 }
 
 /// Names the builds and the seeds.
@@ -82,11 +108,15 @@ pub fn frequency(finding: &AuditFinding) -> String {
     text
 }
 
-/// Describes the steps of a finding's scenario.
+/// Describes the settings and the steps of a finding's scenario.
 pub fn steps(finding: &AuditFinding) -> String {
-    match &finding.evidence.steps()[..] {
+    let steps = match &finding.evidence.steps()[..] {
         [] => "no step and no fault".to_owned(),
         steps => steps.join("; "),
+    };
+    match &finding.evidence.settings()[..] {
+        [] => steps,
+        settings => format!("with {}: {steps}", settings.join(", ")),
     }
 }
 
@@ -110,6 +140,12 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
     if !coverage.skipped_scenarios.is_empty() {
         let names = list(&coverage.skipped_scenarios);
         rows.push(("skipped", format!("a build cannot run {names}")));
+    }
+    for (symptom, reason) in &report.masked {
+        rows.push((
+            "masked",
+            format!("{symptom} could not be compared: {reason}"),
+        ));
     }
     rows.push(("commands", describe_command_coverage(coverage, list)));
     let changed = coverage.changed_lines.iter();

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
+use super::exercise::server_without;
 use super::{Workspace, server};
 
 /// A replica misses about 50 kB of writes, which the default backlog holds.
@@ -60,6 +61,10 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
         "{evidence}"
     );
 
+    let story = |build: &str| evidence["stories"][build].to_string();
+    assert!(story("server").contains("lack of backlog"), "{evidence}");
+    assert!(story("baseline").contains("accepted"), "{evidence}");
+
     let replay = found["replay"].as_str().unwrap();
     let program = env!("CARGO_BIN_EXE_rebound");
     let mut shell = std::process::Command::new("sh");
@@ -73,6 +78,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     let sarif: Value = serde_json::from_str(&read("a.sarif")).unwrap();
     let results = sarif["runs"][0]["results"].as_array().unwrap();
     assert!(results.iter().any(|result| result["ruleId"] == "worse"));
+    assert!(read("a.html").contains("from where they diverge"));
     assert!(read("a.html").contains("full resync"));
     assert_eq!(workspace.servers_running(), 0);
 
@@ -169,9 +175,122 @@ fn an_interrupted_audit_prints_what_it_has() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(3), "{text}");
     assert!(
-        text.contains("inconclusive") && text.contains("write commands sent"),
+        text.contains("inconclusive (interrupted)") && text.contains("write commands sent"),
         "{text}"
     );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_command_that_hangs_is_a_regression_and_no_improvement() {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "wait",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "timeline": [{"at": "100ms", "do": {"send": {"node": "a", "run": ["FAILOVER", "WAIT 2 0"]}}}],
+        "phases": {"faults_until": "1500ms", "load_until": "2s"},
+    });
+    workspace.write("wait.json", &scenario.to_string());
+    let patched = server_without("disconnectOrRedirectAllBlockedClients", &workspace);
+    let command = format!(
+        "audit wait.json --seeds 1 --baseline {}",
+        server("9.1.0").display()
+    );
+    let report = workspace.json(&command, &patched);
+    assert!(
+        symptoms(&report, "regressions").contains(&"missing-reply"),
+        "{report}"
+    );
+    assert_eq!(symptoms(&report, "improvements"), [""; 0]);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_library_scenario_is_skipped_only_if_the_baseline_cannot_run_it() {
+    let (workspace, sound) = (Workspace::new(), server("9.1.0"));
+    let broken = workspace.server_with(&sound, "--no-such-setting yes");
+    let audit = |seeds, baseline: &PathBuf| {
+        let command = format!("audit --seeds {seeds} --baseline {}", baseline.display());
+        workspace.json(&command, &broken)
+    };
+    let report = audit("1..3", &sound);
+    assert_eq!(symptoms(&report, "regressions"), ["run-error"]);
+    assert_eq!(report["coverage"]["skipped_scenarios"], json!([]));
+    assert_eq!(
+        report["coverage"]["deployments"],
+        json!({"cluster": 1, "sentinel": 1})
+    );
+    let report = audit("1..2", &broken);
+    assert_eq!(report["verdict"], "inconclusive");
+    assert_ne!(report["coverage"]["skipped_scenarios"], json!([]));
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_hazard_is_known_by_what_happened_and_not_by_a_setting() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let report = workspace.json(
+        "audit copy-expired-hash dual-channel-chained-database --seeds 2",
+        &server,
+    );
+    assert_eq!(report["verdict"], "nothing-found", "{report}");
+    for symptom in [
+        "server-crash by server-crashed",
+        "diverged-replica by different-data",
+    ] {
+        assert!(symptoms(&report, "known").contains(&symptom), "{report}");
+    }
+
+    // This release does not replicate a consumer that has read nothing.
+    let commands = [
+        "SELECT 5",
+        "XGROUP CREATE s g $ MKSTREAM",
+        "XREADGROUP GROUP g w STREAMS s >",
+    ];
+    let scenario = json!({
+        "name": "consumer",
+        "config": {"dual-channel-replication-enabled": true},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
+        "timeline": [{"at": "100ms", "do": {"send": {"node": "a", "run": commands}}}],
+        "phases": {"faults_until": "500ms", "load_until": "1s"},
+    });
+    workspace.write("consumer.json", &scenario.to_string());
+    let report = workspace.json("audit consumer.json --seeds 1", &server);
+    assert_eq!(report["verdict"], "worse", "{report}");
+    assert_eq!(symptoms(&report, "known"), [""; 0]);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_defect_that_the_baseline_never_reaches_is_no_regression() {
+    // This release cannot send a hash field's TTL in a dual-channel resync. Once that is avoided,
+    // it turns out not to replicate a consumer that has read nothing.
+    let (workspace, baseline) = (Workspace::new(), server("9.1.0"));
+    let fixed = workspace.server_with(&baseline, "--dual-channel-replication-enabled no");
+    let commands = [
+        "XGROUP CREATE s g $ MKSTREAM",
+        "XREADGROUP GROUP g w STREAMS s >",
+    ];
+    let scenario = json!({
+        "name": "masked",
+        "config": {"repl-diskless-sync-delay": "0s", "dual-channel-replication-enabled": true, "persistence": "none"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "timeline": [
+            {"at": "10ms", "do": {"send": {"node": "a", "run": ["HSETEX h EX 1000 FIELDS 1 f v"]}}},
+            {"at": "100ms", "do": {"crash": {"node": "b", "restart_after": "10ms"}}},
+            {"at": "2s", "do": {"send": {"node": "a", "run": commands}}},
+        ],
+        "phases": {"faults_until": "2500ms", "load_until": "3s"},
+    });
+    workspace.write("masked.json", &scenario.to_string());
+    let command = format!(
+        "audit masked.json --seeds 1 --baseline {}",
+        baseline.display()
+    );
+    let report = workspace.json(&command, &fixed);
+    assert_eq!(report["verdict"], "nothing-found", "{report}");
+    assert!(symptoms(&report, "improvements").contains(&"orphaned-replica"));
+    assert!(report["masked"]["diverged-replica by different-data"].is_string());
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn assert_finds(report: &Value, check: &str, text: &str) {
 }
 
 /// Returns a copy of Valkey 9.1.0 in which `function` does nothing but return 1.
-fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
+pub(super) fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
     const RETURN_1: [u8; 6] = [0xb8, 1, 0, 0, 0, 0xc3];
     let (original, copy) = (server("9.1.0"), workspace.path().join("server"));
     let mut objdump = Command::new("objdump");

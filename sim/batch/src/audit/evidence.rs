@@ -1,24 +1,24 @@
 //! The examination of a difference between two builds: its confirmation on further seeds, the
 //! shrinking of its scenario, and the log lines that go with it.
 
-use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_engine::Time;
 use rebound_generate::setup;
-use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, portable_file_name, truncate};
-use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::AuditOptions;
+use super::history::RunHistory;
+use super::logs::TimedLogLine;
 use super::setups::load;
 use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
+use super::{AuditOptions, outline, variants};
 use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::verify::RunSpec;
@@ -29,9 +29,6 @@ const MAX_SEEDS: u64 = 48;
 
 /// The most candidates that are run to shrink a scenario.
 const SHRINK_TRIES: u32 = 50;
-
-/// The number of log lines that are quoted.
-const LOG_LINES: usize = 6;
 
 /// A count of seeds by the build that was worse.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -49,6 +46,13 @@ pub struct SeedComparison {
 impl SeedComparison {
     /// One seed that disagrees outweighs this many that agree.
     const PENALTY: u64 = 3;
+
+    /// Counts a seed in which the suspected build has this `difference` from the other.
+    pub(super) fn add(&mut self, difference: Option<AuditDirection>) {
+        self.tried += 1;
+        self.agree += u64::from(difference == Some(AuditDirection::Worse));
+        self.disagree += u64::from(difference == Some(AuditDirection::Better));
+    }
 
     /// Returns whether the difference is statistically significant.
     ///
@@ -89,6 +93,28 @@ pub struct AuditEvidence {
     pub options: String,
     /// Log lines of that build, each with its virtual time and its process.
     pub log: Vec<String>,
+    /// The two builds' log lines from where they diverge. Missing if they do not.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stories: Option<BuildStories>,
+}
+
+/// The log lines of two builds in the same run, from the last one before they diverge.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BuildStories {
+    /// The lines of the audited build.
+    pub server: Vec<String>,
+    /// The lines of the baseline.
+    pub baseline: Vec<String>,
+}
+
+/// The parts of the evidence that come from repeating its run.
+struct SymptomExplanation {
+    why: String,
+    log: Vec<String>,
+    stories: Option<BuildStories>,
 }
 
 impl AuditEvidence {
@@ -104,10 +130,15 @@ impl AuditEvidence {
         format!("{name}-{:08x}.json", xxh3_64(self.text().as_bytes()) as u32)
     }
 
-    /// Returns a clause for each step of the scenario.
+    /// Returns a clause for each step of the scenario, in the order of time.
     pub fn steps(&self) -> Vec<String> {
-        let steps = self.scenario["timeline"].as_array().into_iter().flatten();
-        steps.map(shrink::describe_step).collect()
+        outline::steps(&self.scenario)
+    }
+
+    /// Returns the server settings of the scenario.
+    #[doc(hidden)]
+    pub fn settings(&self) -> Vec<String> {
+        outline::settings(&self.scenario)
     }
 }
 
@@ -136,14 +167,14 @@ pub(super) fn execute(
     plan: &Arc<Plan>,
     build: &'static Behaviour,
     seed: u64,
-    sink: &mut dyn Sink,
 ) -> Result<RunOutcome, Error> {
-    let report = match RunSpec::new(Arc::clone(plan), build, seed).run(sink) {
+    let mut history = RunHistory::default();
+    let report = match RunSpec::new(Arc::clone(plan), build, seed).run(&mut history) {
         Ok(report) => Ok(report),
         Err(Error::Input(why)) => Err(why),
         Err(error) => return Err(error),
     };
-    Ok(RunOutcome::new(plan, report))
+    Ok(RunOutcome::with_history(plan, report, history))
 }
 
 /// The build that is suspected of being worse, and the other one.
@@ -186,16 +217,18 @@ impl BuildPair {
             }
             Some(_) | None => SeedComparison::default(),
         };
-        let confirmed = self.other.is_none() || seeds.is_significant(symptom.is_guarantee());
+        let confirmed = self.other.is_none() || seeds.is_significant(symptom.is_severe());
         if !confirmed && !scope.keeps_unconfirmed {
             return Ok(None);
         }
         if confirmed && self.direction == AuditDirection::Worse {
             // With one seed, the shrinker could drift to a scenario that differs only by chance.
-            showing.truncate(if symptom.is_guarantee() { 1 } else { 2 });
+            showing.truncate(if symptom.is_severe() { 1 } else { 2 });
             scenario = self.shrink(scenario, symptom, &showing, stop)?;
         }
-        let Some((why, log)) = self.explain(&scenario, symptom, suspect.seed)? else {
+        let Some(SymptomExplanation { why, log, stories }) =
+            self.explain(&scenario, symptom, suspect.seed)?
+        else {
             return Ok(None);
         };
         let (seed, build) = (suspect.seed, self.suspected.name);
@@ -210,6 +243,7 @@ impl BuildPair {
             scenario,
             options: self.suspected.options(),
             log,
+            stories,
         }))
     }
 
@@ -225,21 +259,35 @@ impl BuildPair {
         stop: &StopFlag,
     ) -> Result<SeedComparison, Error> {
         let plan = load(&suspect.scenario, "suspect.json")?;
-        let is_guarantee = symptom.is_guarantee();
+        let compare = |plan: &Arc<Plan>, seed| -> Result<_, Error> {
+            let ours = execute(plan, self.suspected, seed)?;
+            let theirs = execute(plan, other, seed)?;
+            let worse = ours
+                .is_worse(symptom, &theirs)
+                .then_some(AuditDirection::Worse);
+            Ok(worse.or(theirs
+                .is_worse(symptom, &ours)
+                .then_some(AuditDirection::Better)))
+        };
+        let is_severe = symptom.is_severe();
         let mut seeds = SeedComparison::default();
-        while !(seeds.is_significant(is_guarantee)
-            || seeds.is_futile(is_guarantee)
-            || stop.is_set())
-        {
-            seeds.tried += 1;
-            let seed = suspect.seed.wrapping_add(seeds.tried);
-            let ours = execute(&plan, self.suspected, seed, &mut NoTrace)?;
-            let theirs = execute(&plan, other, seed, &mut NoTrace)?;
-            if ours.is_worse(symptom, &theirs) {
-                seeds.agree += 1;
+        while !(seeds.is_significant(is_severe) || seeds.is_futile(is_severe) || stop.is_set()) {
+            let seed = suspect.seed.wrapping_add(seeds.tried + 1);
+            let difference = compare(&plan, seed)?;
+            seeds.add(difference);
+            if difference == Some(AuditDirection::Worse) {
                 showing.push(seed);
             }
-            seeds.disagree += u64::from(theirs.is_worse(symptom, &ours));
+        }
+        if is_severe && self.direction == AuditDirection::Worse {
+            variants::search_around(suspect, &mut seeds, |variant, seed| {
+                if stop.is_set() {
+                    return Ok(ControlFlow::Break(()));
+                }
+                // A step may have moved out of its phase.
+                let variant = load(variant, "variant.json");
+                compare(variant.as_ref().unwrap_or(&plan), seed).map(ControlFlow::Continue)
+            })?;
         }
         Ok(seeds)
     }
@@ -276,10 +324,10 @@ impl BuildPair {
     }
 
     fn shows_symptom(&self, plan: &Arc<Plan>, symptom: &Symptom, seed: u64) -> Result<bool, Error> {
-        let ours = execute(plan, self.suspected, seed, &mut NoTrace)?;
+        let ours = execute(plan, self.suspected, seed)?;
         Ok(ours.may_be_worse(symptom)
             && match self.other {
-                Some(other) => ours.is_worse(symptom, &execute(plan, other, seed, &mut NoTrace)?),
+                Some(other) => ours.is_worse(symptom, &execute(plan, other, seed)?),
                 None => true,
             })
     }
@@ -290,78 +338,45 @@ impl BuildPair {
         scenario: &Value,
         symptom: &Symptom,
         seed: u64,
-    ) -> Result<Option<(String, Vec<String>)>, Error> {
+    ) -> Result<Option<SymptomExplanation>, Error> {
         let plan = load(scenario, "evidence.json")?;
-        let (mut own_log, mut other_log) = (LogCollector::default(), LogCollector::default());
-        let ours = execute(&plan, self.suspected, seed, &mut own_log)?;
-        let theirs = self
-            .other
-            .map(|it| execute(&plan, it, seed, &mut other_log));
+        let ours = execute(&plan, self.suspected, seed)?;
+        let theirs = self.other.map(|build| execute(&plan, build, seed));
         let theirs = theirs.transpose()?;
         let repeats = match &theirs {
+            // A hang is never an improvement.
+            Some(theirs)
+                if self.direction == AuditDirection::Better && theirs.hangs_unlike(&ours) =>
+            {
+                false
+            }
             Some(theirs) => ours.is_worse(symptom, theirs),
             None => ours.may_be_worse(symptom),
         };
         let until = ours
             .finding_with_symptom(symptom)
             .map(|finding| Time(finding.at_ns));
-        let log = own_log.excerpt(&other_log, until).map(|(at, host, text)| {
+        let quote = |(at, host, text): &TimedLogLine| {
             let seconds = at.nanos() as f64 / 1e9;
             let (process, text) = (plan.names().host(*host), truncate(text, 200));
             format!("{seconds:.3}s {process}: {text}")
-        });
-        Ok(repeats.then(|| (ours.describe(symptom, theirs.as_ref()), log.collect())))
-    }
-}
-
-type TimedLogLine = (Time, HostId, String);
-
-/// A sink that keeps the servers' log lines.
-#[derive(Default)]
-struct LogCollector(Vec<TimedLogLine>);
-
-impl Sink for LogCollector {
-    fn record(&mut self, _: &Record) {}
-
-    fn log(&mut self, at: Time, host: HostId, line: &str) {
-        // Rebound's own remarks are in parentheses.
-        if !line.starts_with('(') {
-            self.0.push((at, host, line.to_owned()));
-        }
-    }
-}
-
-impl LogCollector {
-    /// Selects the lines that best explain a symptom at `until`: the first ones that the other
-    /// build did not log, or else the last ones.
-    fn excerpt(
-        &self,
-        other: &LogCollector,
-        until: Option<Time>,
-    ) -> impl Iterator<Item = &TimedLogLine> {
-        // IDs, offsets, times and versions differ between any two builds.
-        let wording = |(_, host, text): &TimedLogLine| {
-            let words = text.split(' ');
-            let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-            (*host, words.collect::<String>())
         };
-        let theirs: BTreeSet<_> = other.0.iter().map(wording).collect();
-        let before = (self.0).partition_point(|(at, ..)| until.is_none_or(|until| *at <= until));
-        let mut lines = &self.0[..before];
-        // The rest of a crash report is a dump of the server's state.
-        let crash = lines
-            .iter()
-            .position(|it| it.2.contains("BUG REPORT START"));
-        if let Some(start) = crash {
-            lines = &lines[..lines.len().min(start + LOG_LINES / 2 + 1)];
-        }
-        let is_own = |line: &TimedLogLine| !theirs.contains(&wording(line));
-        let first_own = (crash.is_none() && !other.0.is_empty())
-            .then(|| lines.iter().position(is_own))
-            .flatten();
-        let last = lines.len().saturating_sub(LOG_LINES);
-        let start = first_own.map_or(last, |index| index.saturating_sub(1).min(last));
-        lines[start..].iter().take(LOG_LINES)
+        let why = ours.describe(symptom, theirs.as_ref());
+        let own_logs = ours.history.logs;
+        let other_logs = theirs.map(|theirs| theirs.history.logs);
+        let divergence = other_logs
+            .as_ref()
+            .and_then(|logs| own_logs.divergence(logs));
+        let stories = divergence.map(|mut sides| {
+            if self.direction == AuditDirection::Better {
+                sides.reverse();
+            }
+            let [server, baseline] = sides.map(|lines| lines.iter().map(quote).collect());
+            BuildStories { server, baseline }
+        });
+        let other_logs = other_logs.unwrap_or_default();
+        let log = own_logs.excerpt(&other_logs, until).map(quote).collect();
+        Ok(repeats.then_some(SymptomExplanation { why, log, stories }))
     }
 }
 
@@ -395,26 +410,5 @@ mod tests {
         }
         assert!(confirmations(70, 0, false) > 1_900);
         assert!(confirmations(40, 0, true) > 1_800);
-    }
-
-    #[test]
-    fn the_excerpt_starts_where_the_logs_diverge() {
-        let log = |texts: &str| {
-            let lines = (0..).zip(texts.split('|'));
-            LogCollector(Vec::from_iter(
-                lines.map(|(at, text)| (Time(at), HostId(0), text.to_owned())),
-            ))
-        };
-        let ours = log("a|offset 12|b|full resync|c|d|e|f|g|h|i");
-        let excerpt = |other: &LogCollector, until| {
-            let lines = ours.excerpt(other, until).map(|(_, _, text)| text.as_str());
-            lines.collect::<Vec<_>>().join("|")
-        };
-        let theirs = log("a|offset 99|b|c|d|e|f|g|h|i");
-        assert_eq!(excerpt(&theirs, None), "b|full resync|c|d|e|f");
-        assert_eq!(
-            excerpt(&LogCollector::default(), Some(Time(9))),
-            "c|d|e|f|g|h"
-        );
     }
 }

@@ -10,23 +10,30 @@
 mod coverage;
 mod evidence;
 mod hazards;
+mod history;
 mod legacy_keys;
+mod logs;
+mod outline;
 pub(crate) mod pinned;
 mod report;
 mod search;
 mod setups;
 mod state;
 mod symptom;
+mod variants;
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 pub use coverage::{SourceFileCoverage, WatchedSourceFile};
+#[doc(hidden)]
+pub use evidence::BuildStories;
 pub use evidence::{AuditEvidence, SeedComparison};
 pub use report::{AuditCoverage, AuditFinding, AuditReport, AuditVerdict};
 pub(crate) use state::AuditCheckpointState;
@@ -36,7 +43,7 @@ use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, StopFlag, break_if};
 use crate::seeds::Seeds;
-use search::{AuditContext, SearchedSeed};
+use search::{AuditContext, LiveAuditProgress, SearchedSeed};
 use setups::AuditSetups;
 use state::AuditTally;
 
@@ -131,6 +138,10 @@ pub fn audit(
         options,
         setups,
         lowest_seed_by_evidence: Mutex::new(state.tally.known_evidence()),
+        live: LiveAuditProgress {
+            runs: state.tally.runs.into(),
+            first_regression: OnceLock::new(),
+        },
     };
     let mut collector = AuditCollector {
         progress: AuditProgress {
@@ -139,12 +150,12 @@ pub fn audit(
         },
         checkpointer,
         unfinished: None,
+        live: &context.live,
         options,
         observer,
         began: Instant::now(),
         interrupted: false,
     };
-    collector.update_progress();
     let mut outcome = Ok(());
     if !collector.has_answer() {
         let work = |(): &mut (), seed, stop: &StopFlag| context.search(seed, stop).into();
@@ -163,6 +174,7 @@ struct AuditCollector<'a, O> {
     /// audit repeats those seeds.
     unfinished: Option<AuditTally>,
     options: &'a AuditOptions,
+    live: &'a LiveAuditProgress,
     observer: &'a mut O,
     progress: AuditProgress,
     began: Instant,
@@ -172,14 +184,20 @@ struct AuditCollector<'a, O> {
 impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
     /// Returns whether the audit should end early: by `fail_fast`, or because every run fails.
     fn has_answer(&self) -> bool {
-        (self.options.fail_fast && !self.progress.regressions.is_empty())
-            || self.checkpointer.state.tally.cannot_run()
+        let state = &self.checkpointer.state;
+        (self.options.fail_fast && state.regressed_symptom_names().next().is_some())
+            || state.tally.cannot_run()
     }
 
     fn update_progress(&mut self) {
         let state = &self.checkpointer.state;
-        self.progress.runs = state.tally.runs;
+        self.progress.runs = self.live.runs.load(Ordering::Relaxed);
         self.progress.regressions = state.regressed_symptom_names().map(str::to_owned).collect();
+        if self.progress.regressions.is_empty() {
+            self.progress
+                .regressions
+                .extend(self.live.first_regression.get().cloned());
+        }
     }
 
     /// Saves the checkpoint, and returns the report.
@@ -191,7 +209,8 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
         let is_spent = self.options.seeds.is_none() && !self.interrupted && state.finished > 0;
         let complete = succeeded && (is_spent || state.remaining_seeds().is_empty());
         state.tally.append(self.unfinished.unwrap_or_default());
-        let report = state.report(rebound_sim::results::MODEL, complete);
+        let mut report = state.report(rebound_sim::results::MODEL, complete);
+        report.interrupted = self.interrupted && !complete;
         (report, self.checkpointer.finish())
     }
 }
@@ -212,11 +231,11 @@ impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
         state.tally.append(searched.tally);
         state.finished += 1;
         self.progress.seeds += 1;
-        self.update_progress();
     }
 
     fn tick(&mut self) -> ControlFlow<()> {
         self.checkpointer.save_if_due(self.observer);
+        self.update_progress();
         self.progress.elapsed = self.began.elapsed();
         self.interrupted |= self.observer.progress(&self.progress).is_break();
         let is_late = (self.options.max_time).is_some_and(|most| self.progress.elapsed >= most);

@@ -48,7 +48,7 @@ pub struct AuditReport {
     pub regressions: Vec<AuditFinding>,
     /// The confirmed ways in which the baseline is worse. Their evidence is of the baseline.
     pub improvements: Vec<AuditFinding>,
-    /// Guarantees that only the audited build broke, but in too few seeds to rule out chance.
+    /// Broken guarantees and run errors of only the audited build, in too few seeds to rule out chance.
     pub unconfirmed: Vec<AuditFinding>,
     /// Without a baseline: broken guarantees that look like known hazards.
     pub known: Vec<AuditFinding>,
@@ -56,6 +56,15 @@ pub struct AuditReport {
     pub expected: BTreeMap<String, u64>,
     /// The extent of the audit.
     pub coverage: AuditCoverage,
+    /// `true` if a signal ended the audit. Missing otherwise.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
+    /// The guarantees that the audited build broke after the baseline had failed in another way, each
+    /// with that failure. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub masked: BTreeMap<String, String>,
 }
 
 impl AuditReport {
@@ -95,7 +104,7 @@ impl AuditReport {
 #[non_exhaustive]
 pub struct AuditFinding {
     /// A check, a check with its cause, or one of `run-error`, `lost-writes`, `failed-step`,
-    /// `full-resyncs`, `write-outage` and `read-outage`.
+    /// `missing-reply`, `full-resyncs`, `write-outage` and `read-outage`.
     pub symptom: String,
     /// The check, if the symptom is a finding.
     pub check: Option<CheckId>,
@@ -126,7 +135,7 @@ pub struct AuditCoverage {
     pub errors: u64,
     /// The reason why the first of those has none.
     pub first_error: Option<String>,
-    /// The library scenarios that some build cannot run, usually because it lacks a setting.
+    /// The library scenarios that the baseline, or the only build, cannot run.
     pub skipped_scenarios: Vec<String>,
     /// The number of write commands that the server has. Zero if no workload ran.
     pub write_commands: u64,
@@ -167,12 +176,14 @@ impl AuditCheckpointState {
             improvements: self.findings_in_direction(better, |it| it.is_confirmed(better)),
             unconfirmed: self.findings_in_direction(worse, |it| {
                 let is_one_sided = it.comparison(worse, 0).disagree == 0;
-                it.is_guarantee && is_one_sided && !it.is_confirmed(worse)
+                it.is_severe() && is_one_sided && !it.is_confirmed(worse)
             }),
             known: self
                 .findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
             expected: tally.expected.clone(),
             coverage: self.coverage(),
+            interrupted: false,
+            masked: tally.masked.clone(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! The work of one seed of an audit: a short fault search whose runs execute on both builds.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use rebound_generate::Draw;
-use rebound_sim::trace::NoTrace;
 use serde_json::Value;
 
 use super::AuditOptions;
@@ -35,6 +35,13 @@ pub(super) struct AuditContext<'a> {
     /// The lowest seed that has each kind of evidence. The report has only the evidence of the
     /// lowest seed, so a higher one can skip that work without changing the result.
     pub(super) lowest_seed_by_evidence: Mutex<BTreeMap<EvidenceKey, u64>>,
+    pub(super) live: LiveAuditProgress,
+}
+
+/// The progress of all seeds, including unfinished ones. It depends on timing, so no report has it.
+pub(super) struct LiveAuditProgress {
+    pub(super) runs: AtomicU64,
+    pub(super) first_regression: OnceLock<String>,
 }
 
 /// The result of one seed.
@@ -47,6 +54,7 @@ pub(super) struct SearchedSeed {
 /// The search of one seed.
 struct SetupSearch<'a> {
     options: &'a AuditOptions,
+    audit_seed: u64,
     setup: AuditSetup,
     fuzzer: Fuzzer,
     tally: AuditTally,
@@ -61,7 +69,7 @@ impl AuditContext<'_> {
     /// If Rebound panics.
     pub(super) fn search(&self, seed: u64, stop: &StopFlag) -> Result<SearchedSeed, Error> {
         let mut search = SetupSearch::new(self.options, self.setups.of_seed(seed)?, seed);
-        search.run(stop)?;
+        search.run(&self.live, stop)?;
         let mut tally = search.tally;
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
@@ -96,7 +104,10 @@ impl AuditContext<'_> {
                 *lowest = seed.min(*lowest);
                 let is_regression = evidence.confirmed
                     && *direction == AuditDirection::Worse
-                    && symptom.known_hazard().is_none();
+                    && (self.options.baseline.is_some() || symptom.known_hazard().is_none());
+                if is_regression {
+                    self.live.first_regression.get_or_init(|| symptom.name());
+                }
                 tally.add_evidence(*direction, symptom, evidence);
                 if is_regression && self.options.fail_fast {
                     break;
@@ -131,6 +142,7 @@ impl<'a> SetupSearch<'a> {
         );
         SetupSearch {
             options,
+            audit_seed: seed,
             setup,
             fuzzer,
             tally: AuditTally::default(),
@@ -138,7 +150,7 @@ impl<'a> SetupSearch<'a> {
         }
     }
 
-    fn run(&mut self, stop: &StopFlag) -> Result<(), Error> {
+    fn run(&mut self, live: &LiveAuditProgress, stop: &StopFlag) -> Result<(), Error> {
         let watched = self.options.watched.iter();
         let changed = watched.filter(|file| file.changed);
         let changed: BTreeSet<u32> = changed.flat_map(|file| file.ids()).collect();
@@ -146,6 +158,7 @@ impl<'a> SetupSearch<'a> {
         let mut reached = 0;
         let mut done = 0;
         while done < limit && !stop.is_set() {
+            live.runs.fetch_add(1, Ordering::Relaxed);
             if !self.run_next()? {
                 break;
             }
@@ -180,10 +193,21 @@ impl<'a> SetupSearch<'a> {
             }
             Err(error) => return Err(error),
         };
-        let ours = RunOutcome::new(&plan, report);
+        let mut ours = RunOutcome::new(&plan, report);
         let theirs = (self.options.baseline)
-            .map(|baseline| execute(&plan, baseline, trial.seed, &mut NoTrace))
+            .map(|baseline| execute(&plan, baseline, trial.seed))
             .transpose()?;
+        // The fault search keeps no history, and only a suspicious run needs one.
+        let is_suspicious = match &theirs {
+            Some(theirs) => ours.differs_from(theirs),
+            None => ours.finding_symptoms().any(Symptom::is_guarantee),
+        };
+        if is_suspicious && ours.error().is_none() {
+            ours = ours.traced(
+                &plan,
+                execute(&plan, self.options.server, trial.seed)?.history,
+            );
+        }
         let scenario = self.fuzzer.trial_scenario(&trial);
         self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);
         // A setup that cannot run by itself cannot run with injections either.
@@ -192,12 +216,20 @@ impl<'a> SetupSearch<'a> {
 
     fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
         let error = ours.error().or(theirs.and_then(RunOutcome::error));
-        if self.setup.origin == SetupOrigin::Library && error.is_some() {
+        if self.setup.origin == SetupOrigin::Library && theirs.unwrap_or(ours).error().is_some() {
             self.tally.skipped.insert(self.setup.plan.name.clone());
             return;
         }
         self.tally
             .add_run(self.setup.deployment_kind(), ours, error);
+        for (symptom, failure) in theirs
+            .iter()
+            .flat_map(|theirs| ours.masked_guarantees(theirs))
+        {
+            let (audit_seed, failure) = (self.audit_seed, failure.describe());
+            let reason = format!("in seed {audit_seed}, the baseline had {failure} earlier");
+            self.tally.masked.entry(symptom.name()).or_insert(reason);
+        }
         let differences: Vec<(AuditDirection, Symptom)> = match theirs {
             Some(theirs) => [
                 (AuditDirection::Worse, ours.worst_symptom(theirs)),
@@ -206,16 +238,10 @@ impl<'a> SetupSearch<'a> {
             .into_iter()
             .filter_map(|(direction, symptom)| Some((direction, symptom?)))
             .collect(),
-            // A known hazard explains the other guarantees that its run breaks.
-            None => {
-                let broken = || {
-                    ours.finding_symptoms()
-                        .filter(|symptom| symptom.is_guarantee())
-                };
-                let known = broken().find(|symptom| symptom.known_hazard().is_some());
-                let symptom = known.or(broken().next()).cloned();
-                Vec::from_iter(symptom.map(|symptom| (AuditDirection::Worse, symptom)))
-            }
+            None => ours
+                .broken_guarantees()
+                .map(|symptom| (AuditDirection::Worse, symptom.clone()))
+                .collect(),
         };
         for difference in differences {
             self.suspects.entry(difference).or_insert_with(|| Suspect {

@@ -1,5 +1,6 @@
 //! The choice of the scenario that each seed of an audit searches.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
@@ -39,12 +40,31 @@ pub(super) struct AuditSetup {
 impl AuditSetup {
     /// Returns the kind of deployment.
     pub(super) fn deployment_kind(&self) -> &'static str {
-        match (&self.plan.cluster, &self.plan.sentinel) {
-            (Some(_), _) => "cluster",
-            (None, Some(_)) => "sentinel",
-            (None, None) => "standalone",
-        }
+        deployment_kind(&self.plan)
     }
+}
+
+fn deployment_kind(plan: &Plan) -> &'static str {
+    match (&plan.cluster, &plan.sentinel) {
+        (Some(_), _) => "cluster",
+        (None, Some(_)) => "sentinel",
+        (None, None) => "standalone",
+    }
+}
+
+/// Orders `plans` so that the kinds of deployment take turns, as long as each has plans left.
+fn interleave(mut plans: Vec<Arc<Plan>>) -> Vec<Arc<Plan>> {
+    // Similar scenarios have similar names, and a short audit should meet all kinds.
+    plans.compact_sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
+    let mut turns = BTreeMap::<&str, usize>::new();
+    let mut ordered = BTreeMap::new();
+    for plan in plans {
+        let kind = deployment_kind(&plan);
+        let turn = turns.entry(kind).or_default();
+        *turn += 1;
+        ordered.insert((*turn, kind), plan);
+    }
+    ordered.into_values().collect()
 }
 
 /// All setups of an audit.
@@ -73,9 +93,7 @@ impl AuditSetups {
             !skips.any(|entry| builds.iter().any(|build| entry.applies_to(build)))
         };
         let library = options.library.iter().filter(suits_builds);
-        let mut library: Vec<Arc<Plan>> = library.filter_map(lighten).collect();
-        // Similar scenarios have similar names, and a short audit should meet all kinds.
-        library.compact_sort_by_key(|plan| xxh3_64(plan.name.as_bytes()));
+        let library = interleave(library.filter_map(lighten).collect());
         Ok(AuditSetups {
             user: options.scenarios.clone(),
             library,
@@ -153,7 +171,7 @@ fn release_of(behaviour: &Behaviour) -> Result<ValkeyRelease, Error> {
     })
 }
 
-fn valkey_release(build: &ServerBuild) -> ValkeyRelease {
+pub(super) fn valkey_release(build: &ServerBuild) -> ValkeyRelease {
     /// The last release that Redis and Valkey have in common.
     const FORK: ValkeyRelease = (7, 2);
     let mut numbers = build.version.split('.').map(|part| part.parse().ok());

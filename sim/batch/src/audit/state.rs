@@ -52,6 +52,11 @@ pub(super) struct SymptomTally {
 }
 
 impl SymptomTally {
+    /// As [`Symptom::is_severe`].
+    pub(super) fn is_severe(&self) -> bool {
+        self.is_guarantee || self.name == Symptom::RunError.name()
+    }
+
     /// Compares the builds over all `finished` seeds of the audit.
     pub(super) fn comparison(&self, direction: AuditDirection, finished: u64) -> SeedComparison {
         let seeds = |direction| self.seeds.get(&direction).copied().unwrap_or(0);
@@ -66,7 +71,7 @@ impl SymptomTally {
     /// the seeds of the audit can agree on it.
     pub(super) fn is_confirmed(&self, direction: AuditDirection) -> bool {
         self.evidence.get(&direction).is_some_and(|evidence| {
-            evidence.confirmed || (self.comparison(direction, 0)).is_significant(self.is_guarantee)
+            evidence.confirmed || (self.comparison(direction, 0)).is_significant(self.is_severe())
         })
     }
 
@@ -91,8 +96,11 @@ pub(super) struct AuditTally {
     /// The runs that have no result on some build, and the first reason.
     pub(super) errors: u64,
     pub(super) first_error: Option<String>,
-    /// The library scenarios that a build cannot run.
+    /// The library scenarios that the baseline, or the only build, cannot run.
     pub(super) skipped: BTreeSet<String>,
+    /// The broken guarantees that the baseline may have been kept from, each with the first such run.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) masked: BTreeMap<String, String>,
     /// The differences, by [`Symptom::checkpoint_key`].
     #[serde(deserialize_with = "super::legacy_keys::deserialize")]
     pub(super) symptoms: BTreeMap<String, SymptomTally>,
@@ -170,6 +178,9 @@ impl AuditTally {
         self.errors += later.errors;
         self.first_error = self.first_error.take().or(later.first_error);
         self.skipped.extend(later.skipped);
+        for (symptom, reason) in later.masked {
+            self.masked.entry(symptom).or_insert(reason);
+        }
         self.reached_lines.extend(later.reached_lines);
         self.add_write_commands(later.write_commands);
         for (key, more) in later.symptoms {

@@ -9,6 +9,7 @@ use rebound_sim::valkey::{ClusterFailover, Command};
 use rebound_view::count;
 
 use super::hazards::KnownHazard;
+use super::history::RunHistory;
 
 /// An outage is longer than another only by at least this much, and by a quarter of the other.
 const OUTAGE_MARGIN: Duration = Duration::millis(250);
@@ -23,12 +24,15 @@ pub(super) enum Symptom {
     BrokenGuarantee {
         /// Sorts the checks that explain a run's other findings first.
         is_consequence: bool,
-        hazard: Option<&'static KnownHazard>,
+        /// The identifier of the known hazard that it looks like.
+        hazard: Option<&'static str>,
         check: CheckId,
         cause: String,
     },
     /// The run has no result, for example because a replica never synchronized.
     RunError,
+    /// A step's command never gets its reply.
+    MissingReply,
     /// A `ServerFinding` about a state that lasts until the end of the run.
     NoRecovery(CheckId),
     /// A finding that faults can cause, about the safety or the liveness of the servers.
@@ -45,8 +49,9 @@ pub(super) enum Symptom {
 
 impl Symptom {
     /// The symptoms that are not findings.
-    pub(super) const MEASURED: [Symptom; 6] = [
+    pub(super) const MEASURED: [Symptom; 7] = [
         Symptom::RunError,
+        Symptom::MissingReply,
         Symptom::LostWrites,
         Symptom::FailedStep,
         Symptom::FullResyncs,
@@ -64,19 +69,26 @@ impl Symptom {
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..)
             | Symptom::RunError
+            | Symptom::MissingReply
             | Symptom::FailedStep
             | Symptom::FullResyncs => 1,
         };
         own.saturating_sub(other) >= margin
     }
 
-    /// Returns the symptoms of a finding in a run of `plan` that has ended at `end`.
-    fn of(finding: &Finding, plan: &Plan, end: Time) -> Vec<Symptom> {
+    /// Returns the symptoms of a finding of `report`.
+    fn of(
+        finding: &Finding,
+        plan: &Plan,
+        report: &RunReport,
+        history: &RunHistory,
+    ) -> Vec<Symptom> {
+        let end = Time(report.virtual_ns);
         let check = finding.check;
         let period = finding.data.as_ref().and_then(|data| data.period);
         let guarantee = |is_consequence| Symptom::BrokenGuarantee {
             is_consequence,
-            hazard: KnownHazard::of(finding, plan),
+            hazard: KnownHazard::of(finding, plan, report, history).map(|hazard| hazard.id),
             check,
             cause: finding.cause.clone(),
         };
@@ -103,6 +115,21 @@ impl Symptom {
         matches!(self, Symptom::BrokenGuarantee { .. })
     }
 
+    /// Returns whether a single run with the symptom is worth reporting.
+    pub(super) fn is_severe(&self) -> bool {
+        self.is_guarantee() || *self == Symptom::RunError
+    }
+
+    fn is_consequence(&self) -> bool {
+        matches!(
+            self,
+            Symptom::BrokenGuarantee {
+                is_consequence: true,
+                ..
+            }
+        )
+    }
+
     pub(super) fn check(&self) -> Option<CheckId> {
         match self {
             Symptom::BrokenGuarantee { check, .. }
@@ -110,6 +137,7 @@ impl Symptom {
             | Symptom::ServerFinding(check)
             | Symptom::ClientFinding(check, _) => Some(*check),
             Symptom::RunError
+            | Symptom::MissingReply
             | Symptom::LostWrites
             | Symptom::FailedStep
             | Symptom::FullResyncs
@@ -120,7 +148,7 @@ impl Symptom {
 
     pub(super) fn known_hazard(&self) -> Option<&'static KnownHazard> {
         if let Symptom::BrokenGuarantee { hazard, .. } = self {
-            *hazard
+            hazard.and_then(KnownHazard::with_id)
         } else {
             None
         }
@@ -138,6 +166,7 @@ impl Symptom {
             }
             Symptom::NoRecovery(check) => format!("lasting {}", check.name()),
             Symptom::RunError => "run-error".to_owned(),
+            Symptom::MissingReply => "missing-reply".to_owned(),
             Symptom::LostWrites => "lost-writes".to_owned(),
             Symptom::FailedStep => "failed-step".to_owned(),
             Symptom::FullResyncs => "full-resyncs".to_owned(),
@@ -151,7 +180,7 @@ impl Symptom {
     pub(super) fn checkpoint_key(&self) -> String {
         let rank = match self {
             Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
-            Symptom::RunError | Symptom::NoRecovery(_) => 2,
+            Symptom::RunError | Symptom::MissingReply | Symptom::NoRecovery(_) => 2,
             Symptom::ServerFinding(_) => 3,
             Symptom::LostWrites => 4,
             Symptom::FailedStep => 5,
@@ -191,19 +220,54 @@ pub(super) struct RunOutcome {
     report: Result<RunReport, String>,
     /// The index of the first finding with each symptom.
     findings: BTreeMap<Symptom, usize>,
+    pub(super) history: RunHistory,
+}
+
+/// A failure that keeps a build from code that it would otherwise have run.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BlockingFailure {
+    Crash,
+    FailedResync,
+}
+
+impl BlockingFailure {
+    pub(super) fn describe(self) -> &'static str {
+        match self {
+            BlockingFailure::Crash => "crashed",
+            BlockingFailure::FailedResync => "failed a full resync",
+        }
+    }
 }
 
 impl RunOutcome {
+    /// Returns the outcome of a run that was not traced, which suffices to name its symptoms.
     pub(super) fn new(plan: &Plan, report: Result<RunReport, String>) -> RunOutcome {
+        RunOutcome::with_history(plan, report, RunHistory::default())
+    }
+
+    pub(super) fn with_history(
+        plan: &Plan,
+        report: Result<RunReport, String>,
+        history: RunHistory,
+    ) -> RunOutcome {
         let mut findings = BTreeMap::new();
-        let all = report.iter().flat_map(|report| &report.findings);
-        let end = Time(report.as_ref().map_or(0, |report| report.virtual_ns));
-        for (index, finding) in all.enumerate() {
-            for symptom in Symptom::of(finding, plan, end) {
-                findings.entry(symptom).or_insert(index);
+        if let Ok(report) = &report {
+            for (index, finding) in report.findings.iter().enumerate() {
+                for symptom in Symptom::of(finding, plan, report, &history) {
+                    findings.entry(symptom).or_insert(index);
+                }
             }
         }
-        RunOutcome { report, findings }
+        RunOutcome {
+            report,
+            findings,
+            history,
+        }
+    }
+
+    /// Adds the history of a repetition of this run.
+    pub(super) fn traced(self, plan: &Plan, history: RunHistory) -> RunOutcome {
+        RunOutcome::with_history(plan, self.report, history)
     }
 
     pub(super) fn error(&self) -> Option<&str> {
@@ -226,6 +290,87 @@ impl RunOutcome {
         candidates.filter(|it| self.is_worse(it, other)).min()
     }
 
+    /// Returns whether the runs differ in any symptom.
+    pub(super) fn differs_from(&self, other: &RunOutcome) -> bool {
+        let findings = self.finding_symptoms().chain(other.finding_symptoms());
+        let mut symptoms = findings.cloned().chain(Symptom::MEASURED);
+        symptoms.any(|symptom| self.has_more(&symptom, other) || other.has_more(&symptom, self))
+    }
+
+    /// Returns the first known hazard of the run, and its most serious broken guarantee that no known
+    /// hazard explains.
+    pub(super) fn broken_guarantees(&self) -> impl Iterator<Item = &Symptom> {
+        let broken = self
+            .finding_symptoms()
+            .filter(|symptom| symptom.is_guarantee());
+        let (known, unknown): (Vec<_>, Vec<_>) =
+            broken.partition(|symptom| symptom.known_hazard().is_some());
+        let mut hazards = known.iter().filter_map(|symptom| symptom.known_hazard());
+        let is_damaged = hazards.any(|hazard| hazard.damages_data);
+        let unexplained = unknown
+            .into_iter()
+            .find(|symptom| !(is_damaged && symptom.is_consequence()));
+        known.into_iter().take(1).chain(unexplained)
+    }
+
+    /// Returns whether a server, a client or a command gets stuck in this run and not in `other`.
+    /// What never ends also never fails, so such a run has fewer of the other symptoms.
+    pub(super) fn hangs_unlike(&self, other: &RunOutcome) -> bool {
+        let hangs = self.finding_symptoms().filter(|symptom| {
+            matches!(
+                symptom.check(),
+                Some(CheckId::StuckClient | CheckId::StillBlocked | CheckId::ServerCrash)
+            )
+        });
+        let mut hangs = hangs.chain([&Symptom::MissingReply]);
+        hangs.any(|symptom| self.is_worse(symptom, other))
+    }
+
+    /// Returns the first blocking failure that `other` does not have too.
+    fn first_own_failure(&self, other: &RunOutcome) -> Option<(Time, BlockingFailure)> {
+        let crash_time = |run: &RunOutcome| {
+            let mut findings = run.report.as_ref().ok()?.findings.iter();
+            let crash = findings.find(|finding| finding.check == CheckId::ServerCrash)?;
+            Some(Time(crash.at_ns))
+        };
+        let crash = crash_time(self).filter(|_| crash_time(other).is_none());
+        let resyncs = self.history.failed_resyncs().filter(|own| {
+            // If the other build never tried, or failed too, it has got no further.
+            let mut theirs = other.history.full_resyncs.iter();
+            let mut failed = other.history.failed_resyncs();
+            theirs.any(|resync| resync.replica == own.replica)
+                && !failed.any(|resync| resync.replica == own.replica)
+        });
+        let resyncs = resyncs.map(|resync| (resync.at, BlockingFailure::FailedResync));
+        resyncs
+            .chain(crash.map(|at| (at, BlockingFailure::Crash)))
+            .min()
+    }
+
+    /// Returns the failure that may have kept `other` from reaching this run's `symptom`.
+    fn masking_failure(&self, symptom: &Symptom, other: &RunOutcome) -> Option<BlockingFailure> {
+        // A run without a result is worse than any other, and so is a crash in the very resync
+        // that the other build only fails.
+        if *symptom == Symptom::RunError || symptom.check() == Some(CheckId::ServerCrash) {
+            return None;
+        }
+        let (failed_at, failure) = other.first_own_failure(self)?;
+        let shown_at = self
+            .finding_with_symptom(symptom)
+            .map(|finding| Time(finding.at_ns));
+        let own_failure = self.first_own_failure(other).map(|(at, _)| at);
+        let mut own_times = shown_at.into_iter().chain(own_failure);
+        own_times.all(|at| failed_at < at).then_some(failure)
+    }
+
+    /// Returns the guarantees that only this run breaks, but after `other` has failed in another way.
+    pub(super) fn masked_guarantees(&self, other: &RunOutcome) -> Vec<(&Symptom, BlockingFailure)> {
+        self.finding_symptoms()
+            .filter(|symptom| symptom.is_guarantee() && self.has_more(symptom, other))
+            .filter_map(|symptom| Some((symptom, self.masking_failure(symptom, other)?)))
+            .collect()
+    }
+
     /// Returns whether the run can be worse than any other in `symptom`. If not, the other build
     /// need not run.
     pub(super) fn may_be_worse(&self, symptom: &Symptom) -> bool {
@@ -234,6 +379,18 @@ impl RunOutcome {
 
     /// Returns whether this run is worse than `other` in `symptom`.
     pub(super) fn is_worse(&self, symptom: &Symptom, other: &RunOutcome) -> bool {
+        self.has_more(symptom, other) && self.masking_failure(symptom, other).is_none()
+    }
+
+    /// Returns whether the run has a finding with `symptom`, whichever hazard that looks like. The
+    /// label depends on the release, so it must not tell two builds apart.
+    fn has_finding(&self, symptom: &Symptom) -> bool {
+        let name = symptom.name();
+        self.finding_symptoms().any(|own| own.name() == name)
+    }
+
+    /// Returns whether this run has more of `symptom` than `other`, for whatever reason.
+    fn has_more(&self, symptom: &Symptom, other: &RunOutcome) -> bool {
         let (ours, theirs) = match (&self.report, &other.report) {
             (Ok(ours), Ok(theirs)) => (ours, theirs),
             (Err(_), Ok(_)) => return *symptom == Symptom::RunError,
@@ -250,9 +407,12 @@ impl RunOutcome {
             | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..) => {
-                self.findings.contains_key(symptom) && !other.findings.contains_key(symptom)
+                self.has_finding(symptom) && !other.has_finding(symptom)
             }
             Symptom::RunError => false,
+            Symptom::MissingReply => {
+                unanswered_step(ours, theirs).is_some() && unanswered_step(theirs, ours).is_none()
+            }
             Symptom::FailedStep => {
                 // If each build fails a step that the other completes, neither is worse.
                 failed_step(ours, theirs).is_some() && failed_step(theirs, ours).is_none()
@@ -294,6 +454,12 @@ impl RunOutcome {
                 let own = count(own, "full resync");
                 format!("The replicas needed {own} instead of {other}.")
             }
+            Symptom::MissingReply => unanswered_step(ours, theirs).map_or(String::new(), |step| {
+                format!(
+                    "{} never got a reply that the other build sent.",
+                    step.action
+                )
+            }),
             Symptom::WriteOutage => outage("Writes"),
             Symptom::ReadOutage => outage("Reads"),
             Symptom::FailedStep => failed_step(ours, theirs).map_or(String::new(), |step| {
@@ -322,12 +488,23 @@ pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
         | Symptom::ServerFinding(_)
         | Symptom::ClientFinding(..)
         | Symptom::RunError => 0,
+        Symptom::MissingReply => report.steps.iter().filter(|step| step.lacks_reply).count() as u64,
         Symptom::FailedStep => report
             .steps
             .iter()
             .filter(|step| step.outcome != StepOutcome::Applied)
             .count() as u64,
     }
+}
+
+/// Returns the first step that lacks a reply in `ours` and got all of them in `theirs`.
+fn unanswered_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r StepReport> {
+    let mut pairs = ours.steps.iter().zip(&theirs.steps);
+    let (step, _) = pairs.find(|(own, other)| {
+        let has_run = matches!(other.outcome, StepOutcome::Applied | StepOutcome::Rejected);
+        own.lacks_reply && has_run && !other.lacks_reply
+    })?;
+    Some(step)
 }
 
 /// Returns the first step that failed in `ours` and took effect in `theirs`.
@@ -339,6 +516,7 @@ fn failed_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r StepRe
             own.outcome,
             StepOutcome::Applied | StepOutcome::NeverTriggered
         ) && other.outcome == StepOutcome::Applied
+            && !other.lacks_reply
     })?;
     Some(step)
 }
@@ -347,9 +525,11 @@ fn failed_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r StepRe
 mod tests {
     use rebound_sim::scenario::behaviour_named;
     use rebound_sim::trace::NoTrace;
+    use rebound_sim::valkey::NodeId;
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::audit::history::FullResyncAttempt;
     use crate::audit::setups::load;
     use crate::verify::RunSpec;
 
@@ -392,6 +572,35 @@ mod tests {
     }
 
     #[test]
+    fn only_an_earlier_failure_of_the_other_build_alone_masks_a_symptom() {
+        let mut ours = outcome("9.1", &step("FAILOVER TO b 6379 FORCE TIMEOUT 1"));
+        let mut theirs = outcome("9.1", &step("FAILOVER"));
+        let lost = Symptom::ServerFinding(CheckId::LostWrite);
+        for (at, successes, is_worse) in [
+            (Time::ZERO, [true, false], false),
+            (Time::ZERO, [true, true], true),
+            (Time::ZERO, [false, false], true),
+            (Time::ZERO + Duration::secs(3), [true, false], true),
+        ] {
+            for (run, succeeded) in [&mut ours, &mut theirs].into_iter().zip(successes) {
+                let (source, replica) = (NodeId(0), NodeId(1));
+                run.history.full_resyncs = vec![FullResyncAttempt {
+                    at,
+                    source,
+                    replica,
+                    is_chained: false,
+                    succeeded,
+                }];
+            }
+            assert_eq!(
+                ours.is_worse(&lost, &theirs),
+                is_worse,
+                "{at} {successes:?}"
+            );
+        }
+    }
+
+    #[test]
     fn two_primaries_that_stay_are_worse_than_two_that_resolve() {
         let command = |at, run| json!({"at": at, "do": {"command": {"node": "b", "run": [run]}}});
         let promotion = command("500ms", "REPLICAOF NO ONE");
@@ -415,6 +624,7 @@ mod tests {
         let failed = RunOutcome {
             report: Err("it did not start".to_owned()),
             findings: BTreeMap::new(),
+            history: RunHistory::default(),
         };
         assert_eq!(failed.worst_symptom(&long), Some(Symptom::RunError));
         assert_eq!(long.worst_symptom(&failed), None);

@@ -45,6 +45,11 @@ pub struct StepReport {
     /// The reason why the step did not take effect, in full sentences. Missing if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// True if a command of the step never got its reply. A blocking command may rightly wait for
+    /// ever, so only a comparison with another run can judge this.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub lacks_reply: bool,
 }
 
 impl StepReport {
@@ -56,6 +61,7 @@ impl StepReport {
             may_fail: false,
             outcome,
             reason: None,
+            lacks_reply: false,
         }
     }
 
@@ -197,6 +203,7 @@ mod tests {
             let mut sums = Vec::new();
             for (seed, outcome) in order.map(|index| runs[index]) {
                 let step = StepReport {
+                    lacks_reply: false,
                     index: 0,
                     action: "FAILOVER on a".into(),
                     may_fail: false,

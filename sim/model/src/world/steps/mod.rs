@@ -88,6 +88,10 @@ pub(super) struct TimelineStepTracker {
     actions: Vec<Arc<str>>,
     statuses: Vec<TimelineStepStatus>,
     requests: Vec<OperatorRequest>,
+    /// The commands of `send` steps that have no reply yet, each after its step.
+    raw_requests: Vec<(usize, u32)>,
+    /// The steps that still awaited a reply when the run ended.
+    unanswered_steps: Vec<usize>,
     operations: Vec<PendingAdminOperation>,
     /// By node. A dead node has no role.
     roles: Vec<Option<Role>>,
@@ -107,6 +111,8 @@ impl TimelineStepTracker {
                 .collect(),
             statuses: vec![NOT_REACHED; plan.timeline.len()],
             requests: Vec::new(),
+            raw_requests: Vec::new(),
+            unanswered_steps: Vec::new(),
             operations: Vec::new(),
             roles: vec![None; plan.nodes.len()],
             dead_sentinels: Vec::new(),
@@ -118,6 +124,8 @@ impl TimelineStepTracker {
     pub(super) fn reset(&mut self) {
         self.statuses.fill(NOT_REACHED);
         self.requests.clear();
+        self.raw_requests.clear();
+        self.unanswered_steps.clear();
         self.operations.clear();
         self.roles.fill(None);
         self.dead_sentinels.clear();
@@ -181,6 +189,11 @@ impl TimelineStepTracker {
                     self.skip(step, TimelineStepProblem::UnknownPrimary(primary));
                 }
             }
+        } else if let TimelineAction::Send(_, commands) = action {
+            let has_reply = |number: &u32| !plan.real.commands[*number as usize].is("SHUTDOWN");
+            let awaited = commands.clone().take_while(has_reply);
+            self.raw_requests
+                .extend(awaited.map(|number| (step, number)));
         } else if let (
             TimelineAction::Sentinel(_, SentinelAction::Commands(commands)),
             Some(sentinel),
@@ -314,6 +327,8 @@ impl TimelineStepTracker {
 
     /// Records the reply to a command of a `send` step.
     pub(super) fn on_raw_reply(&mut self, reply: &RawCommandReply) {
+        self.raw_requests
+            .retain(|(_, number)| *number != reply.command);
         let Some(error) = &reply.error else {
             // Rebound does not know what the command does.
             return self.mark_disturbed();
@@ -425,7 +440,10 @@ impl TimelineStepTracker {
                 Some(TimelineStepProblem::NeverTriggered),
             );
         }
+        self.unanswered_steps
+            .extend(self.raw_requests.iter().map(|(step, _)| *step));
         while let Some(request) = self.requests.pop() {
+            self.unanswered_steps.push(request.step);
             if !request.command.kind().flags().any(Flags::BLOCKING) {
                 let problem = TimelineStepProblem::Unanswered(request.node, request.command);
                 self.fail(request.step, StepOutcome::Unfinished, problem);
@@ -443,6 +461,7 @@ impl TimelineStepTracker {
     pub(super) fn report(&self) -> Vec<StepReport> {
         let report = |(index, (outcome, problem)): (usize, &TimelineStepStatus)| {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
+            report.lacks_reply = self.unanswered_steps.contains(&index);
             report.may_fail = self.plan.timeline[index].may_fail;
             report.reason = problem.map(|problem| {
                 text::describe_problem(&self.plan, index, problem, &self.error_replies)

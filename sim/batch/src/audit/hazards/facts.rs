@@ -1,0 +1,177 @@
+//! The circumstances of a finding, from the resolved plan and from what happened in the run.
+
+use rebound_engine::Time;
+use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{ClusterFailover, Command, MembershipSubcommand, NodeId};
+
+use crate::audit::history::{FullResyncAttempt, RunHistory};
+
+/// A command that some hazard needs, whether a `command` or a `send` step has it.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum HazardousCommand {
+    /// `CLUSTER RESET` or `CLUSTER REPLICATE NO ONE`.
+    Detach,
+    Replicate,
+    /// `CLUSTER FAILOVER` without an option.
+    GracefulFailover,
+    ForcedFailover,
+    SetSlot,
+    MigrateSlots,
+    Multi,
+    CopyKey,
+    Select,
+    EnableDualChannel,
+}
+
+const DUAL_CHANNEL: &str = "dual-channel-replication-enabled";
+
+impl HazardousCommand {
+    fn of_modelled(command: &Command) -> Option<Self> {
+        let is_graceful = *command == Command::ClusterFailover(ClusterFailover::Agreed);
+        let kinds = [
+            (is_graceful, Self::GracefulFailover),
+            (
+                matches!(command, Command::ClusterFailover(_)),
+                Self::ForcedFailover,
+            ),
+            (
+                matches!(
+                    command,
+                    Command::ClusterPeer(MembershipSubcommand::Replicate, _)
+                ),
+                Self::Replicate,
+            ),
+            (
+                matches!(command, Command::ClusterSetSlot(..)),
+                Self::SetSlot,
+            ),
+            (
+                matches!(command, Command::ClusterMigrateSlots(..)),
+                Self::MigrateSlots,
+            ),
+            (matches!(command, Command::Multi), Self::Multi),
+        ];
+        kinds
+            .into_iter()
+            .find_map(|(fits, kind)| fits.then_some(kind))
+    }
+
+    fn of_raw(command: &RawCommand) -> Option<Self> {
+        let mut words = command.words(|_| String::new());
+        for word in &mut words {
+            word.make_ascii_lowercase();
+        }
+        Some(
+            match &Vec::from_iter(words.iter().map(String::as_str))[..] {
+                ["cluster", "reset", ..] | ["cluster", "replicate", "no", "one"] => Self::Detach,
+                ["cluster", "replicate", _] => Self::Replicate,
+                ["cluster", "failover"] => Self::GracefulFailover,
+                ["cluster", "failover", ..] => Self::ForcedFailover,
+                ["cluster", "setslot", ..] => Self::SetSlot,
+                ["cluster", "migrateslots", ..] => Self::MigrateSlots,
+                ["multi"] => Self::Multi,
+                ["copy", ..] => Self::CopyKey,
+                ["select", database] if *database != "0" => Self::Select,
+                ["config", "set", pairs @ ..]
+                    if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>
+                {
+                    Self::EnableDualChannel
+                }
+                _ => return None,
+            },
+        )
+    }
+}
+
+/// The run of a finding, and the finding's place in it.
+pub(super) struct FindingCircumstances<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) history: &'a RunHistory,
+    pub(super) at: Time,
+    pub(super) node: Option<NodeId>,
+}
+
+impl FindingCircumstances<'_> {
+    /// Returns the actions of the steps that ran, and those that random faults can take.
+    fn actions(&self) -> impl Iterator<Item = &TimelineAction> {
+        let steps = self
+            .history
+            .steps
+            .iter()
+            .map(|index| &self.plan.timeline[*index].action);
+        steps.chain(self.plan.faults.specs.iter().map(|fault| &fault.action))
+    }
+
+    /// Returns the nodes that were sent `wanted`, once for each time.
+    fn receivers(&self, wanted: HazardousCommand) -> Vec<NodeId> {
+        let mut nodes = Vec::new();
+        for action in self.actions() {
+            if let TimelineAction::Operator(node, commands) = action {
+                let kinds = commands.iter().filter_map(HazardousCommand::of_modelled);
+                nodes.extend(kinds.filter(|kind| *kind == wanted).map(|_| *node));
+            } else if let TimelineAction::Send(InstanceId::Node(node), numbers) = action {
+                let commands = numbers
+                    .clone()
+                    .map(|number| &self.plan.real.commands[number as usize]);
+                let kinds = commands.filter_map(HazardousCommand::of_raw);
+                nodes.extend(kinds.filter(|kind| *kind == wanted).map(|_| *node));
+            }
+        }
+        nodes
+    }
+
+    pub(super) fn sent(&self, command: HazardousCommand) -> bool {
+        !self.receivers(command).is_empty()
+    }
+
+    /// Returns whether a step sent `command`, or the workload of all commands ran.
+    pub(super) fn may_have_sent(&self, command: HazardousCommand) -> bool {
+        self.sent(command)
+            || self
+                .actions()
+                .any(|action| matches!(action, TimelineAction::Exercise(_)))
+    }
+
+    pub(super) fn sent_to_one_node(&self, one: HazardousCommand, other: HazardousCommand) -> bool {
+        let others = self.receivers(other);
+        self.receivers(one).iter().any(|node| others.contains(node))
+    }
+
+    /// Returns whether a graceful failover and a later one went to nodes that are `related`.
+    pub(super) fn has_two_failovers(&self, related: impl Fn(NodeId, NodeId) -> bool) -> bool {
+        let nodes = self.receivers(HazardousCommand::GracefulFailover);
+        (0..nodes.len()).any(|later| {
+            nodes[..later]
+                .iter()
+                .any(|node| related(*node, nodes[later]))
+        })
+    }
+
+    /// Returns the primary of `node` at the start of the run.
+    pub(super) fn first_primary(&self, node: NodeId) -> Option<NodeId> {
+        self.plan.nodes[usize::from(node.0)].replica_of
+    }
+
+    /// Returns the dual-channel resyncs that began before the finding.
+    pub(super) fn dual_channel_resyncs(&self) -> impl Iterator<Item = &FullResyncAttempt> {
+        self.history.full_resyncs.iter().filter(|resync| {
+            resync.at <= self.at
+                && self.has_dual_channel(resync.source)
+                && self.has_dual_channel(resync.replica)
+        })
+    }
+
+    fn has_dual_channel(&self, node: NodeId) -> bool {
+        let config = &self.plan.nodes[usize::from(node.0)].config;
+        let settings = self.plan.real.settings_of(InstanceId::Node(node));
+        let own = settings
+            .filter(|(name, _)| name.eq_ignore_ascii_case(DUAL_CHANNEL))
+            .last();
+        own.map_or(config.dual_channel_replication_enabled, |(_, value)| {
+            value.eq_ignore_ascii_case("yes")
+        }) || self
+            .receivers(HazardousCommand::EnableDualChannel)
+            .contains(&node)
+    }
+}

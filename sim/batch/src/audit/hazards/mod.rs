@@ -1,0 +1,260 @@
+//! The hazards of `docs/explanation/findings.md` that break a guarantee, and how to recognize them.
+
+mod facts;
+#[cfg(test)]
+mod tests;
+
+use std::ops::RangeInclusive;
+
+use rebound_engine::Time;
+use rebound_generate::setup::ValkeyRelease;
+use rebound_sim::results::{Cause, Finding, RunReport};
+use rebound_sim::scenario::Plan;
+
+use super::history::RunHistory;
+use super::setups::valkey_release;
+use facts::FindingCircumstances;
+use facts::HazardousCommand::{
+    CopyKey, Detach, ForcedFailover, GracefulFailover, MigrateSlots, Multi, Replicate, Select,
+    SetSlot,
+};
+
+/// A defect that released servers are known to have.
+pub(super) struct KnownHazard {
+    /// Its name in checkpoints, which never changes.
+    pub(super) id: &'static str,
+    /// Its heading on the findings page.
+    pub(super) title: &'static str,
+    releases: RangeInclusive<ValkeyRelease>,
+    /// The causes of its findings. A broad cause has a signature that the finding must quote, such
+    /// as the assertion of a crash.
+    raises: &'static [(Cause, &'static str)],
+    /// `true` if it explains lost writes and diverged data in its run.
+    pub(super) damages_data: bool,
+    /// Returns whether the run has done what sets off the defect.
+    needs: fn(&FindingCircumstances<'_>) -> bool,
+}
+
+const fn since(major: u32, minor: u32) -> RangeInclusive<ValkeyRelease> {
+    (major, minor)..=(u32::MAX, u32::MAX)
+}
+
+const ALL_RELEASES: RangeInclusive<ValkeyRelease> = since(0, 0);
+
+/// The first entry that fits a finding names it.
+pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
+    KnownHazard {
+        id: "cluster-reset-keeps-aof",
+        title: "A reset replica gets its keys back from the AOF",
+        releases: ALL_RELEASES,
+        raises: &[(
+            Cause::DifferentAfterReload,
+            "missing in memory, and is present in a slot that the node does not serve",
+        )],
+        damages_data: true,
+        needs: |run| run.sent(Detach),
+    },
+    KnownHazard {
+        id: "copy-expired-hash",
+        title: "`COPY` of an expired hash can crash the primary",
+        releases: since(9, 0),
+        raises: &[
+            (Cause::DifferentData, "including expired fields, is \"0\""),
+            (Cause::ServerCrashed, "entryGetExpiry"),
+        ],
+        damages_data: true,
+        needs: |run| run.may_have_sent(CopyKey),
+    },
+    KnownHazard {
+        id: "dual-channel-chained-database",
+        title: "A chained replica writes to the wrong database",
+        releases: since(8, 0),
+        raises: &[
+            (Cause::DifferentData, ""),
+            (Cause::ReplicatedCommandFailed, ""),
+        ],
+        damages_data: true,
+        needs: |run| {
+            let mut chained = run
+                .dual_channel_resyncs()
+                .filter(|resync| resync.is_chained);
+            run.may_have_sent(Select)
+                && chained.any(|resync| {
+                    run.node.is_none_or(|node| node == resync.replica)
+                        || run.history.promoted.contains(&resync.replica)
+                })
+        },
+    },
+    KnownHazard {
+        id: "sentinel-inherited-reports",
+        title: "Reports about an old primary count against its successor",
+        releases: ALL_RELEASES,
+        raises: &[(Cause::NeverAgreed, "It had earlier marked")],
+        damages_data: false,
+        needs: |run| {
+            run.node
+                .is_some_and(|node| run.history.promoted.contains(&node))
+        },
+    },
+    KnownHazard {
+        id: "dual-channel-aof-gap",
+        title: "A dual-channel resync leaves writes out of the AOF",
+        releases: since(9, 1),
+        raises: &[(Cause::DifferentAfterReload, "")],
+        damages_data: true,
+        needs: |run| run.dual_channel_resyncs().any(|resync| resync.succeeded),
+    },
+    KnownHazard {
+        id: "cluster-vote-before-save",
+        title: "A primary sends its vote before it saves it",
+        releases: ALL_RELEASES,
+        raises: &[(Cause::VoteOvertakesSave, "")],
+        damages_data: false,
+        needs: |_| true,
+    },
+    KnownHazard {
+        id: "cluster-setslot-replayed",
+        title: "A replayed `CLUSTER SETSLOT` fails on the former primary",
+        releases: since(8, 0),
+        raises: &[(
+            Cause::ReplicatedCommandFailed,
+            "Target node is not a master",
+        )],
+        damages_data: false,
+        needs: |run| run.sent(SetSlot),
+    },
+    KnownHazard {
+        id: "sentinel-stale-reports",
+        title: "One Sentinel can replace a healthy primary",
+        releases: since(9, 1),
+        raises: &[(Cause::StaleReports, "")],
+        damages_data: false,
+        needs: |_| true,
+    },
+    KnownHazard {
+        id: "cluster-restarted-primary-fails-peer",
+        title: "One restarted primary can fail over a healthy primary",
+        releases: since(8, 1),
+        raises: &[(Cause::FailMarkAtStartup, "")],
+        damages_data: false,
+        needs: |_| true,
+    },
+    KnownHazard {
+        id: "cluster-setslot-in-transaction",
+        title: "`CLUSTER SETSLOT` in a transaction crashes the primary",
+        releases: since(8, 0),
+        raises: &[(Cause::ServerCrashed, "multi.c")],
+        damages_data: false,
+        needs: |run| run.sent_to_one_node(Multi, SetSlot),
+    },
+    KnownHazard {
+        id: "cluster-import-ends-while-paused",
+        title: "A failed slot import crashes a paused primary",
+        releases: since(9, 0),
+        raises: &[(Cause::ServerCrashed, "isPausedActions")],
+        damages_data: false,
+        needs: |run| run.sent(MigrateSlots),
+    },
+    KnownHazard {
+        id: "cluster-replica-cycle",
+        title: "Late packets send a third node into an endless loop",
+        releases: since(8, 1),
+        raises: &[(Cause::ServerCrashed, "endless loop")],
+        damages_data: false,
+        needs: |run| {
+            run.sent(Replicate) && (run.sent(GracefulFailover) || run.sent(ForcedFailover))
+        },
+    },
+    KnownHazard {
+        id: "cluster-import-split-request",
+        title: "A split migration request corrupts the replication stream",
+        releases: since(9, 0),
+        raises: &[(Cause::CorruptStream, "")],
+        damages_data: true,
+        needs: |run| run.sent(MigrateSlots),
+    },
+    KnownHazard {
+        id: "cluster-failover-before-first-sync",
+        title: "Failing over to a primary's first replica loses all keys",
+        releases: ALL_RELEASES,
+        raises: &[(Cause::DifferentData, "offset 0")],
+        damages_data: true,
+        needs: |run| run.sent_to_one_node(Replicate, GracefulFailover),
+    },
+    KnownHazard {
+        id: "cluster-retry-stale-offset",
+        title: "A retried `CLUSTER FAILOVER` loses acknowledged writes",
+        releases: ALL_RELEASES,
+        raises: &[(Cause::FailoverBeforeCatchUp, ""), (Cause::Promotion, "")],
+        damages_data: true,
+        needs: |run| run.has_two_failovers(|first, second| first == second),
+    },
+    KnownHazard {
+        id: "cluster-sibling-failovers",
+        title: "Two manual failovers in one shard lose acknowledged writes",
+        releases: since(8, 1),
+        raises: &[
+            (Cause::TwoHistories, ""),
+            (Cause::FailoverBeforeCatchUp, ""),
+            (Cause::Promotion, ""),
+        ],
+        damages_data: true,
+        needs: |run| {
+            let shard = |node| run.first_primary(node);
+            run.has_two_failovers(|first, second| {
+                first != second && shard(first).is_some() && shard(first) == shard(second)
+            })
+        },
+    },
+    KnownHazard {
+        id: "cluster-failback-stale-offset",
+        title: "Failing back loses acknowledged writes",
+        releases: (0, 0)..=(8, 0),
+        raises: &[(Cause::FailoverBeforeCatchUp, ""), (Cause::Promotion, "")],
+        damages_data: true,
+        needs: |run| {
+            run.has_two_failovers(|first, second| run.first_primary(first) == Some(second))
+        },
+    },
+];
+
+impl KnownHazard {
+    pub(super) fn with_id(id: &str) -> Option<&'static KnownHazard> {
+        KNOWN_HAZARDS.iter().find(|hazard| hazard.id == id)
+    }
+
+    /// Returns the hazard that a finding of `report` looks like.
+    pub(super) fn of(
+        finding: &Finding,
+        plan: &Plan,
+        report: &RunReport,
+        history: &RunHistory,
+    ) -> Option<&'static KnownHazard> {
+        let data = finding.data.as_ref()?;
+        let run = FindingCircumstances {
+            plan,
+            history,
+            at: Time(finding.at_ns),
+            node: data.node,
+        };
+        let mut releases = report
+            .real_servers
+            .as_ref()?
+            .builds
+            .iter()
+            .map(valkey_release);
+        releases.find_map(|release| recognize(data.cause, &finding.why, release, &run))
+    }
+}
+
+fn recognize(
+    cause: Cause,
+    why: &str,
+    release: ValkeyRelease,
+    run: &FindingCircumstances<'_>,
+) -> Option<&'static KnownHazard> {
+    let fits = |(raised, signature): &(Cause, &str)| *raised == cause && why.contains(signature);
+    KNOWN_HAZARDS.iter().find(|hazard| {
+        hazard.releases.contains(&release) && hazard.raises.iter().any(fits) && (hazard.needs)(run)
+    })
+}

@@ -1,0 +1,218 @@
+//! A run that shows each hazard, and similar runs that do not.
+
+use std::collections::BTreeSet;
+
+use rebound_sim::valkey::NodeId;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::audit::history::FullResyncAttempt;
+use crate::audit::setups::load;
+
+/// A finding about the node `a3`, one second into a run.
+#[derive(Clone)]
+struct ExampleFinding {
+    cause: Cause,
+    why: &'static str,
+    release: ValkeyRelease,
+    /// Each command follows the name of its node.
+    commands: Vec<&'static str>,
+    dual_channel: &'static str,
+    /// The source of a full resync of `a3`.
+    resync_from: Option<NodeId>,
+    was_promoted: bool,
+}
+
+fn example(cause: Cause, why: &'static str, commands: &[&'static str]) -> ExampleFinding {
+    ExampleFinding {
+        cause,
+        why,
+        release: (9, 1),
+        commands: commands.to_vec(),
+        dual_channel: "yes",
+        resync_from: Some(NodeId(1)),
+        was_promoted: true,
+    }
+}
+
+fn crash(why: &'static str, commands: &[&'static str]) -> ExampleFinding {
+    example(Cause::ServerCrashed, why, commands)
+}
+
+impl ExampleFinding {
+    fn hazard(&self) -> Option<&'static str> {
+        let step = |line: &&str| -> Value {
+            let (node, command) = line.split_once(' ').unwrap();
+            json!({"at": "1ms", "do": {"send": {"node": node, "run": Vec::from_iter(command.split(';'))}}})
+        };
+        let scenario = json!({
+            "name": "example",
+            "allow_several_primaries": true,
+            "server_config": {"dual-channel-replication-enabled": self.dual_channel},
+            "nodes": [{"name": "a"}, {"name": "a2", "replica_of": "a"}, {"name": "a3", "replica_of": "a"}, {"name": "b"}],
+            "timeline": Vec::from_iter(self.commands.iter().map(step)),
+        });
+        let (plan, node) = (load(&scenario, "example.json").unwrap(), NodeId(2));
+        let mut history = RunHistory::default();
+        history.steps.extend(0..self.commands.len());
+        history.promoted.extend(self.was_promoted.then_some(node));
+        history
+            .full_resyncs
+            .extend(self.resync_from.map(|source| FullResyncAttempt {
+                at: Time::ZERO,
+                source,
+                replica: node,
+                is_chained: source != NodeId(0),
+                succeeded: true,
+            }));
+        let run = FindingCircumstances {
+            plan: &plan,
+            history: &history,
+            at: Time(1_000_000_000),
+            node: Some(node),
+        };
+        recognize(self.cause, self.why, self.release, &run).map(|hazard| hazard.id)
+    }
+}
+
+/// A hazard, a finding that shows it, and a change after which the finding does not.
+type HazardCase = (&'static str, ExampleFinding, fn(&mut ExampleFinding));
+
+const FAILOVER: &str = "a2 CLUSTER FAILOVER";
+const REPLICATE: &str = "a2 CLUSTER REPLICATE other";
+const SETSLOT: &str = "a CLUSTER SETSLOT 0 STABLE";
+const MIGRATE: &str = "a cluster migrateslots SLOTSRANGE 0 0 NODE other";
+
+fn chained() -> ExampleFinding {
+    example(Cause::DifferentData, "", &["a SELECT 5"])
+}
+
+fn reloaded() -> ExampleFinding {
+    example(Cause::DifferentAfterReload, "", &[])
+}
+
+fn failback() -> ExampleFinding {
+    ExampleFinding {
+        release: (8, 0),
+        ..example(Cause::Promotion, "", &[FAILOVER, "a CLUSTER FAILOVER"])
+    }
+}
+
+fn cases() -> Vec<HazardCase> {
+    let unserved = "was missing in memory, and is present in a slot that the node does not serve";
+    vec![
+        (
+            "cluster-reset-keeps-aof",
+            example(Cause::DifferentAfterReload, unserved, &["a3 CLUSTER RESET"]),
+            |run| run.commands = vec!["a3 ECHO CLUSTER RESET"],
+        ),
+        (
+            "copy-expired-hash",
+            crash("Stack: entryGetExpiry.", &["a COPY x y"]),
+            |run| run.why = "Stack: dictFind.",
+        ),
+        ("dual-channel-chained-database", chained(), |run| {
+            run.dual_channel = "no"
+        }),
+        ("dual-channel-chained-database", chained(), |run| {
+            run.resync_from = Some(NodeId(0))
+        }),
+        (
+            "sentinel-inherited-reports",
+            example(Cause::NeverAgreed, "It had earlier marked a", &[]),
+            |run| run.was_promoted = false,
+        ),
+        ("dual-channel-aof-gap", reloaded(), |run| {
+            run.resync_from = None
+        }),
+        ("dual-channel-aof-gap", reloaded(), |run| {
+            run.release = (9, 0)
+        }),
+        (
+            "cluster-vote-before-save",
+            example(Cause::VoteOvertakesSave, "", &[]),
+            |run| run.cause = Cause::UnsavedVote,
+        ),
+        (
+            "cluster-setslot-replayed",
+            example(
+                Cause::ReplicatedCommandFailed,
+                "'Target node is not a master'",
+                &[SETSLOT],
+            ),
+            |run| run.why = "'no such key'",
+        ),
+        (
+            "sentinel-stale-reports",
+            example(Cause::StaleReports, "", &[]),
+            |run| run.release = (9, 0),
+        ),
+        (
+            "cluster-restarted-primary-fails-peer",
+            example(Cause::FailMarkAtStartup, "", &[]),
+            |run| run.cause = Cause::FailWithoutMajority,
+        ),
+        (
+            "cluster-setslot-in-transaction",
+            crash(
+                "==> multi.c:272",
+                &["a MULTI;CLUSTER SETSLOT 0 STABLE;EXEC"],
+            ),
+            |run| run.commands = vec!["b MULTI;EXEC", SETSLOT],
+        ),
+        (
+            "cluster-import-ends-while-paused",
+            crash("'!isPausedActions(", &[MIGRATE]),
+            |run| run.commands[0] = "a GET MIGRATESLOTS",
+        ),
+        (
+            "cluster-replica-cycle",
+            crash("in an endless loop", &[REPLICATE, FAILOVER]),
+            |run| run.why = "signal: 11",
+        ),
+        (
+            "cluster-import-split-request",
+            example(Cause::CorruptStream, "", &[MIGRATE]),
+            |run| run.cause = Cause::DifferentData,
+        ),
+        (
+            "cluster-failover-before-first-sync",
+            example(
+                Cause::DifferentData,
+                "both at offset 0,",
+                &[REPLICATE, FAILOVER],
+            ),
+            |run| run.commands[1] = "a3 CLUSTER FAILOVER",
+        ),
+        (
+            "cluster-retry-stale-offset",
+            example(Cause::Promotion, "", &[FAILOVER, FAILOVER]),
+            |run| run.commands[1] = "b CLUSTER FAILOVER",
+        ),
+        (
+            "cluster-sibling-failovers",
+            example(Cause::TwoHistories, "", &[FAILOVER, "a3 CLUSTER FAILOVER"]),
+            |run| run.commands[1] = "b CLUSTER FAILOVER",
+        ),
+        ("cluster-failback-stale-offset", failback(), |run| {
+            run.release = (8, 1)
+        }),
+    ]
+}
+
+#[test]
+fn each_hazard_is_recognized_and_a_similar_run_is_not() {
+    let mut untested: BTreeSet<_> = KNOWN_HAZARDS.iter().map(|hazard| hazard.id).collect();
+    for (id, mut finding, change) in cases() {
+        assert_eq!(finding.hazard(), Some(id));
+        for index in 0..finding.commands.len() {
+            let mut fewer = finding.clone();
+            fewer.commands.remove(index);
+            assert_ne!(fewer.hazard(), Some(id), "without command {index}");
+        }
+        change(&mut finding);
+        assert_ne!(finding.hazard(), Some(id));
+        untested.remove(id);
+    }
+    assert!(untested.is_empty(), "{untested:?}");
+}

@@ -1,0 +1,72 @@
+//! The facts of a run that its report lacks: the steps that ran, the promotions and the full resyncs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::valkey::{LinkState, NodeId, Resync, Role, ServerEvent};
+
+use super::logs::ServerLogs;
+
+/// An attempt at a full resync.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct FullResyncAttempt {
+    pub(super) at: Time,
+    pub(super) source: NodeId,
+    pub(super) replica: NodeId,
+    /// `true` if the source was itself a replica.
+    pub(super) is_chained: bool,
+    /// `true` if the replica's link came up before its next attempt.
+    pub(super) succeeded: bool,
+}
+
+/// A sink that keeps the facts by which an audit recognizes hazards and compares builds.
+#[derive(Default)]
+pub(super) struct RunHistory {
+    /// The indices of the timeline's steps that ran.
+    pub(super) steps: Vec<usize>,
+    pub(super) full_resyncs: Vec<FullResyncAttempt>,
+    pub(super) promoted: BTreeSet<NodeId>,
+    pub(super) logs: ServerLogs,
+    roles: BTreeMap<NodeId, Role>,
+}
+
+impl RunHistory {
+    pub(super) fn failed_resyncs(&self) -> impl Iterator<Item = &FullResyncAttempt> {
+        self.full_resyncs.iter().filter(|resync| !resync.succeeded)
+    }
+}
+
+impl Sink for RunHistory {
+    fn record(&mut self, record: &Record) {
+        if let Event::Node(node, ServerEvent::Role { role, link, .. }) = record.event {
+            if self.roles.insert(node, role) == Some(Role::Replica) && role == Role::Primary {
+                self.promoted.insert(node);
+            }
+            let mut resyncs = self.full_resyncs.iter_mut();
+            if let Some(latest) = resyncs.rfind(|resync| resync.replica == node) {
+                latest.succeeded |= link == LinkState::Up;
+            }
+        } else if let Event::Node(source, ServerEvent::Resync { peer, how }) = record.event
+            && how != Resync::Partial
+        {
+            self.full_resyncs.push(FullResyncAttempt {
+                at: record.at,
+                source,
+                // The nodes are the first hosts.
+                replica: NodeId(peer.0 as u16),
+                is_chained: self.roles.get(&source) == Some(&Role::Replica),
+                succeeded: false,
+            });
+        }
+    }
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        self.logs.add(at, host, line);
+    }
+
+    fn step(&mut self, _: Time, index: usize) {
+        self.steps.push(index);
+    }
+}

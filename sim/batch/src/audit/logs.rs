@@ -1,0 +1,124 @@
+//! The servers' log lines of a run, and the place where those of two builds diverge.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Time;
+use rebound_net::HostId;
+
+/// The number of log lines that are quoted.
+const LOG_LINES: usize = 6;
+
+/// The number of lines of each build that are shown side by side.
+const STORY_LINES: usize = 8;
+
+pub(super) type TimedLogLine = (Time, HostId, String);
+
+/// The log lines of all servers, in the order of time.
+#[derive(Default)]
+pub(super) struct ServerLogs(Vec<TimedLogLine>);
+
+/// Returns a line without IDs, offsets, times and versions, which differ between any two builds.
+fn wording((_, host, text): &TimedLogLine) -> (HostId, String) {
+    let words = text.split(' ');
+    let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+    (*host, words.collect())
+}
+
+impl ServerLogs {
+    pub(super) fn add(&mut self, at: Time, host: HostId, line: &str) {
+        // Rebound's own remarks are in parentheses.
+        if !line.starts_with('(') {
+            self.0.push((at, host, line.to_owned()));
+        }
+    }
+
+    /// Returns the index of the first line that `other` has less often. Mere timing changes the order
+    /// of lines, so that does not count.
+    fn first_extra_line(&self, other: &ServerLogs) -> Option<usize> {
+        let mut unmatched = BTreeMap::<_, i64>::new();
+        for line in &other.0 {
+            *unmatched.entry(wording(line)).or_default() += 1;
+        }
+        self.0.iter().position(|line| {
+            let left = unmatched.entry(wording(line)).or_default();
+            *left -= 1;
+            *left < 0
+        })
+    }
+
+    /// Returns the lines of both logs from the last one before they diverge, if they do.
+    pub(super) fn divergence<'a>(
+        &'a self,
+        other: &'a ServerLogs,
+    ) -> Option<[&'a [TimedLogLine]; 2]> {
+        let sides = [(self, other), (other, self)]
+            .map(|(own, other)| (&own.0, own.first_extra_line(other)));
+        let extras = sides
+            .iter()
+            .filter_map(|(lines, extra)| extra.map(|index| (lines[index].0, index)));
+        let (time, position) = extras.min()?;
+        Some(sides.map(|(lines, _)| {
+            // Many lines share an instant, and the position chooses among those.
+            let first = lines.partition_point(|(at, ..)| *at < time);
+            let end = lines.partition_point(|(at, ..)| *at <= time);
+            let start = position.clamp(first, end).saturating_sub(1);
+            &lines[start..lines.len().min(start + STORY_LINES)]
+        }))
+    }
+
+    /// Selects the lines that best explain a symptom at `until`: the first ones that the other
+    /// build did not log, or else the last ones.
+    pub(super) fn excerpt(
+        &self,
+        other: &ServerLogs,
+        until: Option<Time>,
+    ) -> impl Iterator<Item = &TimedLogLine> {
+        let theirs: BTreeSet<_> = other.0.iter().map(wording).collect();
+        let before = (self.0).partition_point(|(at, ..)| until.is_none_or(|until| *at <= until));
+        let mut lines = &self.0[..before];
+        // The rest of a crash report is a dump of the server's state.
+        let crash = lines
+            .iter()
+            .position(|it| it.2.contains("BUG REPORT START"));
+        if let Some(start) = crash {
+            lines = &lines[..lines.len().min(start + LOG_LINES / 2 + 1)];
+        }
+        let is_own = |line: &TimedLogLine| !theirs.contains(&wording(line));
+        let first_own = (crash.is_none() && !other.0.is_empty())
+            .then(|| lines.iter().position(is_own))
+            .flatten();
+        let last = lines.len().saturating_sub(LOG_LINES);
+        let start = first_own.map_or(last, |index| index.saturating_sub(1).min(last));
+        lines[start..].iter().take(LOG_LINES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_excerpt_starts_where_the_logs_diverge() {
+        let log = |texts: &str| {
+            let lines = (0..).zip(texts.split('|'));
+            ServerLogs(Vec::from_iter(
+                lines.map(|(at, text)| (Time(at), HostId(0), text.to_owned())),
+            ))
+        };
+        let ours = log("a|offset 12|b|full resync|c|d|e|f|g|h|i");
+        let excerpt = |other: &ServerLogs, until| {
+            let lines = ours.excerpt(other, until).map(|(_, _, text)| text.as_str());
+            lines.collect::<Vec<_>>().join("|")
+        };
+        let theirs = log("a|offset 99|b|c|d|e|f|g|h|i");
+        let stories = ours.divergence(&theirs).unwrap();
+        let starts = stories.map(|lines| [lines[0].2.as_str(), lines[1].2.as_str()]);
+        assert_eq!(starts, [["b", "full resync"], ["b", "c"]]);
+        assert!(log("a|b 1").divergence(&log("b 2|a")).is_none());
+        assert_eq!(excerpt(&theirs, None), "b|full resync|c|d|e|f");
+        assert_eq!(
+            excerpt(&ServerLogs::default(), Some(Time(9))),
+            "c|d|e|f|g|h"
+        );
+    }
+}

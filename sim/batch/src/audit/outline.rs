@@ -1,0 +1,94 @@
+//! The outline of a finding's scenario: its settings, and its steps in the order of time.
+
+use rebound_engine::{CompactSort, Duration};
+use serde_json::Value;
+
+use crate::shrink::describe_step;
+
+/// Returns a clause for each step. Steps that wait for a trigger follow those with a time.
+pub(super) fn steps(scenario: &Value) -> Vec<String> {
+    let steps = scenario["timeline"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice);
+    let sequences = steps.chunk_by(|_, next| next["then"] == true);
+    let mut sequences = Vec::from_iter(sequences.enumerate());
+    sequences.compact_sort_by_key(|(index, sequence)| {
+        let first = &sequence[0];
+        let nanos = |field: &str| duration(&first[field]).map_or(0, Duration::as_nanos);
+        let time = nanos("at").saturating_add(nanos("after"));
+        (first.get("when").map_or(time, |_| u64::MAX), *index)
+    });
+    let steps = sequences.into_iter().flat_map(|(_, sequence)| sequence);
+    steps
+        .map(|step| describe_step(&with_rounded_times(step)))
+        .collect()
+}
+
+/// Returns each server setting that the scenario makes.
+pub(super) fn settings(scenario: &Value) -> Vec<String> {
+    let text = |value: &Value| {
+        value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned)
+    };
+    let nodes = scenario["nodes"].as_array().into_iter().flatten();
+    let nodes = nodes.map(|node| (node, format!(" on {}", text(&node["name"]))));
+    let shared = [
+        (scenario, String::new()),
+        (&scenario["sentinel"], " on the Sentinels".to_owned()),
+    ];
+    let mut settings = Vec::new();
+    for (owner, place) in shared.into_iter().chain(nodes) {
+        let maps = ["config", "server_config"].map(|field| owner[field].as_object());
+        let entries = maps.into_iter().flatten().flatten();
+        settings.extend(entries.map(|(name, value)| format!("{name} {}{place}", text(value))));
+    }
+    settings
+}
+
+fn duration(value: &Value) -> Option<Duration> {
+    Duration::parse(value.as_str()?).ok()
+}
+
+fn with_rounded_times(step: &Value) -> Value {
+    let mut step = step.clone();
+    for (name, value) in step.as_object_mut().into_iter().flatten() {
+        let is_time = matches!(name.as_str(), "at" | "after" | "lasts" | "restart_after");
+        *value = match duration(value).filter(|_| is_time) {
+            Some(time) => {
+                let micros = time.as_nanos().saturating_add(500) / 1_000;
+                Duration::micros(micros).to_string().into()
+            }
+            None => with_rounded_times(value),
+        };
+    }
+    step
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_outline_has_the_settings_and_rounded_times_in_order() {
+        let crash = |node| json!({"crash": {"node": node}});
+        let scenario = json!({
+            "config": {"appendonly": true},
+            "nodes": [{"name": "a", "server_config": {"hz": "50"}}],
+            "timeline": [
+                {"at": "5999999999ns", "do": crash("a")},
+                {"then": true, "do": crash("b")},
+                {"at": "900ms", "do": crash("c")},
+            ],
+        });
+        assert_eq!(settings(&scenario), ["appendonly true", "hz 50 on a"]);
+        let expected = [
+            "at 900ms, c has a crash",
+            "at 6s, a has a crash",
+            "once the previous step has run, b has a crash",
+        ];
+        assert_eq!(steps(&scenario), expected);
+    }
+}
