@@ -124,6 +124,10 @@ pub(crate) fn describe_step(item: &Value) -> String {
                 format!("commands of these families start: {}", names.join(", "))
             }
         }
+        ("sentinel", _) if fields["failover"].is_string() => format!(
+            "a Sentinel is asked for a {} failover",
+            text(&fields["failover"])
+        ),
         ("terminate", _) => format!("{} receives SIGTERM", field("node").unwrap_or_default()),
         (kind, _) => {
             let subject = match (field("from"), field("to")) {
