@@ -14,6 +14,9 @@ use crate::program::{Ended, Lab};
 
 const COUNTER: &str = "python3 -S counter.py";
 
+/// Bash commands that send one request, so that a run has something to judge.
+const ONE_READ: &str = "exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3";
+
 /// Returns a folder with the Python program and a scenario, `s.json`, that has these steps.
 fn lab_with(timeline: Value) -> Lab {
     let lab = Lab::empty();
@@ -176,19 +179,18 @@ fn a_paused_program_does_not_run() {
 }
 
 #[test]
-fn a_program_that_never_exits_is_inconclusive_unless_it_handles_sigterm() {
+fn a_daemon_is_clean_unless_it_ignores_the_final_sigterm() {
     let lab = lab_with(json!([]));
     let run = |handler, code| {
-        output(
-            &lab,
-            &format!("run s.json -- sh -c 'trap {handler} TERM; while sleep 1; do :; done'"),
-            code,
-        )
+        lab.write(
+            "daemon.sh",
+            &format!("{ONE_READ}; trap {handler} TERM; while sleep 1; do :; done"),
+        );
+        output(&lab, "run s.json -- bash daemon.sh", code)
     };
-    for handler in ["-", ":"] {
-        assert_in_order(&run(handler, 3), &["app was still running at 4"]);
-    }
-    run("\"exit 0\"", 0);
+    assert_in_order(&run(":", 3), &["app ignored the SIGTERM at 4"]);
+    run("-", 0);
+    run("'exit 0'", 0);
 }
 
 #[test]
@@ -230,7 +232,7 @@ fn checkpoints_belong_to_one_program() {
         output(
             &lab,
             &format!(
-                "{command} s.json --seeds 0..2 --shard {number}/2 --resume {file} -- sh job.sh"
+                "{command} s.json --seeds 0..2 --shard {number}/2 --resume {file} -- bash job.sh"
             ),
             code,
         )
@@ -242,9 +244,9 @@ fn checkpoints_belong_to_one_program() {
     shard(compare, 1, "compare.json", 0);
     assert_in_order(
         &output(&lab, "merge 1.json 2.json", 1),
-        &["rebound replay s.json --program 'clients=sh job.sh'"],
+        &["rebound replay s.json --program 'clients=bash job.sh'"],
     );
-    lab.write("job.sh", "exit 0");
+    lab.write("job.sh", ONE_READ);
     shard("sweep", 2, "other.json", 0);
     for refusal in [
         shard("sweep", 1, "1.json", 2),
