@@ -14,6 +14,7 @@ use rebound_sim::trace::ClientOutage;
 use super::commands::ClientCommands;
 use super::outages::shard_of;
 use super::resends::MAX_RESEND_DELAY;
+use super::unanswered::REPLY_TIME;
 use crate::commands::matches_pattern;
 use crate::observer::{
     AttemptOutcome, ObservedConnection, ObservedPublish, ObservedSubscription, SubscriptionKind,
@@ -129,6 +130,13 @@ impl<'a> SubscriptionJudge<'a> {
         let node = self.connection(earlier).node;
         let was_primary = |at| node.map(|node| facts.servers.was_primary(node, at));
         // A library may leave a node by itself, because it is silent or no longer the primary.
+        let last_heard = earlier.received.last().map_or(earlier.since, |(at, _)| *at);
+        let has_left_silence = earlier.is_dropped
+            && earlier.until.since(last_heard) > REPLY_TIME
+            && facts
+                .servers
+                .disturbed_at
+                .is_some_and(|at| at < earlier.until);
         let is_interrupted = || {
             earlier.is_lost
                 || self.timed_out.contains(&old.connection)
@@ -137,7 +145,7 @@ impl<'a> SubscriptionJudge<'a> {
                     .death_between(node, earlier.since, earlier.until)
                     .is_some()
                 || (later.since.since(earlier.until) <= MAX_RESEND_DELAY
-                    && was_primary(earlier.since) != was_primary(later.since))
+                    && (has_left_silence || was_primary(earlier.since) != was_primary(later.since)))
         };
         earlier.until <= later.since
             && self.all.owner_of(old) == self.all.owner_of(new)

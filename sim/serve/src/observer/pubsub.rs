@@ -37,6 +37,8 @@ pub(crate) struct ObservedSubscription {
     pub until: Time,
     /// True if a server or the network ended it.
     pub is_lost: bool,
+    /// True if its connection closed, and the client had not unsubscribed.
+    pub is_dropped: bool,
     /// The arrival time and the [content](ObservedPublish::content) of each message.
     pub received: Vec<(Time, u64)>,
 }
@@ -152,6 +154,7 @@ impl PubSubFacts {
                 since: now,
                 until: Time::NEVER,
                 is_lost: false,
+                is_dropped: false,
                 received: Vec::new(),
             });
         }
@@ -161,7 +164,8 @@ impl PubSubFacts {
         let subscriber = self.subscribers.remove(&connection).unwrap_or_default();
         for (target, index) in subscriber.active {
             let subscription = &mut self.subscriptions[index];
-            subscription.is_lost = is_lost && subscriber.wanted.contains_key(&target);
+            subscription.is_dropped = subscriber.wanted.contains_key(&target);
+            subscription.is_lost = is_lost && subscription.is_dropped;
             subscription.until = now;
         }
     }
