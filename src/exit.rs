@@ -7,7 +7,7 @@ use rebound_batch::files::FileError;
 use rebound_batch::panics::Panic;
 use rebound_batch::verify::mismatch;
 use rebound_conform::live::LiveError;
-use rebound_sim::results::{RunReport, Verdict};
+use rebound_sim::results::{Cause, Causes, CheckId, RunReport, Verdict};
 
 /// The exit codes. They are part of the interface: scripts and CI rely on them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub enum Exit {
     Usage = 2,
     /// A budget ran out, or the sweep was stopped, before the answer was known.
     Inconclusive = 3,
-    /// There was nothing to run.
+    /// There was nothing to run, or a client did nothing that could be judged.
     NothingRan = 4,
     /// The same run gave two different results, which is a bug in Rebound.
     Nondeterminism = 5,
@@ -32,6 +32,11 @@ pub enum Exit {
 }
 
 impl Exit {
+    /// Returns the code of a single run.
+    pub fn of_run(report: &RunReport) -> Exit {
+        idle_programs(&report.causes).map_or(report.verdict.into(), |_| Exit::NothingRan)
+    }
+
     /// Maps the code for `git bisect run`: 0 is good, 1 is bad, and 125 skips the commit.
     pub fn for_git_bisect(self) -> ExitCode {
         const SKIP: u8 = 125;
@@ -45,6 +50,15 @@ impl Exit {
             | Exit::Internal => SKIP.into(),
         }
     }
+}
+
+/// Returns the count of the client programs without a command, unless a program's failure may be the
+/// reason.
+pub fn idle_programs<T>(causes: &Causes<T>) -> Option<&T> {
+    let idle = causes
+        .get(CheckId::NotJudged.name())?
+        .get(Cause::NoCommands.name());
+    idle.filter(|_| !causes.contains_key(CheckId::ProgramFailed.name()))
 }
 
 impl From<Exit> for ExitCode {

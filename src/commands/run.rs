@@ -70,7 +70,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let text = text(out, report, &context);
         out.text(&text)?;
     }
-    Ok(report.verdict.into())
+    Ok(Exit::of_run(report))
 }
 
 /// Executes and explains the run, and writes the requested files. The run is repeated if it has an
@@ -206,7 +206,8 @@ fn add_body(
     if let Some(warning) = &context.first_warning {
         layout.required(warnings::text(out, warning));
     }
-    let opening = SummaryOpening::of_explained_run(report, &context.explanation);
+    let opening =
+        SummaryOpening::of_explained_run(report, &context.explanation, &context.extensions);
     layout.required(
         opening
             .paragraphs()

@@ -126,7 +126,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             ));
         }
         state::show(&case, &report, (&filter, focus.as_ref()), out)?;
-        return Ok(report.verdict.into());
+        return Ok(Exit::of_run(&report));
     }
     if !is_chosen {
         let mut chosen = rebound_view::first_flagged(case.names(), &report);
@@ -142,7 +142,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             limit: arguments.limit,
         };
         diagram::print(&case, (filter, focus.as_ref()), &report, drawing, out)?;
-        return Ok(report.verdict.into());
+        return Ok(Exit::of_run(&report));
     }
     print_story(
         arguments,
@@ -219,7 +219,7 @@ fn print_story(
         }
         out.text(&text)?;
     }
-    Ok(report.verdict.into())
+    Ok(Exit::of_run(&report))
 }
 
 /// Returns the width of the name column, in which the summaries of a large cluster must fit.

@@ -18,7 +18,7 @@ use rebound_serve::{
     ServeEndReason, ServeOptions, ServeOutcome, SessionConfig, SimServersOnLoopback,
     WireTrafficReport,
 };
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::{CheckId, RunExtensions, RunReport};
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -90,6 +90,8 @@ pub struct ServeReport {
     run: RunReport,
     #[serde(flatten)]
     wire: WireTrafficReport,
+    #[serde(flatten)]
+    extensions: RunExtensions,
     /// The number of connections refused because of `--max-connections`.
     turned_away: u64,
     /// The servers' largest lag behind the wall clock, in nanoseconds of virtual time.
@@ -214,7 +216,7 @@ fn report_session(
         let message = "the servers gave different replies when the session was run again. This is a bug in Rebound.";
 Failure::new(Exit::Nondeterminism, message)
     })?;
-    let run = case.run(&mut NoTrace)?;
+    let (run, extensions) = case.run_extended(&mut NoTrace)?;
     if run
         .findings_total
         .contains_key(CheckId::NotSimulated.name())
@@ -240,6 +242,7 @@ Failure::new(Exit::Nondeterminism, message)
         schema: "rebound.serve/1",
         run,
         wire,
+        extensions,
         turned_away: served.turned_away,
         late_ns: served.late.as_nanos(),
     };
@@ -254,6 +257,7 @@ Failure::new(Exit::Nondeterminism, message)
         let context = crate::commands::run::RunOutputExtras {
             replay: &replay,
             more: &text::wire(&report),
+            extensions: report.extensions.clone(),
             verified: true,
             ..Default::default()
         };

@@ -13,7 +13,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::{TimedSweepReport, cases, text};
 use crate::arguments::baseline::{self, BaselineArguments};
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::text::format::{model_notice, scenario_file};
@@ -152,7 +152,8 @@ impl<'a> FinishedSweep<'a> {
 
     /// Returns the exit code, taking `--exit-zero-on-findings` into account.
     pub fn exit(&self, baseline: &BaselineArguments) -> Exit {
-        if self.report.verdicts.total() == 0 {
+        let idle_runs = idle_programs(&self.report.causes).map_or(0, |idle| idle.runs);
+        if self.report.verdicts.total() == idle_runs {
             return Exit::NothingRan;
         }
         let verdict = self.verdict();

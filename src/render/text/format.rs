@@ -9,8 +9,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BounceCounts, CheckId, ClientCounts, CommandCounts, Finding, MODEL, RedirectChainHop,
-    RedirectCounts, ResyncCounts, RunReport, ScenarioTestTotals, SweepReport, Verdict, WriteCounts,
+    BounceCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
+    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, ScenarioTestTotals, SweepReport,
+    Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -135,6 +136,16 @@ pub fn figure_rows(all: bool, figures: &RunOrSweepMetrics<'_>) -> String {
     text
 }
 
+/// Returns the count of one cause in a run or a sweep, if it occurred.
+pub(super) fn count_of_cause<T>(causes: &Causes<T>, cause: Cause) -> Option<&T> {
+    causes.get(cause.check().name())?.get(cause.name())
+}
+
+fn was_judged<T>(check: CheckId, causes: &Causes<T>, real: Option<&RealServersReport>) -> bool {
+    !causes.contains_key(CheckId::NotSimulated.name())
+        && real.is_none_or(|real| !real.not_judged.contains(&check))
+}
+
 /// The figures that a run and a sweep have in common.
 pub struct RunOrSweepMetrics<'a> {
     pub(super) clients: &'a ClientCounts,
@@ -144,10 +155,15 @@ pub struct RunOrSweepMetrics<'a> {
     bounces: &'a BounceCounts,
     pub(super) errors: &'a BTreeMap<String, u64>,
     resyncs: &'a BTreeMap<String, ResyncCounts>,
+    /// False if lost writes were not judged.
+    counts_lost_writes: bool,
+    /// The writes that may or may not be duplicates, or `None` if duplicates were not judged.
+    possible_duplicates: Option<u64>,
 }
 
 impl<'a> RunOrSweepMetrics<'a> {
     pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
+        let is_judged = |check| was_judged(check, &report.causes, report.real_servers.as_ref());
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -156,10 +172,17 @@ impl<'a> RunOrSweepMetrics<'a> {
             bounces: &report.bounces,
             errors: &report.errors,
             resyncs: &report.resyncs,
+            counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
+                && is_judged(CheckId::LostWrite),
+            possible_duplicates: is_judged(CheckId::DuplicateWrite).then(|| {
+                count_of_cause(&report.causes, Cause::IdenticalRequests)
+                    .map_or(0, |count| count.findings)
+            }),
         }
     }
 
     pub fn of_sweep(report: &'a SweepReport) -> RunOrSweepMetrics<'a> {
+        let is_judged = |check| was_judged(check, &report.causes, report.real_servers.as_ref());
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -168,6 +191,12 @@ impl<'a> RunOrSweepMetrics<'a> {
             bounces: &report.bounces,
             errors: &report.errors,
             resyncs: &report.resyncs,
+            counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
+                && is_judged(CheckId::LostWrite),
+            possible_duplicates: is_judged(CheckId::DuplicateWrite).then(|| {
+                count_of_cause(&report.causes, Cause::IdenticalRequests)
+                    .map_or(0, |count| count.findings)
+            }),
         }
     }
 
@@ -184,7 +213,7 @@ impl<'a> RunOrSweepMetrics<'a> {
         [
             ("clients", self.clients.flagged, clients),
             ("commands", self.commands.issued, commands(self.commands)),
-            ("writes", wrong_writes, writes(self.writes)),
+            ("writes", wrong_writes, writes(self)),
             ("redirects", self.hops.total, hops),
             ("errors", self.errors.len() as u64, counts(self.errors)),
         ]
@@ -271,12 +300,22 @@ pub fn commands(commands: &CommandCounts) -> String {
 }
 
 /// Formats the numbers of lost and duplicated writes.
-pub fn writes(writes: &WriteCounts) -> String {
-    format!(
-        "{} lost, {} executed twice",
-        grouped(writes.lost),
-        grouped(writes.duplicated)
-    )
+fn writes(figures: &RunOrSweepMetrics<'_>) -> String {
+    let WriteCounts { lost, duplicated } = *figures.writes;
+    let lost = if figures.counts_lost_writes || lost > 0 {
+        format!("{} lost", grouped(lost))
+    } else {
+        "losses not judged".to_owned()
+    };
+    match (duplicated, figures.possible_duplicates) {
+        (0, None) => format!("{lost}, duplicates not judged"),
+        (_, None | Some(0)) => format!("{lost}, {} executed twice", grouped(duplicated)),
+        (_, Some(possible)) => format!(
+            "{lost}, {} to {} executed twice",
+            grouped(duplicated),
+            grouped(duplicated + possible)
+        ),
+    }
 }
 
 /// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`, or the totals

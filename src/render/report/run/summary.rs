@@ -18,7 +18,7 @@ const MAX_LINKS: usize = 4;
 
 /// Renders the run's impact on the application.
 pub fn answer(run: &RunPageData) -> Markup {
-    let answer = SummaryOpening::of_explained_run(&run.report, &run.explanation);
+    let answer = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
     let longest = outages::notable(&run.explanation).first();
     let sentences = [Some(answer.impact), longest.map(outages::headline)];
     let impact = Vec::from_iter(sentences.into_iter().flatten()).join(" ");

@@ -7,12 +7,15 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::CompactSort;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport,
-    StepOutcome, StepReport, StepSweepSummary, SweepReport,
+    BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic,
+    Finding, RunExtensions, RunReport, StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
 
-use crate::render::text::format::{RunOrSweepMetrics, count, counts, grouped, share, short_span};
-use crate::render::text::summary::outages;
+use crate::render::text::format::{
+    RunOrSweepMetrics, count, count_of_cause, counts, grouped, share, short_span,
+};
+use crate::render::text::programs;
+use crate::render::text::summary::{outages, traffic};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -27,11 +30,19 @@ pub struct SummaryOpening {
 
 impl SummaryOpening {
     pub fn of_run(report: &RunReport) -> SummaryOpening {
-        SummaryOpening::of_explained_run(report, &RunExplanation::default())
+        SummaryOpening::of_explained_run(
+            report,
+            &RunExplanation::default(),
+            &RunExtensions::default(),
+        )
     }
 
     /// Like [`of_run`](Self::of_run), but leaves the outages to their explanation if they have one.
-    pub fn of_explained_run(report: &RunReport, explanation: &RunExplanation) -> SummaryOpening {
+    pub fn of_explained_run(
+        report: &RunReport,
+        explanation: &RunExplanation,
+        extensions: &RunExtensions,
+    ) -> SummaryOpening {
         let is_explained = !outages::notable(explanation).is_empty();
         let unsimulated = report
             .findings
@@ -39,9 +50,18 @@ impl SummaryOpening {
             .find(|it| it.check == CheckId::NotSimulated);
         let mut caveats =
             Vec::from_iter(unsimulated.map(|it| format!("The result is unknown. {}", it.why)));
+        // A program's failure explains why it did nothing.
+        let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
+        let unjudged = report
+            .findings
+            .iter()
+            .find(|finding| finding.check == CheckId::NotJudged && !has_failed);
+        caveats.extend(unjudged.map(|finding| finding.why.clone()));
         if let Some(stop) = &report.stopped {
             caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
-        } else {
+        } else if report.commands.issued > 0
+            || !report.causes.contains_key(CheckId::NotJudged.name())
+        {
             let findings = report.findings.iter();
             let mut undecided = findings.filter(|it| it.check == CheckId::BudgetExceeded);
             caveats.extend(
@@ -57,6 +77,10 @@ impl SummaryOpening {
             findings: &report.findings_total,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             examples: &report.findings,
+            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
+                .map_or(0, |count| count.findings),
+            has_real_clients: !extensions.traffic.is_empty() || !extensions.programs.is_empty(),
+            traffic: &extensions.traffic,
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -100,6 +124,20 @@ impl SummaryOpening {
                 describe_stop(stop)
             ));
         }
+        let open_questions = [
+            (
+                Cause::NoCommands,
+                "a client program did not read, write or subscribe",
+            ),
+            (
+                Cause::IdenticalRequests,
+                "identical requests may hide a duplicate write",
+            ),
+        ];
+        caveats.extend(open_questions.into_iter().filter_map(|(cause, what)| {
+            let affected = grouped(count_of_cause(&report.causes, cause)?.runs);
+            Some(format!("In {affected} of {}, {what}.", count(runs, "run")))
+        }));
         // A step that was never applied matters even if the scenario interrupts it on purpose.
         let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
@@ -110,6 +148,10 @@ impl SummaryOpening {
             findings: &report.findings,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             examples: &[],
+            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
+                .map_or(0, |count| count.findings),
+            has_real_clients: programs::options(&report.overrides).is_some(),
+            traffic: &[],
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -247,6 +289,9 @@ struct ClientImpactMetrics<'a> {
     lost_after_wait: [u64; 2],
     /// The findings that a run's report has kept.
     examples: &'a [Finding],
+    lost_pops: u64,
+    has_real_clients: bool,
+    traffic: &'a [ClientTraffic],
     checks_off: &'a [CheckId],
     real_servers: Option<&'a RealServersReport>,
     is_complete: bool,
@@ -258,8 +303,11 @@ impl ClientImpactMetrics<'_> {
         if self.figures.clients.total == 0 {
             return "The scenario has no clients, so only the servers were checked.".to_owned();
         }
+        let traffic = self.traffic.iter().flat_map(traffic::describe);
         if commands.issued == 0 {
-            return "The clients issued no commands.".to_owned();
+            return std::iter::once("The clients issued no commands.".to_owned())
+                .chain(traffic)
+                .join(" ");
         }
         let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
         if found(CheckId::NotSimulated) > 0
@@ -282,7 +330,12 @@ impl ClientImpactMetrics<'_> {
             counted(commands.failed, "command", &failed),
             counted(commands.unfinished, "command", "never finished").filter(|_| self.is_complete),
             counted(
-                found(CheckId::LostMessage),
+                self.lost_pops,
+                "pop",
+                "removed an element that its client never got",
+            ),
+            counted(
+                found(CheckId::LostMessage) - self.lost_pops,
                 "subscription",
                 "missed messages",
             ),
@@ -291,12 +344,15 @@ impl ClientImpactMetrics<'_> {
         ];
         let mut sentences: Vec<String> = sentences.into_iter().flatten().collect();
         if sentences.is_empty() {
-            sentences.extend(passive(
-                commands.served,
-                "command",
-                "served without an error",
-            ));
+            // The wire does not show what a real library has told its caller.
+            let served = if self.has_real_clients {
+                "served"
+            } else {
+                "served without an error"
+            };
+            sentences.extend(passive(commands.served, "command", served));
         }
+        sentences.extend(traffic);
         sentences.extend(self.describe_outage());
         if self.checks_off.contains(&CheckId::LostWrite) {
             sentences.push("The check for lost writes is off.".to_owned());

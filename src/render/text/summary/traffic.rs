@@ -1,0 +1,46 @@
+//! The sentences on what the connections of real clients have met.
+
+use itertools::Itertools;
+use rebound_sim::results::ClientTraffic;
+
+use crate::render::text::format::{count, grouped};
+
+/// Describes the failures on the wire that a client's commands do not show, and what was not judged.
+pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> {
+    let group = &traffic.group;
+    let failures = [
+        (traffic.failed_lookups, "failed lookup"),
+        (traffic.refused_connections, "refused connection"),
+        (
+            traffic.unanswered_connections,
+            "unanswered connection attempt",
+        ),
+        (traffic.lost_connections, "lost connection"),
+        (traffic.resent_requests, "resent request"),
+    ];
+    let occurred = failures.into_iter().filter(|(number, _)| *number > 0);
+    let failures = occurred
+        .map(|(number, noun)| count(number, noun))
+        .join(", ");
+    let sentences = [
+        (!failures.is_empty())
+            .then(|| format!("{group} had {failures}; its callers may have seen errors.")),
+        (traffic.uncertain_resends > 0).then(|| {
+            let resends = grouped(traffic.uncertain_resends);
+            format!(
+                "It repeats identical requests, so {resends} of the resends may be new commands."
+            )
+        }),
+        (traffic.unread_replies > 0).then(|| {
+            format!(
+                "{group} read no reply to {}.",
+                count(traffic.unread_replies, "command")
+            )
+        }),
+        (traffic.unjudged_subscriptions > 0).then(|| {
+            let subscriptions = count(traffic.unjudged_subscriptions, "interrupted subscription");
+            format!("Messages from scripts or servers were not judged for {subscriptions}.")
+        }),
+    ];
+    sentences.into_iter().flatten()
+}
