@@ -6,6 +6,7 @@ mod failures;
 mod files;
 mod judging;
 pub mod network;
+pub mod observing;
 pub mod secrets;
 
 use serde_json::{Value, json};

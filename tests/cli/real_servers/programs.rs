@@ -68,3 +68,48 @@ fn a_program_is_a_host_on_the_network() {
     network::assert_addresses(&options);
     network::assert_tcp_rules(&["none", "real", "down", "cut", "pause", "crash"], &options);
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn reports_match_the_log_of_a_client() {
+    crate::programs::observing::assert_reports_match_logs(Some(&server("9.1.0")));
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn keys_and_flags_come_from_the_servers_command_table() {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "a"}],
+        "timeline": [{"at": "1s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}}],
+        "phases": {"load_until": "3s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    let script = r#"exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT
+        printf '%s\r\n' 'CLIENT NO-SUCH-OPTION on' 'NO-SUCH-COMMAND k' 'CLIENT REPLY OFF' \
+            'XGROUP CREATE stream g 0 MKSTREAM' 'XADD stream 1 f v' 'ZADD ranks 1 m' 'CLIENT REPLY ON' >&3
+        for request in 'ZMPOP 1 ranks MIN' 'XREADGROUP GROUP g w STREAMS stream >' 'HGET h f'; do
+            sleep 0.1; echo "$request" >&3
+        done
+        cat <&3 > /dev/null"#;
+    workspace.write("app.sh", script);
+    let mut command = workspace.command("run s.json --format json", &server("9.1.0"));
+    let output = command.args(["--", "bash", "app.sh"]).output().unwrap();
+    let run: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let figures = json!([
+        run["commands"]["served"],
+        run["writes"]["lost"],
+        run["traffic"][0]["unread_replies"],
+        run["outages"]
+    ]);
+    assert_eq!(figures, json!([6, 2, 3, null]), "{run}");
+    for key in ["ranks", "stream"] {
+        assert!(
+            run["findings"]
+                .to_string()
+                .contains(&format!(r#"key is \"{key}\""#)),
+            "{run}"
+        );
+    }
+}
