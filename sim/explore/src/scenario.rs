@@ -90,7 +90,7 @@ impl UntimedScenario {
             return refuse("Sentinels", plain);
         }
         if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
-            return refuse("a step on a zone", plain);
+            return refuse("a step on a zone or a machine", plain);
         }
         if plan.describe_known_problems().is_some() {
             return refuse("\"known_problems\"", plain);

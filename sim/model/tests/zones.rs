@@ -1,4 +1,4 @@
-//! Large clusters, and faults that target a zone.
+//! Large clusters, and faults that target a zone or a machine.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -86,4 +86,52 @@ fn a_primary_beyond_the_first_64_nodes_fails_over() {
         storms.is_none_or(|it| !it.contains_key("by-server")),
         "the bus is no storm"
     );
+}
+
+/// Returns two pods, each with a node and a Sentinel. A failover needs both Sentinels.
+fn two_pods(action: &Value) -> Value {
+    json!({
+        "name": "pods",
+        "nodes": [{"name": "a", "machine": "p"}, {"name": "b", "replica_of": "a", "machine": "q"}],
+        "sentinel": {"count": 2, "down_after": "1s", "instances": [{"machine": "p"}, {"machine": "q"}]},
+        "timeline": [
+            {"at": "1s", "do": action},
+            {"then": true, "wait_for": {"node": "b", "is": "primary", "within": "6s"}},
+        ],
+        "phases": {"faults_until": "9s", "load_until": "9s"},
+    })
+}
+
+#[test]
+fn a_sentinel_fails_with_its_machine_but_not_with_its_node() {
+    let cut =
+        json!({"from": "machine/p", "to": "outside/machine/p", "both_ways": true, "lasts": "8s"});
+    for (action, fails_over) in [
+        (json!({"crash": {"node": "a"}}), true),
+        (json!({"crash": {"node": "machine/p"}}), false),
+        (json!({"host_down": {"node": "a"}}), false),
+        (json!({"cut": cut}), false),
+    ] {
+        let plan = Arc::new(scenario::parse(&two_pods(&action).to_string(), "pods.json").unwrap());
+        let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour)
+            .run(1, &mut Vec::<Record>::new());
+        assert_eq!(
+            report.steps[1].outcome == StepOutcome::Applied,
+            fails_over,
+            "{action}"
+        );
+    }
+}
+
+#[test]
+fn a_machine_must_exist_and_be_in_one_zone() {
+    let error = |file: &Value| {
+        scenario::parse(&file.to_string(), "pods.json")
+            .unwrap_err()
+            .to_string()
+    };
+    let mut file = two_pods(&json!({"crash": {"node": "machine/r"}}));
+    assert!(error(&file).contains("no machine \"machine/r\""));
+    file["nodes"][0]["zone"] = "east".into();
+    assert!(error(&file).contains("instances[0].machine: the machine \"p\" is in two zones"));
 }

@@ -1,8 +1,8 @@
-//! Real nodes and Sentinels that restart without their volumes.
+//! Real nodes and Sentinels that restart without their volumes, or at other addresses.
 
 use serde_json::json;
 
-use super::{Workspace, findings, servers};
+use super::{Workspace, findings, server, servers};
 use crate::deployments::{no_primary, primary_crash};
 
 #[test]
@@ -66,5 +66,58 @@ fn the_old_id_of_a_moved_sentinel_still_counts_in_elections() {
             let report = workspace.json("run s.json", &server);
             assert_eq!(findings(&report), expected, "{report}");
         }
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_node_can_take_the_address_of_another_only_once_that_has_stopped() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let take_address = json!({"restart": {"node": "c", "address": "a"}});
+    let scenario = json!({
+        "name": "s",
+        "allow_several_primaries": true,
+        "config": {"repl-diskless-sync-delay": "0s"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c"}],
+        "timeline": [
+            {"at": "100ms", "do": {"crash": {"node": "c"}}},
+            {"at": "200ms", "do": take_address},
+            {"at": "300ms", "do": {"crash": {"node": "a"}}},
+            {"at": "400ms", "do": take_address},
+            {"then": true, "wait_for": {"node": "b", "is": "in-sync"}},
+            {"at": "4s", "do": {"restart": {"node": "a"}}},
+        ],
+    });
+    workspace.write("s.json", &scenario.to_string());
+    let steps = &workspace.json("run s.json", &server)["steps"];
+    assert!(
+        steps[1].to_string().contains("a was running at that"),
+        "{steps}"
+    );
+    assert_eq!(steps[4]["outcome"], "applied", "{steps}");
+    assert!(
+        steps[5].to_string().contains("c was running at that"),
+        "{steps}"
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_moved_cluster_node_announces_its_old_address_unless_it_is_told_the_new_one() {
+    let (workspace, server) = (Workspace::new(), server("7.2.4"));
+    for announce_ip in [false, true] {
+        let scenario = json!({
+            "name": "s",
+            "cluster": {"announce_ip": announce_ip},
+            "nodes": [{"name": "a"}, {"name": "b"}],
+            "timeline": [
+                {"at": "1s", "do": {"crash": {"node": "a"}}},
+                {"at": "2s", "do": {"restart": {"node": "a", "address": "moved"}}},
+                {"at": "5s", "do": {"send": {"node": "a", "run": ["CLUSTER NODES"]}}},
+            ],
+        });
+        workspace.write("s.json", &scenario.to_string());
+        let story = workspace.text("replay s.json", &server);
+        assert_eq!(story.contains("a moved:6379@"), announce_ip, "{story}");
     }
 }

@@ -40,7 +40,7 @@ pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
     }
     SetupDeployment {
         fields: json!({
-            "cluster": {},
+            "cluster": {"announce_ip": true},
             "config": config,
             "nodes": [
                 {"name": "a"},

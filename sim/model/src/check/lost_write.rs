@@ -146,7 +146,11 @@ impl Check for LostWriteCheck {
                     plan: &self.plan,
                     state,
                     ending,
-                    acknowledged_by: self.plan.addresses.node(acknowledged.acknowledged_by),
+                    acknowledged_by: state.node_at(
+                        &self.plan,
+                        acknowledged.acknowledged_by,
+                        acknowledged.at,
+                    ),
                     at: acknowledged.at,
                     write,
                 };

@@ -89,7 +89,9 @@ use rebound_scenario::results::{
     Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, NodeId};
+use rebound_server::valkey::{
+    Addr, CommandKind, Dataset, DroppedWrites, NodeId, ProcessEvent, ServerEvent,
+};
 
 /// A finding with typed fields, before it is formatted for a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -161,6 +163,8 @@ impl RawFinding {
 /// The findings of a run: counts for each cause, and the first few in full.
 #[derive(Clone, Debug)]
 pub(crate) struct Findings {
+    /// The first report of [`Cause::MissingFile`], which replaces all findings when the run ends.
+    pub(crate) missing_file: Option<String>,
     /// One entry per cause. A run has few causes, so a linear search is fine.
     by_cause: Vec<CauseFindings>,
     /// The number of findings that are kept in full for each cause.
@@ -174,6 +178,7 @@ pub(crate) struct Findings {
 impl Default for Findings {
     fn default() -> Findings {
         Findings {
+            missing_file: None,
             by_cause: Vec::new(),
             max_kept: Finding::KEPT_PER_CAUSE,
             disabled: Vec::new(),
@@ -380,6 +385,8 @@ struct CheckState {
     failovers: FailoverLog,
     /// By node. The entries stay empty if the source of the events cannot inspect its nodes.
     inspections: Vec<InspectedNodeState>,
+    /// The addresses that restarts have given to nodes, oldest first.
+    moves: Vec<(Time, Addr, NodeId)>,
 }
 
 impl CheckState {
@@ -397,8 +404,20 @@ impl CheckState {
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
             failovers: FailoverLog::new(plan),
+            moves: Vec::new(),
             inspections: vec![InspectedNodeState::default(); plan.nodes.len()],
         }
+    }
+
+    /// Returns the last node to have had `address` by the time `at`.
+    fn node_at(&self, plan: &Plan, address: Addr, at: Time) -> Option<NodeId> {
+        let latest = self
+            .moves
+            .iter()
+            .rfind(|(since, to, _)| *to == address && *since <= at);
+        latest
+            .map(|(.., node)| *node)
+            .or(plan.addresses.node(address))
     }
 
     fn inspections(&self) -> impl Iterator<Item = (NodeId, &InspectedNodeState)> {
@@ -409,6 +428,10 @@ impl CheckState {
     fn observe(&mut self, now: Time, event: &Event, kind: EventKind) {
         match kind {
             EventKind::Nodes => {
+                if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event
+                {
+                    self.moves.push((now, to, node));
+                }
                 self.primaries.observe(now, event);
                 self.role_log.observe(now, event);
                 self.failovers.observe(now, event, &self.primaries);
@@ -433,6 +456,7 @@ impl CheckState {
         self.primaries = PrimaryTracker::new(plan);
         self.role_log = RoleLog::default();
         self.chains.reset();
+        self.moves.clear();
         self.inspections.fill_with(InspectedNodeState::default);
         self.failovers = FailoverLog::new(plan);
     }

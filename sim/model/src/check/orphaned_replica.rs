@@ -126,7 +126,7 @@ impl OrphanedReplicaCheck {
         let allowed = self.plan.checks.orphaned_replica.allowed_for;
         let names = self.plan.names();
         let (name, followed) = (names.node(replica), names.listener(link.primary));
-        let upstream = self.plan.addresses.node(link.primary);
+        let upstream = state.node_at(&self.plan, link.primary, end);
         // A cluster replica follows a node, wherever it is. Any other follows an address.
         let moved = upstream.and_then(|node| self.moves[usize::from(node.0)]);
         let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());

@@ -51,7 +51,7 @@ impl Check for StaleRedirectCheck {
         if self.plan.dns_name_at(to).is_some() {
             return;
         }
-        let target = self.plan.addresses.node(to);
+        let target = state.node_at(&self.plan, to, now);
         let (cause, was) = match target.map(|node| primaries.status_of(node)) {
             Some(NodeRoleOrDown::Primary) => return,
             Some(NodeRoleOrDown::Replica) => (Cause::ToReplica, "which was a replica"),

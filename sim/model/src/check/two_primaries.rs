@@ -55,7 +55,7 @@ impl Check for TwoPrimariesCheck {
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(..) = event {
             if self.any {
-                self.acknowledge(event);
+                self.acknowledge(now, event, state);
             }
         } else if let Some((shard, accepting)) = state.primaries.changed() {
             self.update_overlap(now, shard, accepting, state, findings);
@@ -72,7 +72,7 @@ impl Check for TwoPrimariesCheck {
 impl TwoPrimariesCheck {
     /// Counts the acknowledged writes of a command that ended.
     #[cold]
-    fn acknowledge(&mut self, event: &Event) {
+    fn acknowledge(&mut self, now: Time, event: &Event, state: &CheckState) {
         if let Event::Client(
             _,
             ClientEvent::Ended {
@@ -82,7 +82,7 @@ impl TwoPrimariesCheck {
                 ..
             },
         ) = event
-            && let Some(node) = self.plan.addresses.node(*from)
+            && let Some(node) = state.node_at(&self.plan, *from, now)
         {
             self.acknowledged_writes[usize::from(node.0)] += u64::from(writes.count);
         }

@@ -91,7 +91,9 @@ impl DnsResolver {
         self.addresses.0.push((now, process, to));
     }
 
-    pub(crate) fn set_running(&mut self, now: Time, process: InstanceId, is_running: bool) {
+    /// Shows or hides a process in the records that can vanish.
+    #[doc(hidden)]
+    pub fn set_running(&mut self, now: Time, process: InstanceId, is_running: bool) {
         if self.plan.dns().is_configured {
             self.is_running.0.push((now, process, is_running));
         }

@@ -3,7 +3,7 @@
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
 use crate::trace::{Event as TraceEvent, FaultKind};
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_net::ConnId;
 use rebound_scenario::scenario::{RestartChanges, RestartVersion, VacatedAddressMode};
 use rebound_server::sentinel::InstanceId;
@@ -75,7 +75,10 @@ impl ActiveRun<'_> {
     ) {
         let can_start = match process {
             InstanceId::Node(id) => {
-                !self.node_mut(id).has_process(sched.now()) && self.node_mut(id).down_faults == 0
+                self.address_holder(id, Some(changes), sched.now())
+                    .is_none()
+                    && !self.node_mut(id).has_process(sched.now())
+                    && self.node_mut(id).down_faults == 0
             }
             InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].can_start(),
         };
@@ -119,6 +122,43 @@ impl ActiveRun<'_> {
         version.expect("the index was taken from changes with a version")
     }
 
+    /// Returns the other node that is using the address at which `id` would start.
+    pub(super) fn address_holder(
+        &self,
+        id: NodeId,
+        changes: Option<&RestartChanges>,
+        now: Time,
+    ) -> Option<NodeId> {
+        let addresses = &self.state.addresses;
+        let new = changes.and_then(|changes| changes.address);
+        let address = new.map_or(addresses.current(id), |(to, _)| to);
+        addresses.node(address).filter(|other| {
+            *other != id
+                && addresses.current(*other) == address
+                && self.state.nodes[usize::from(other.0)].has_process(now)
+        })
+    }
+
+    /// Gives a booting node its address back, if another has had it meanwhile. Returns `false` if that
+    /// node is still there.
+    pub(super) fn reclaim_address(&mut self, id: NodeId, sched: &mut Scheduler) -> bool {
+        let (now, address) = (sched.now(), self.state.addresses.current(id));
+        if let Some(holder) = self.address_holder(id, None, now) {
+            let plan = &self.state.plan;
+            let text = format!(
+                "(it cannot start, because {} has its address)",
+                plan.node_name(holder)
+            );
+            self.sink.log(now, plan.node_host(id), &text);
+            self.node_mut(id).forget_past_launches(now);
+            return false;
+        }
+        if self.state.addresses.node(address) != Some(id) {
+            self.move_node(id, address, VacatedAddressMode::Silent, sched);
+        }
+        true
+    }
+
     fn vacate(&mut self, from: Addr, to: Addr, mode: VacatedAddressMode) {
         let refusing = &mut self.state.refusing_addresses;
         if mode == VacatedAddressMode::Refuses {
@@ -131,6 +171,7 @@ impl ActiveRun<'_> {
         self.vacate(self.state.addresses.current(id), to, old);
         let state = &mut *self.state;
         state.addresses.move_node(id, to);
+        state.addresses.reserve(to, id);
         for model in &mut state.modelled_sentinels {
             model.sentinel.set_replica_address(id, to);
         }

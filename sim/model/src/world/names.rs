@@ -39,7 +39,7 @@ impl ActiveRun<'_> {
     /// Resolves `address` for a new connection. Returns `None` if it belongs to no node and no
     /// name.
     pub(super) fn resolve_node(&mut self, address: Addr) -> Option<NodeId> {
-        let node = self.state.plan.addresses.node(address);
+        let node = self.state.addresses.node(address);
         node.or_else(|| {
             let targets = &mut self.state.dns_targets[self.state.plan.dns_name_at(address)?];
             let node = targets.nodes[targets.connections % targets.nodes.len()];

@@ -66,6 +66,15 @@ impl NodeHost {
         !self.alive && self.launches.iter().any(|at| *at + self.config.boot <= now)
     }
 
+    /// Returns the end of the boot time that is running at `now`, if one is.
+    pub(super) fn boots_until(&self, now: Time) -> Option<Time> {
+        let begun = self.launches.iter().filter(|at| **at <= now);
+        begun
+            .map(|at| *at + self.config.boot)
+            .min()
+            .filter(|end| *end > now)
+    }
+
     /// Voids the launches up to `now`. A restart that is planned for later still happens.
     pub(super) fn forget_past_launches(&mut self, now: Time) {
         self.launches.retain(|at| *at > now);
@@ -96,7 +105,10 @@ impl ActiveRun<'_> {
         if is_stale || node.alive || node.down_faults > 0 || node.stop_faults > 0 {
             return;
         }
-        node.alive = true;
+        if restarted && !self.reclaim_address(id, sched) {
+            return;
+        }
+        self.node_mut(id).alive = true;
         if restarted {
             self.state
                 .resolver

@@ -309,6 +309,15 @@ impl ActiveRun<'_> {
     }
 
     fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
+        if cause == Cause::MissingFile {
+            self.state
+                .recorder
+                .checks
+                .findings
+                .missing_file
+                .get_or_insert(why);
+            return;
+        }
         let found = || RawFinding::of_nodes(cause, now, why);
         self.state.recorder.checks.findings.add(cause, found);
     }

@@ -159,9 +159,19 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Restarts a Sentinel, unless it is running or its host is down.
+    /// Restarts a Sentinel, unless it is running or its host is down. If its machine is booting, it
+    /// starts together with the node there.
     pub(super) fn restart_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        if self.sentinel_host(id).can_start() {
+        if let [InstanceId::Node(node), ..] = *self
+            .state
+            .plan
+            .zones
+            .on_machine_of(InstanceId::Sentinel(id))
+            && let Some(at) = self.node_mut(node).boots_until(sched.now())
+            && self.sentinel_host(id).can_start()
+        {
+            sched.schedule(at, ScheduledEvent::SentinelBoot(id).into());
+        } else if self.sentinel_host(id).can_start() {
             self.trace_sentinel(id, Note::StartsAgain, sched.now());
             self.start_sentinel(id, true, sched);
         }

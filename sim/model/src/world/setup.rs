@@ -24,8 +24,8 @@ use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{NetworkPathPlan, Plan};
 use rebound_server::sentinel::{InstanceId, SentinelHelloInterner, SentinelId};
 use rebound_server::valkey::{
-    AddressBook, Behaviour, InitialClusterLayout, Message, MessagePayloadStore, NodeId,
-    RedirectLoopGuard, WriteId,
+    Behaviour, InitialClusterLayout, Message, MessagePayloadStore, NodeId, RedirectLoopGuard,
+    WriteId,
 };
 
 /// In a larger cluster, the bus connections that a node opens share their random streams.
@@ -309,10 +309,12 @@ impl WorldState {
         net.reset();
         for (id, node) in node_ids(plan).zip(nodes) {
             *node = NodeHost::new(plan, id);
-            addresses.move_node(id, AddressBook::of(id));
         }
         for (id, model) in node_ids(plan).zip(modelled_servers) {
             model.reset(initial_behaviour(plan, id, behaviour), plan.root_of(id));
+        }
+        if plan.changes_addresses() {
+            addresses.clone_from(&plan.addresses);
         }
         refusing_addresses.clear();
         terminated.clear();

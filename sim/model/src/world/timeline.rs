@@ -153,6 +153,16 @@ impl ActiveRun<'_> {
         if let ActionTarget::Program(group) = action.target() {
             return self.program_obstacle(group, description.requires);
         }
+        let holder = if let TimelineAction::RestartWith(InstanceId::Node(id), changes) = action {
+            self.address_holder(*id, Some(changes), now)
+        } else if let TimelineAction::Restart(id) = action {
+            self.address_holder(*id, None, now)
+        } else {
+            None
+        };
+        if let Some(holder) = holder {
+            return Some(TimelineStepProblem::AddressInUse(holder));
+        }
         self.unmet_requirement(process?, description.requires?, now)
     }
 

@@ -52,6 +52,8 @@ impl TraceRecorder {
         });
         if let Some(problems) = plan.describe_known_problems() {
             self.checks.replace_findings(Cause::KnownProblem, problems);
+        } else if let Some(why) = self.checks.findings.missing_file.take() {
+            self.checks.replace_findings(Cause::MissingFile, why);
         } else if behaviour.binaries().is_none()
             && let Some(setting) = plan.unsimulated_setting()
         {

@@ -312,6 +312,9 @@ pub enum Cause {
     NoCommands,
     /// Two identical writes may have been one command or two.
     IdenticalRequests,
+
+    /// A script lacked a file or a program of its image.
+    MissingFile,
 }
 
 impl From<StallReason> for Cause {
@@ -434,9 +437,10 @@ impl Cause {
             | Cause::UnsyncedRename
             | Cause::MissingAfterRestart
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
-            Cause::UnsimulatedSetting | Cause::UnsimulatedCommand | Cause::KnownProblem => {
-                CheckId::NotSimulated
-            }
+            Cause::UnsimulatedSetting
+            | Cause::UnsimulatedCommand
+            | Cause::KnownProblem
+            | Cause::MissingFile => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::ExitCode | Cause::FatalSignal | Cause::UnfinishedScript => {
                 CheckId::ProgramFailed

@@ -34,7 +34,8 @@ pub struct AccessSettings {
 
 impl AccessSettings {
     /// Applies validated settings in the order of the file.
-    fn apply<'a>(&mut self, settings: impl Iterator<Item = &'a ServerSetting>) {
+    #[doc(hidden)]
+    pub fn apply<'a>(&mut self, settings: impl Iterator<Item = &'a ServerSetting>) {
         let mut default_user_rules = None;
         for (name, value) in settings {
             let words = split_config_line(value).unwrap_or_default();

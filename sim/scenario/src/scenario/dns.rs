@@ -28,7 +28,7 @@ pub struct DnsPlan {
 pub struct DnsRecord {
     /// The name with its domain, in lower case.
     pub name: String,
-    /// The length of the name without `dns.domain`.
+    /// The length of the name without `dns.domain` or the suffix of a Kubernetes Service.
     pub(super) short_length: usize,
     pub target: DnsTarget,
     /// The entry of the address book that stands for the name, if one does.

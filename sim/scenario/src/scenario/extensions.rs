@@ -18,6 +18,8 @@ pub struct PlanExtensions {
     pub checks: ExtendedChecksConfig,
     /// True for a variation that is only tried, and whose servers' logs are therefore not kept.
     pub is_trial: bool,
+    /// The value of `cluster.announce_ip`.
+    pub announces_cluster_ip: bool,
     pub(super) dns: DnsPlan,
     /// The programs that the command line has added.
     pub(super) programs: Option<ProgramPlan>,

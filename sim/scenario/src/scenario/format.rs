@@ -130,6 +130,8 @@ pub struct ClusterSection {
     pub keys_per_tag: Option<u32>,
     /// Allows slots that no node owns at the start. Default false.
     pub uncovered: bool,
+    /// Sets `cluster-announce-ip` of a real node that restarts at a new address. Default false.
+    pub announce_ip: bool,
 }
 
 fn zones_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
@@ -168,6 +170,10 @@ pub struct NodeSection {
     /// Its availability zone. Faults and paths refer to zone `a` as `zone/a`. Default: none.
     #[serde(default)]
     pub zone: Option<String>,
+    /// The machine or pod that it shares with other processes, which lose power together. Faults and
+    /// paths refer to machine `a` as `machine/a`. Default: one of its own.
+    #[serde(default)]
+    pub machine: Option<String>,
 }
 
 /// A name that resolves to nodes.
@@ -365,6 +371,8 @@ pub struct SentinelInstanceSection {
     pub volume: Option<bool>,
     /// Its availability zone. Default: none.
     pub zone: Option<String>,
+    /// The machine or pod that it shares with other processes. Default: one of its own.
+    pub machine: Option<String>,
 }
 
 /// A timeline step: `do` an action `at` a time, `when` a trigger fires, or `then`, after the

@@ -68,6 +68,15 @@ impl Plan {
                 self.names().party(*process)
             ));
         }
+        if let TimelineAction::RestartWith(InstanceId::Node(node), changes) = action
+            && let Some((address, _)) = changes.address
+            && self.addresses.node(address) != Some(*node)
+        {
+            return Some(format!(
+                "{} restarts at the address of another node",
+                self.node_name(*node)
+            ));
+        }
         let is_outage = matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown);
         let restarts =
             action.kind() == ActionKind::Restart || is_outage && action.duration().is_some();

@@ -11,7 +11,7 @@ use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
 use rebound_net::{Direction, HostId, LatencyLossProfile, TcpTimers};
-use rebound_server::sentinel::{SentinelConfig, SentinelEvent, SentinelId};
+use rebound_server::sentinel::{InstanceId, SentinelConfig, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
 };
@@ -619,18 +619,18 @@ impl Plan {
                 .is_some_and(|client| self.group_of(client.0).0 == group),
             HostSelector::Sentinels => self.sentinel_at(host).is_some(),
             HostSelector::Sentinel(sentinel) => self.sentinel_host(sentinel) == host,
-            HostSelector::Zone(zone) => self.zone_of(host) == Some(zone),
-            HostSelector::OutsideZone(zone) => self.zone_of(host) != Some(zone),
+            HostSelector::Zone(zone) => self.is_in_zone(host, zone),
+            HostSelector::OutsideZone(zone) => !self.is_in_zone(host, zone),
         }
     }
 
-    fn zone_of(&self, host: HostId) -> Option<ZoneId> {
-        if let Some(sentinel) = self.sentinel_at(host) {
-            return self.zones.of_sentinel(sentinel);
-        }
-        match self.node_at(host) {
-            Some(node) => self.zones.of_node(node),
-            None => (self.zones).of_group(self.group_of(self.client_at(host)?.0).0),
+    fn is_in_zone(&self, host: HostId, zone: ZoneId) -> bool {
+        let sentinel = self.sentinel_at(host).map(InstanceId::Sentinel);
+        match sentinel.or_else(|| self.node_at(host).map(InstanceId::Node)) {
+            Some(process) => self.zones.contains(zone, process),
+            None => self
+                .client_at(host)
+                .is_some_and(|client| self.zones.of_group(self.group_of(client.0).0) == Some(zone)),
         }
     }
 }

@@ -83,7 +83,7 @@ const LIMITS: [ModelLimit; 11] = [
             let mut steps = plan.timeline.iter();
             plan.cluster.is_some()
             && steps.any(|step| {
-                matches!(step.action, TimelineAction::Zone(..))
+                matches!(step.action, TimelineAction::Zone(zone, _) if !plan.zones.is_machine(zone))
                     && matches!(step.occasion, StepTiming::At(at) if at < Time::ZERO + Duration::secs(4))
             })
         },

@@ -12,6 +12,7 @@ mod kept_logs;
 mod key_specs;
 mod log_folding;
 pub(super) mod padding;
+mod routing;
 mod sanitizer;
 mod server;
 

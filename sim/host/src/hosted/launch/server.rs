@@ -354,9 +354,9 @@ impl RealServerInstance {
         }
         let seed = self.draw_seed(chooser);
         let ip = self.address.ip().to_string();
-        // As in a pod, `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
+        // `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
         let arguments: &[&str] = match self.id {
-            InstanceId::Node(_) if self.has_moved && plan.cluster.is_some() => {
+            InstanceId::Node(_) if self.has_moved && plan.extensions().announces_cluster_ip => {
                 &[CONFIG_FILE, "--bind", &ip, "--cluster-announce-ip", &ip]
             }
             InstanceId::Node(_) if self.has_moved => &[CONFIG_FILE, "--bind", &ip],

@@ -23,7 +23,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::atomicity::TransactionFraming;
 use super::sentinel_refusals::first_refusal;
 use super::stream_arrivals::StreamArrivals;
-use crate::hosted::addresses;
+
 use crate::hosted::launch::{RealServers, is_script_socket, owning_server};
 use crate::hosted::observe::{Observers, ReplIdAndShardMap};
 use crate::kernel::FileId;
@@ -163,18 +163,9 @@ impl PeerLinks {
         effects: &mut Vec<Effect>,
     ) {
         let id = servers[owning_server(socket)].id();
-        let ip = *to.ip();
-        let Some((mut to, on_bus)) = addresses::resolve_destination(&self.plan, to) else {
+        let Some((to, on_bus)) = servers.destination_of(to) else {
             return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
-        // A process that has moved no longer answers at its old address.
-        if let ConnectDestination::Host(host) = to
-            && let Some(process) = addresses::process_at(&self.plan, host)
-            && *servers[servers.index_of(process)].address().ip() != ip
-            && let Some(address) = addresses::addr_of(&self.plan, ip)
-        {
-            to = ConnectDestination::Vacated(host, address);
-        }
         let from = match id {
             InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
             InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(id),

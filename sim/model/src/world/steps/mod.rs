@@ -26,6 +26,8 @@ pub(super) enum TimelineStepProblem {
     AfterHealing,
     NotRunning(InstanceId),
     AlreadyRunning(InstanceId),
+    /// This other node was at the address of a restart.
+    AddressInUse(NodeId),
     StillBooting(NodeId),
     /// The program of the group at this index was in the wrong state, which the text gives.
     ProgramState(usize, &'static str),

@@ -73,6 +73,9 @@ pub(super) fn describe_problem(
             plan.limits.heal_at
         ),
         TimelineStepProblem::NotRunning(dead) => format!("{} was not running.", process(dead)),
+        TimelineStepProblem::AddressInUse(holder) => {
+            format!("{} was running at that address.", plan.node_name(holder))
+        }
         TimelineStepProblem::AlreadyRunning(alive) => {
             format!("{} was still running.", process(alive))
         }

@@ -71,8 +71,12 @@ impl DnsPlanBuilder<'_> {
     /// Adds a record with the section's settings, and returns its index.
     fn add(&mut self, name: &str, target: DnsTarget) -> usize {
         let name = name.trim_end_matches('.').to_ascii_lowercase();
+        // A pod's search list supplies `NAMESPACE.svc.DOMAIN`.
+        let in_namespace = name
+            .split_once(".svc.")
+            .and_then(|(head, _)| head.rfind('.'));
         self.plan.records.push(DnsRecord {
-            short_length: name.len(),
+            short_length: in_namespace.unwrap_or(name.len()),
             name,
             target,
             address: None,
@@ -101,6 +105,9 @@ impl DnsPlanBuilder<'_> {
                 number += 1;
             }
             let index = self.add(&name, DnsTarget::Processes(vec![process]));
+            // The short name of a host is its `hostname`, which is the whole of its node's name.
+            let record = &mut self.plan.records[index];
+            record.short_length = record.name.len();
             self.plan.hosts.push((process, index));
             if let Some(domain) = &self.section.domain {
                 require_host_name("dns.domain", domain)?;

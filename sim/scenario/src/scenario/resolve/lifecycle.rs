@@ -104,6 +104,13 @@ fn reserve(
         .iter()
         .find(|(own, _)| *own == addr)
         .map(|(_, id)| InstanceId::Sentinel(*id));
+    // Only the run shows whether the other node has left the address by then.
+    if matches!(process, InstanceId::Node(_))
+        && addresses.node(addr).is_some()
+        && context.real.extensions.dns.record_at(addr).is_none()
+    {
+        return Ok(addr);
+    }
     let is_taken = match addresses.node(addr).map(InstanceId::Node).or(sentinel) {
         Some(owner) => owner != process,
         None => addr < context.names.first_free_address(),
@@ -111,7 +118,7 @@ fn reserve(
     if is_taken {
         bail!(
             path,
-            "{found} belongs to another node or to a name: expected an unused address"
+            "{found} belongs to a Sentinel or to a name: expected an unused address, or that of a stopped node"
         );
     }
     match process {

@@ -8,7 +8,7 @@ use super::{FieldError, Result, check, zones};
 use crate::scenario::format::{DnsName, ScenarioFile};
 use crate::scenario::plan::{HostSelector, SENTINEL};
 use crate::scenario::string_or_object::{BehaviourName, NameList, PathEndHosts};
-use crate::scenario::zones::{INSIDE, OUTSIDE, ZoneLayout};
+use crate::scenario::zones::{INSIDE, MACHINE, OUTSIDE, ZoneLayout};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::behaviour_named;
@@ -110,6 +110,8 @@ impl<'s> ScenarioNameTable<'s> {
         let sentinels: Vec<&str> = self.sentinels().collect();
         if self.sentinel(name).is_some() {
             format!("\"{name}\" is a Sentinel: expected a node")
+        } else if name.starts_with(MACHINE) {
+            format!("{} is a machine: expected a node", quoted(name))
         } else if name.starts_with(INSIDE) {
             format!("{} is a zone: expected a node", quoted(name))
         } else if self.zones.find(name).is_some() {
@@ -202,8 +204,8 @@ impl<'s> ScenarioNameTable<'s> {
             _ => {}
         }
         let path = path.into();
-        if let Some(zone) = name.strip_prefix(INSIDE) {
-            return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::Zone);
+        if let Some(zone) = zones::resolve_target(&self.zones, &path, name)? {
+            return Ok(HostSelector::Zone(zone));
         }
         if let Some(zone) = name.strip_prefix(OUTSIDE) {
             return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::OutsideZone);

@@ -224,6 +224,10 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         }
         plan.extensions.known_problems.push(problem.clone());
     }
+    plan.extensions.announces_cluster_ip = scenario
+        .cluster
+        .as_ref()
+        .is_some_and(|cluster| cluster.announce_ip);
     plan.extensions.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
 }

@@ -1,11 +1,14 @@
-//! Validation of zones, and of the actions that target one.
+//! Validation of zones and machines, and of the actions that target one.
 
 use super::names::ScenarioNameTable;
+use super::real::resolve_process;
 use super::{FieldError, Result, check};
 use crate::scenario::action::TimelineAction;
 use crate::scenario::format::{ActionSpec, ScenarioFile};
-use crate::scenario::zones::{INSIDE, ZoneId, ZoneLayout};
+use crate::scenario::zones::{INSIDE, MACHINE, ZoneId, ZoneLayout};
+use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::text::{no_such, quoted};
+use rebound_server::valkey::NodeId;
 
 /// The maximum number of actions on single nodes in a scenario. A run numbers its faults with 16
 /// bits.
@@ -36,7 +39,105 @@ pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
             .map(|it| intern(&mut zones, &path(), it));
         zones.sentinels.push(zone.transpose()?);
     }
+    collect_machines(scenario, &mut zones)?;
     Ok(zones)
+}
+
+fn collect_machines(scenario: &ScenarioFile, zones: &mut ZoneLayout) -> Result<()> {
+    let nodes = (0..=u16::MAX)
+        .zip(&scenario.nodes)
+        .filter_map(|(index, node)| {
+            Some((
+                node.machine.as_ref()?,
+                format!("nodes[{index}].machine"),
+                InstanceId::Node(NodeId(index)),
+            ))
+        });
+    let instances = scenario
+        .sentinel
+        .iter()
+        .flat_map(|section| &section.instances);
+    let sentinels = (0..=u8::MAX)
+        .zip(instances)
+        .filter_map(|(index, sentinel)| {
+            Some((
+                sentinel.machine.as_ref()?,
+                format!("sentinel.instances[{index}].machine"),
+                InstanceId::Sentinel(SentinelId(index)),
+            ))
+        });
+    for (name, path, process) in nodes.chain(sentinels) {
+        check::require_identifier(&path, name)?;
+        let target = format!("{MACHINE}{name}");
+        let Some(index) = zones
+            .machines
+            .iter()
+            .position(|(known, _)| *known == target)
+        else {
+            zones.machines.push((target, vec![process]));
+            continue;
+        };
+        if zones.of_process(zones.machines[index].1[0]) != zones.of_process(process) {
+            bail!(
+                path,
+                "the machine {} is in two zones: expected the same \"zone\" for all its processes",
+                quoted(name)
+            );
+        }
+        zones.machines[index].1.push(process);
+    }
+    Ok(())
+}
+
+/// Resolves a machine's name, with its prefix.
+fn resolve_machine(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+    zones
+        .machine_ids()
+        .find(|machine| zones.name(*machine) == name)
+        .ok_or_else(|| {
+            let names: Vec<&str> = zones
+                .machine_ids()
+                .map(|machine| zones.name(machine))
+                .collect();
+            let message = if names.is_empty() {
+                format!(
+                    "no machine {}: expected a \"machine\" at some node",
+                    quoted(name)
+                )
+            } else {
+                no_such("machine", "machines", name, &names)
+            };
+            FieldError::new(path, message)
+        })
+}
+
+/// Returns the zone or the machine that `name` stands for, if it has the prefix of one.
+pub(super) fn resolve_target(zones: &ZoneLayout, path: &str, name: &str) -> Result<Option<ZoneId>> {
+    let name = name
+        .strip_prefix(INSIDE)
+        .or(name.starts_with(MACHINE).then_some(name));
+    name.map(|name| resolve_zone(zones, path, name)).transpose()
+}
+
+/// Returns the nodes and Sentinels with their names.
+fn processes<'n>(names: &'n ScenarioNameTable<'_>) -> impl Iterator<Item = (InstanceId, &'n str)> {
+    let nodes = (0..names.zones.nodes.len() as u16).map(NodeId);
+    let sentinels = (0..=u8::MAX).map(SentinelId).map(InstanceId::Sentinel);
+    nodes
+        .map(|node| (InstanceId::Node(node), names.node_name(node)))
+        .chain(sentinels.zip(names.sentinels()))
+}
+
+/// Returns the machine that the process called `name` shares with others.
+fn shared_machine(name: &str, names: &ScenarioNameTable<'_>) -> Option<ZoneId> {
+    let (process, zones) = (
+        resolve_process(String::new(), name, names).ok()?,
+        &names.zones,
+    );
+    let machine = zones
+        .machine_ids()
+        .find(|machine| zones.contains(*machine, process));
+    machine.filter(|_| zones.on_machine_of(process).len() > 1)
 }
 
 fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
@@ -47,8 +148,11 @@ fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
     }))
 }
 
-/// Resolves a zone's name, without its prefix.
+/// Resolves a zone's name without its prefix, or a machine's with it.
 pub(super) fn resolve_zone(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+    if name.starts_with(MACHINE) {
+        return resolve_machine(zones, path, name);
+    }
     zones.find(name).ok_or_else(|| {
         let names: Vec<&str> = zones.iter().map(|zone| zones.name(zone)).collect();
         let message = if names.is_empty() {
@@ -61,7 +165,7 @@ pub(super) fn resolve_zone(zones: &ZoneLayout, path: &str, name: &str) -> Result
     })
 }
 
-/// Resolves an action with `resolve`, once for each process if it targets a zone.
+/// Resolves an action with `resolve`, once for each process if it targets a zone or a machine.
 pub(super) fn resolve_action(
     path: &str,
     written: &ActionSpec,
@@ -69,20 +173,23 @@ pub(super) fn resolve_action(
     mut resolve: impl FnMut(&ActionSpec) -> Result<TimelineAction>,
 ) -> Result<TimelineAction> {
     let mut single = written.clone();
-    let target = single.node_or_zone_mut();
-    let Some(name) = target.and_then(|target| target.strip_prefix(INSIDE)) else {
+    let Some(name) = single.node_or_zone_mut() else {
         return resolve(written);
     };
     let path = format!("{path}.{}.node", written.kind().name());
-    let zone = resolve_zone(&names.zones, &path, name)?;
+    // A machine cannot lose power for only one of its processes.
+    let is_power_loss = matches!(written, ActionSpec::HostDown { .. });
+    let target = resolve_target(&names.zones, &path, name)?;
+    let Some(zone) = target.or_else(|| is_power_loss.then(|| shared_machine(name, names))?) else {
+        return resolve(written);
+    };
     let mut actions = Vec::new();
-    let nodes = names.zones.nodes_in(zone).map(|node| names.node_name(node));
     let suits_sentinels = !matches!(written, ActionSpec::Refuse { .. } | ActionSpec::Slow { .. });
-    let sentinels = names
-        .sentinels()
-        .zip(&names.zones.sentinels)
-        .filter_map(|(name, own)| (suits_sentinels && *own == Some(zone)).then_some(name));
-    for member in nodes.chain(sentinels) {
+    let members = processes(names).filter(|(process, _)| {
+        names.zones.contains(zone, *process)
+            && (suits_sentinels || matches!(process, InstanceId::Node(_)))
+    });
+    for (_, member) in members {
         if let Some(node) = single.node_or_zone_mut() {
             member.clone_into(node);
         }
@@ -91,7 +198,12 @@ pub(super) fn resolve_action(
     if actions.is_empty() {
         bail!(
             path,
-            "the zone has only clients or Sentinels: expected one with nodes"
+            "the {} has only clients or Sentinels: expected one with nodes",
+            if names.zones.is_machine(zone) {
+                "machine"
+            } else {
+                "zone"
+            }
         );
     }
     Ok(TimelineAction::Zone(zone, actions))

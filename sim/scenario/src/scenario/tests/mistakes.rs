@@ -148,7 +148,6 @@ fn contradictions() {
         /timeline/- | {"then": true, "wait_for": {"is": "cluster-healthy"}} | timeline[0].wait_for.is | no cluster state
         /timeline/- | {"then": true, "wait_for": {"node": "old", "is": "accepted"}} | timeline[0].wait_for.node | concerns the previous step
         /timeline | [{"at": "1s", "do": {"send": {"node": "old", "run": ["PING"]}}}, {"then": true, "wait_for": {"is": "accepted"}}] | timeline[1].wait_for.is | cannot follow
-        /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "new"}}} | timeline[0].do.restart.address | belongs to another node
         /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "x:1"}}} | timeline[0].do.restart.address | keeps its port
         /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "old_address": "silent"}}} | timeline[0].do.restart.old_address | does not change
         /timeline/- | {"when": {"node": "old", "becomes": "replica"}, "not_before": "6s", "do": {"crash": {"node": "old"}}} | timeline[0].not_before | not before phases.faults_until
