@@ -24,7 +24,7 @@ mod timeline;
 pub use choice::describe_choice;
 pub use flagged::first_flagged;
 pub use focus::ClusterFocus;
-pub use format::{count, grouped, join_or_count};
+pub use format::{count, grouped, join_or_count, short_span};
 pub use large_cluster::is_routine_bus_event;
 pub use run::{
     ActiveFaultReport, ChangedHost, ClientStateReport, Hop, NodeStateReport, OpenCommandReport,

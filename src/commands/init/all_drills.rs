@@ -5,13 +5,13 @@ use std::sync::Arc;
 use itertools::Itertools;
 use rebound_batch::explain::WorstOutages;
 use rebound_batch::verify::RunSpec;
+use rebound_import::drill::START;
+use rebound_import::options::FailoverDrill;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::drill::START;
-use super::options::FailoverDrill;
 use crate::arguments::{RealServerArguments, RunArguments, check_model_can_run};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;

@@ -1,53 +1,30 @@
 //! `rebound init`: generates a failover scenario from a deployment's configuration files.
 //!
-//! `input` recognises and parses each file, with `containers` for manifests. `deployment` collects
-//! their content, `scenario` turns that into servers and clients, and `drill` adds the steps.
-//!
-//! The inputs hold passwords. A value is therefore copied or quoted only if its setting is known to
-//! be harmless or it is masked, and an error about a line never quotes the line.
+//! `rebound-import` reads the files and builds the scenario.
 
-mod access;
 mod all_drills;
-mod catalog;
-mod clients;
-mod containers;
-mod deployment;
-mod directive;
-mod drill;
-mod include;
-mod input;
-mod network;
-mod notes;
 mod options;
-mod process;
 mod report;
-mod scenario;
-mod sentinel;
-mod servers;
-mod service;
-mod settings;
-mod source;
-mod template;
-mod topology;
-mod versions;
-mod warnings;
 
 use std::path::Path;
 
 use clap::ValueEnum;
 use itertools::Itertools;
 use rebound_batch::files;
+use rebound_import::deployment::ImportedDeployment;
+use rebound_import::drill;
+use rebound_import::files::InitInputs;
+use rebound_import::notes::ImportNotes;
+use rebound_import::options::{FailoverDrill, ImportOptions};
+use rebound_import::source::{self, InputText};
 use serde_json::Value;
 
-use crate::arguments::report_all;
+use crate::arguments::{report_all, stdin};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
 use all_drills::DrillOutcome;
-use deployment::ImportedDeployment;
-use input::InitInputs;
-use notes::ImportNotes;
 pub use options::Arguments;
-use options::{DrillSelection, FailoverDrill};
+use options::DrillSelection;
 pub use report::InitReport;
 
 /// The most errors that are printed.
@@ -92,10 +69,26 @@ fn check_output(path: &Path, arguments: &Arguments) -> Result<(), Failure> {
     Ok(files::probe(path)?)
 }
 
-fn read_deployment(arguments: &Arguments) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+fn read_input(path: &Path) -> Result<InputText, String> {
+    if path != Path::new(stdin::ARGUMENT) {
+        return InputText::read(path);
+    }
+    let bytes = stdin::bytes().map_err(|why| format!("cannot read standard input: {why}"))?;
+    InputText::decode(path, bytes)
+}
+
+fn read_deployment(
+    arguments: &Arguments,
+    options: &ImportOptions,
+) -> Result<(ImportedDeployment, ImportNotes), Failure> {
     let mut notes = ImportNotes::default();
-    let inputs = InitInputs::read(&arguments.files, &mut notes);
-    let deployment = ImportedDeployment::collect(inputs, arguments, &mut notes);
+    let texts = arguments
+        .files
+        .iter()
+        .filter_map(|path| notes.accept(read_input(path)))
+        .collect();
+    let inputs = InitInputs::parse(texts, &mut notes);
+    let deployment = ImportedDeployment::collect(inputs, options, &mut notes);
     notes.remove_repetitions();
     if !notes.errors.is_empty() {
         let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
@@ -128,11 +121,14 @@ fn build(
     arguments: &Arguments,
     out: &Output,
 ) -> Result<InitReport, Failure> {
-    let (deployment, mut notes) = read_deployment(arguments)?;
+    let options = arguments.import_options()?;
+    let (deployment, mut notes) = read_deployment(arguments, &options)?;
     let mut plan_of = |drill| {
         // A drill that does not fit leaves no notes.
         let mut own = notes.clone();
-        scenario::build(&deployment, drill, arguments, &mut own).inspect(|_| notes = own)
+        drill::build(&deployment, drill, &options, &mut own)
+            .map(|built| built.plan)
+            .inspect(|_| notes = own)
     };
     let plan = match selection {
         Some(DrillSelection::One(drill)) => plan_of(drill),

@@ -4,9 +4,10 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum, value_parser};
-use rebound_sim::scenario::ScenarioOverride;
+use rebound_import::options::{DeploymentMode, FailoverDrill, ImportOptions, MAX_CLIENTS};
 
 use crate::arguments::{OverrideArguments, RealServerArguments};
+use crate::exit::Failure;
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
@@ -53,33 +54,6 @@ pub struct Arguments {
     pub(super) servers: RealServerArguments,
 }
 
-/// The most clients that a scenario can have.
-pub const MAX_CLIENTS: u32 = 100_000;
-
-/// An operation or a fault to rehearse.
-// Doc comments on the variants would switch the help to its long layout.
-#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
-#[strum(serialize_all = "kebab-case")]
-pub enum FailoverDrill {
-    PlannedFailover,
-    PrimaryCrash,
-    HostLoss,
-    Partition,
-    RollingRestart,
-    RollingUpgrade,
-    AllPodsRestart,
-    ZoneLoss,
-}
-
-impl FailoverDrill {
-    pub fn is_rolling(self) -> bool {
-        matches!(
-            self,
-            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
-        )
-    }
-}
-
 /// The value of `--drill`.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum DrillSelection {
@@ -94,15 +68,6 @@ fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
     PossibleValuesParser::new(names.chain([PossibleValue::new("all")])).map(|name| {
         FailoverDrill::from_str(&name, false).map_or(DrillSelection::All, DrillSelection::One)
     })
-}
-
-/// The way in which a deployment replaces a primary.
-#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
-#[strum(serialize_all = "kebab-case")]
-pub enum DeploymentMode {
-    Standalone,
-    Sentinel,
-    Cluster,
 }
 
 impl Arguments {
@@ -127,22 +92,19 @@ impl Arguments {
         }
     }
 
-    /// Returns the value that `--set` gives to `TARGET:KEY`.
-    pub(super) fn override_value(&self, name: &str) -> Option<String> {
-        let overrides = self.overrides.parse().ok()?;
-        Some(
-            overrides
-                .iter()
-                .rfind(|it| it.name().replace('.', ":") == name)?
-                .value()
-                .to_owned(),
-        )
-    }
-
-    /// Returns whether `--set` changes `key`.
-    pub(super) fn overrides_key(&self, key: &str) -> bool {
-        let overrides = self.overrides.parse().unwrap_or_default();
-        let mut names = overrides.iter().map(ScenarioOverride::name);
-        names.any(|name| name.rsplit([':', '.']).next() == Some(key))
+    /// Returns the arguments that shape the scenario.
+    pub(super) fn import_options(&self) -> Result<ImportOptions, Failure> {
+        let stem = self.out.as_ref().and_then(|path| path.file_stem());
+        Ok(ImportOptions {
+            name: stem.map(|stem| stem.to_string_lossy().into_owned()),
+            client: self.client.clone(),
+            clients: self.clients,
+            from: self.from.clone(),
+            to: self.to.clone(),
+            mode: self.mode,
+            replicas: self.replicas,
+            service: self.service.clone(),
+            overrides: self.overrides.parse()?,
+        })
     }
 }

@@ -1,6 +1,7 @@
 //! The report of `rebound init`: the treatment of each setting, and the assumptions.
 
 use itertools::Itertools;
+use rebound_import::report::{InitInputFileEntry, SettingImportReport, SettingTreatment};
 use rebound_sim::scenario::{escape, shell_path};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -41,102 +42,6 @@ pub struct InitReport {
     pub(super) needs_real_servers: Option<String>,
 }
 
-/// An input file.
-#[derive(Clone, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[serde(rename = "InitInputReport")]
-pub struct InitInputFileEntry {
-    /// Its path, or `standard input`.
-    pub file: String,
-    /// The format that its content has.
-    pub format: InitInputFormat,
-    /// Each line that sets something.
-    pub settings: Vec<SettingImportReport>,
-}
-
-/// The format of an input.
-#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
-#[serde(rename_all = "kebab-case")]
-pub enum InitInputFormat {
-    /// `valkey.conf` or `redis.conf`.
-    #[strum(to_string = "server configuration")]
-    ValkeyConf,
-    /// `sentinel.conf`.
-    #[strum(to_string = "Sentinel configuration")]
-    SentinelConf,
-    /// `nodes.conf`, or the output of `CLUSTER NODES`.
-    #[strum(to_string = "cluster nodes")]
-    ClusterNodes,
-    /// The output of `INFO`.
-    #[strum(to_string = "INFO")]
-    Info,
-    /// The output of `CONFIG GET`.
-    #[strum(to_string = "CONFIG GET")]
-    ConfigGet,
-    /// The output of `SENTINEL MASTERS`, `MASTER`, `REPLICAS` or `SENTINELS`.
-    #[strum(to_string = "reply of a Sentinel")]
-    SentinelReply,
-    /// Kubernetes manifests.
-    #[strum(to_string = "Kubernetes manifests")]
-    Kubernetes,
-    /// A Compose file.
-    #[strum(to_string = "Compose file")]
-    Compose,
-    /// An ElastiCache parameter group.
-    #[strum(to_string = "ElastiCache parameter group")]
-    Elasticache,
-}
-
-/// A line of an input. The value is left out, because it may be a password.
-#[derive(Clone, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[serde(rename = "SettingReport")]
-pub struct SettingImportReport {
-    /// The line's number, from 1.
-    pub line: usize,
-    /// The setting's name as it is written, in lower case.
-    pub name: String,
-    /// Its effect on the scenario.
-    pub treatment: SettingTreatment,
-    /// The reason why it is unsupported, as the rest of a sentence that starts with its name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<&'static str>,
-}
-
-/// The effect of a setting on the scenario.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, VariantArray)]
-#[serde(rename_all = "kebab-case")]
-pub enum SettingTreatment {
-    /// The model and real servers use it.
-    Simulated,
-    /// It can change a failover, and only real servers use it. It is in `server_config`.
-    RealServers,
-    /// It can change a failover, but neither the model nor real servers can use it.
-    Unsupported,
-    /// Rebound does not know it, and leaves it out.
-    Unknown,
-    /// It belongs to another monitored primary.
-    OtherService,
-    /// The model lacks it, and it has the value that real servers have anyway.
-    Default,
-    /// It does not affect a failover.
-    Irrelevant,
-}
-
-impl SettingTreatment {
-    const fn label(self) -> &'static str {
-        match self {
-            SettingTreatment::Simulated => "simulated",
-            SettingTreatment::RealServers => "needs --server",
-            SettingTreatment::Unsupported => "left out",
-            SettingTreatment::Unknown => "unknown",
-            SettingTreatment::OtherService => "other primaries",
-            SettingTreatment::Default => "server default",
-            SettingTreatment::Irrelevant => "does not matter",
-        }
-    }
-}
-
 impl InitReport {
     /// The value of the `schema` field.
     pub(super) const SCHEMA: &str = "rebound.init/1";
@@ -152,7 +57,7 @@ impl InitReport {
         if !self.drills.is_empty() {
             text += &all_drills::table(&self.drills, out);
         }
-        text.extend(self.inputs.iter().map(|input| input.text(out)));
+        text.extend(self.inputs.iter().map(|input| describe_input(input, out)));
         if out.quiet() {
             return text;
         }
@@ -216,41 +121,39 @@ impl InitReport {
     }
 }
 
-impl InitInputFileEntry {
-    fn text(&self, out: &Output) -> String {
-        let rows = SettingTreatment::VARIANTS
-            .iter()
-            .map(|it| self.render_rows(*it, out));
-        let rows: String = rows.collect();
-        if rows.is_empty() && out.quiet() {
-            return rows;
-        }
-        format!("{} ({})\n{rows}\n", escape(&self.file), self.format)
+fn describe_input(input: &InitInputFileEntry, out: &Output) -> String {
+    let rows = SettingTreatment::VARIANTS
+        .iter()
+        .map(|it| render_rows(input, *it, out));
+    let rows: String = rows.collect();
+    if rows.is_empty() && out.quiet() {
+        return rows;
     }
+    format!("{} ({})\n{rows}\n", escape(&input.file), input.format)
+}
 
-    fn render_rows(&self, treatment: SettingTreatment, out: &Output) -> String {
-        use SettingTreatment::{Default, Irrelevant, Unknown, Unsupported};
-        if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
-            return String::new();
-        }
-        let settings = self.settings.iter().filter(|it| it.treatment == treatment);
-        let settings = settings.unique_by(|it| &it.name);
-        let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
-        if treatment == Unsupported {
-            let reason =
-                |it: &SettingImportReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
-            return settings.map(reason).collect();
-        }
-        let names: Vec<&str> = settings.map(|it| &*it.name).collect();
-        let is_short = matches!(treatment, Default | Irrelevant) && !out.verbose();
-        match names.split_at_checked(SHORT_LIST) {
-            Some((shown, rest)) if is_short && rest.len() > 1 => row(&format!(
-                "{} and {} more (--verbose)",
-                shown.join(", "),
-                rest.len()
-            )),
-            Some(_) | None if names.is_empty() => String::new(),
-            Some(_) | None => row(&names.join(", ")),
-        }
+fn render_rows(input: &InitInputFileEntry, treatment: SettingTreatment, out: &Output) -> String {
+    use SettingTreatment::{Default, Irrelevant, Unknown, Unsupported};
+    if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
+        return String::new();
+    }
+    let settings = input.settings.iter().filter(|it| it.treatment == treatment);
+    let settings = settings.unique_by(|it| &it.name);
+    let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
+    if treatment == Unsupported {
+        let reason =
+            |it: &SettingImportReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
+        return settings.map(reason).collect();
+    }
+    let names: Vec<&str> = settings.map(|it| &*it.name).collect();
+    let is_short = matches!(treatment, Default | Irrelevant) && !out.verbose();
+    match names.split_at_checked(SHORT_LIST) {
+        Some((shown, rest)) if is_short && rest.len() > 1 => row(&format!(
+            "{} and {} more (--verbose)",
+            shown.join(", "),
+            rest.len()
+        )),
+        Some(_) | None if names.is_empty() => String::new(),
+        Some(_) | None => row(&names.join(", ")),
     }
 }

@@ -22,7 +22,7 @@ use super::table::TextAlign::{Left, Right};
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
-pub use rebound_view::{count, grouped};
+pub use rebound_view::{count, grouped, short_span};
 
 /// Wraps `text` into indented lines that fit the terminal.
 pub fn wrap(text: &str, indent: &str) -> String {
@@ -76,13 +76,6 @@ pub fn rate(per_second: f64) -> String {
         s if s >= 10.0 => format!("{s:.1}{unit}"),
         s => format!("{s:.2}{unit}"),
     }
-}
-
-/// Formats a duration with three significant digits.
-pub fn short_span(nanos: u64) -> String {
-    let digits = nanos.max(1).ilog10();
-    let step = 10_u64.pow(digits.saturating_sub(2));
-    Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
 }
 
 /// Returns the verdict's name in its colour.

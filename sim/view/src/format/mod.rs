@@ -9,6 +9,7 @@ pub(super) use text::{Describe, DescriptionBuffer, append};
 
 use std::fmt::Write;
 
+use rebound_engine::Duration;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::DisplayNames;
@@ -21,6 +22,14 @@ use rebound_sim::valkey::{
 /// Formats a count with its noun: `1 redirect`, `2 redirects`.
 pub fn count(n: u64, one: &str) -> String {
     format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
+}
+
+/// Formats a duration with three significant digits.
+#[doc(hidden)]
+pub fn short_span(nanos: u64) -> String {
+    let digits = nanos.max(1).ilog10();
+    let step = 10_u64.pow(digits.saturating_sub(2));
+    Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
 }
 
 /// Joins names as `a`, `a and b` or `a, b and c`. More than six become five and a count.

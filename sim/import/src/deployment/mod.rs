@@ -1,0 +1,168 @@
+//! Stage 2: merges the parsed files into one description of the user's deployment.
+
+pub(crate) mod access;
+pub(crate) mod network;
+pub(crate) mod sentinel;
+pub(crate) mod service;
+pub(crate) mod settings;
+pub(crate) mod topology;
+
+use rebound_sim::client::preset;
+
+use crate::files::containers::Manifest;
+use crate::files::{ClusterNodesEntry, InfoOutput, InitInputs};
+use crate::notes::ImportNotes;
+use crate::options::{DeploymentMode, ImportOptions};
+use crate::process::ProcessConfig;
+use service::MonitoredPrimary;
+use settings::ImportedSettings;
+
+/// The facts that the inputs give about a deployment.
+#[derive(Default)]
+pub struct ImportedDeployment {
+    /// The Kubernetes manifests and Compose files.
+    pub manifests: Vec<Manifest>,
+    /// The settings of the files that describe no other node, merged in order.
+    pub primary: Option<ImportedSettings>,
+    /// The settings of each file with `replicaof`, outside a cluster.
+    pub replicas: Vec<ImportedSettings>,
+    /// The settings of each file with `cluster-enabled yes`.
+    pub cluster_members: Vec<ImportedSettings>,
+    /// The settings of each server that a manifest starts. If there are any, there are no files.
+    pub containers: Vec<ImportedSettings>,
+    /// The settings that `INFO` shows. Those of files take precedence.
+    pub observed: ImportedSettings,
+    pub server_infos: Vec<InfoOutput>,
+    pub sentinel_infos: Vec<InfoOutput>,
+    pub service: MonitoredPrimary,
+    pub cluster_nodes: Vec<ClusterNodesEntry>,
+    /// The replicas per shard with which a manifest creates its cluster.
+    pub cluster_replicas: Option<usize>,
+    has_sentinels: bool,
+}
+
+impl ImportedDeployment {
+    /// Combines `inputs`. The result is incomplete if `notes` has errors.
+    pub fn collect(
+        mut inputs: InitInputs,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) -> ImportedDeployment {
+        access::mask_command_names(&mut inputs.processes);
+        let mut deployment = ImportedDeployment::default();
+        for process in inputs.processes.iter().filter(|it| !it.is_sentinel) {
+            deployment.add_server(ImportedSettings::read(process, notes), notes);
+        }
+        deployment.service = MonitoredPrimary::collect(&inputs, options, notes);
+        (deployment.sentinel_infos, deployment.server_infos) =
+            inputs.infos.into_iter().partition(InfoOutput::is_sentinel);
+        for info in &deployment.server_infos {
+            let process = ProcessConfig {
+                directives: info.settings(),
+                ..ProcessConfig::default()
+            };
+            deployment
+                .observed
+                .overlay(&ImportedSettings::read(&process, notes));
+        }
+        deployment.has_sentinels = inputs.processes.iter().any(|it| it.is_sentinel)
+            || !inputs.sentinel_replies.is_empty()
+            || !deployment.sentinel_infos.is_empty();
+        deployment.manifests = inputs.manifests;
+        deployment.cluster_nodes = inputs.cluster_nodes;
+        deployment.cluster_replicas = inputs.cluster_replicas;
+        deployment
+    }
+
+    fn add_server(&mut self, settings: ImportedSettings, notes: &mut ImportNotes) {
+        if settings.container.is_some() {
+            self.containers.push(settings);
+        } else if settings.is_cluster() {
+            let mut member = self.primary.clone().unwrap_or_default();
+            member.overlay(&settings);
+            self.cluster_members.push(member);
+        } else if settings.is_replica() {
+            self.replicas.push(settings);
+        } else {
+            for earlier in self
+                .cluster_members
+                .iter_mut()
+                .chain([self.primary.get_or_insert_default()])
+            {
+                let names = earlier.overlay(&settings).join(", ");
+                if !names.is_empty() {
+                    notes.assume(format!(
+                        "{} overrides an earlier file: {names}.",
+                        settings.place.file
+                    ));
+                }
+            }
+        }
+    }
+
+    /// Returns the settings of every server that has a file or a container.
+    pub fn servers(&self) -> impl Iterator<Item = &ImportedSettings> {
+        self.primary
+            .iter()
+            .chain(&self.replicas)
+            .chain(&self.cluster_members)
+            .chain(&self.containers)
+    }
+
+    /// Returns whether a reply shows a replica that is connected.
+    pub fn shows_replication(&self) -> bool {
+        let mut replicas = self.server_infos.iter().flat_map(|it| it.list("slave"));
+        replicas.next().is_some() || !self.service.replica_settings.is_empty()
+    }
+
+    /// Returns the mode that the inputs show, or else the one that the options ask for.
+    pub fn mode(
+        &self,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) -> Result<DeploymentMode, String> {
+        let is_cluster = !self.cluster_nodes.is_empty()
+            || self.servers().any(ImportedSettings::is_cluster)
+            || self.server_infos.iter().any(InfoOutput::is_cluster);
+        let shown = match (is_cluster, self.has_sentinels) {
+            (true, true) if options.mode.is_some() && !self.containers.is_empty() => None,
+            (true, true) => {
+                let fix = if self.containers.is_empty() {
+                    "expected the files of one deployment"
+                } else {
+                    "choose one with --mode"
+                };
+                return Err(format!(
+                    "the files describe both a cluster and Sentinels: {fix}"
+                ));
+            }
+            (true, false) => Some(DeploymentMode::Cluster),
+            (false, true) => Some(DeploymentMode::Sentinel),
+            (false, false) => None,
+        };
+        if let (Some(shown), Some(asked)) = (shown, options.mode)
+            && shown != asked
+        {
+            return Err(format!(
+                "--mode {asked}: the files describe a {shown} deployment: remove the option"
+            ));
+        }
+        let client = options.client.as_deref().and_then(preset);
+        let of_client = (client.map(DeploymentMode::of_preset))
+            .filter(|mode| *mode != DeploymentMode::Standalone);
+        if let Some(mode) = shown.or(options.mode).or(of_client) {
+            return Ok(mode);
+        }
+        let (mode, assumption) = if notes.inputs.is_empty() {
+            let text = "No file was given, so this is a starter with Sentinels and default \
+                        settings (--mode). The file name - reads standard input.";
+            (DeploymentMode::Sentinel, text)
+        } else {
+            let text = "There is no Sentinel and no cluster, so nothing replaces a failed primary \
+                        (--mode).";
+            (DeploymentMode::Standalone, text)
+        };
+        notes.assume(assumption);
+        Ok(mode)
+    }
+}

@@ -1,0 +1,89 @@
+//! The settings that decide where a process listens and how it connects. A scenario cannot express
+//! them, because Rebound assigns all addresses.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use rebound_sim::scenario::setting_name;
+
+use crate::directive::ConfigDirective;
+use crate::process::ProcessConfig;
+use crate::template::find_placeholder;
+
+/// The last directive of each name. A Sentinel's subcommand is part of the name.
+#[derive(Clone, Default)]
+pub struct NetworkSettings(BTreeMap<String, ConfigDirective>);
+
+impl NetworkSettings {
+    pub fn of(process: &ProcessConfig) -> NetworkSettings {
+        let entries = process.directives.iter().cloned().map(|mut directive| {
+            if directive.name == "sentinel" && !directive.arguments.is_empty() {
+                directive.name = format!(
+                    "sentinel {}",
+                    directive.arguments.remove(0).to_ascii_lowercase()
+                );
+            }
+            (setting_name(&directive.name), directive)
+        });
+        NetworkSettings(entries.collect())
+    }
+
+    pub fn overlay(&mut self, later: &NetworkSettings) {
+        self.0.extend(later.0.clone());
+    }
+
+    /// Returns the directive `name`, unless its value is empty.
+    pub fn get(&self, name: &str) -> Option<&ConfigDirective> {
+        self.0.get(name).filter(|it| !it.value().is_empty())
+    }
+
+    /// Returns whether `name`, which is off by default, is on. `None` stands for a placeholder.
+    pub fn flag(&self, name: &str) -> Option<bool> {
+        let value = self
+            .get(name)
+            .map(ConfigDirective::value)
+            .unwrap_or_default();
+        find_placeholder(&value)
+            .is_none()
+            .then(|| value.eq_ignore_ascii_case("yes"))
+    }
+
+    /// Returns a server's TLS or plain port: 0 if it has none, and `None` for a placeholder.
+    pub fn port(&self, is_tls: bool) -> Option<u16> {
+        let (name, default) = if is_tls {
+            ("tls-port", 0)
+        } else {
+            ("port", 6379)
+        };
+        self.get(name)
+            .map_or(Some(default), |it| it.value().parse().ok())
+    }
+
+    /// Returns whether a server listens on `port`, or a placeholder leaves that open.
+    pub fn may_listen_on(&self, port: &str) -> bool {
+        let matches = |port| {
+            [false, true]
+                .into_iter()
+                .any(|is_tls| self.port(is_tls).is_none_or(|it| it == port))
+        };
+        port.parse::<u16>().ok().is_none_or(matches)
+    }
+
+    /// Returns the directive `name` if it has only loopback addresses.
+    pub fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
+        self.get(name)
+            .filter(|it| it.value().split_whitespace().all(is_loopback))
+    }
+}
+
+/// Returns whether `host` is a loopback address. `bind` marks an optional address with `-`.
+pub fn is_loopback(host: &str) -> bool {
+    let host = host.trim_start_matches('-');
+    host.eq_ignore_ascii_case("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|it| it.is_loopback())
+}
+
+/// Returns whether `host` is neither an IP address nor a placeholder.
+pub fn is_host_name(host: &str) -> bool {
+    host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none()
+}

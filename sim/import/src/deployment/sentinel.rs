@@ -1,0 +1,226 @@
+//! Imports the settings that one Sentinel has for one monitored primary.
+
+use std::collections::BTreeSet;
+
+use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, setting_name};
+
+use crate::catalog;
+use crate::deployment::access;
+use crate::deployment::settings::{
+    ImportedSettings, node_name, note_placeholder_address, warn_of_missing_file,
+};
+use crate::directive::{ConfigDirective, is_name};
+use crate::notes::ImportNotes;
+use crate::process::ProcessConfig;
+use crate::report::SettingTreatment;
+
+/// The subcommands whose first argument is not the name of a monitored primary.
+const GLOBAL: [&str; 9] = [
+    "announce-hostnames",
+    "announce-ip",
+    "announce-port",
+    "current-epoch",
+    "deny-scripts-reconfig",
+    "myid",
+    "resolve-hostnames",
+    "sentinel-pass",
+    "sentinel-user",
+];
+
+/// A Sentinel, as its file or its reply describes it.
+#[derive(Clone, Default)]
+pub struct ImportedSentinel {
+    /// Its `config` holds fields of a scenario's `sentinel`, by their names in `sentinel.conf`.
+    pub settings: ImportedSettings,
+    /// The host and port of the primary.
+    pub primary: Option<(String, String)>,
+    pub replicas: Vec<String>,
+    /// The other Sentinels that it knows.
+    pub peers: BTreeSet<String>,
+    /// Whether the input would show a password if it had one.
+    pub shows_credentials: bool,
+}
+
+/// Returns the names of the primaries for which `process` has the subcommand `wanted`.
+pub fn services_with(
+    process: &ProcessConfig,
+    wanted: fn(&str) -> bool,
+) -> impl Iterator<Item = &str> {
+    process
+        .directives
+        .iter()
+        .filter_map(move |directive| match &directive.arguments[..] {
+            [word, name, _, ..] if directive.name == "sentinel" && wanted(&setting_name(word)) => {
+                Some(&**name)
+            }
+            _ => None,
+        })
+}
+
+/// Returns the names that `process` monitors.
+pub fn services(process: &ProcessConfig) -> impl Iterator<Item = &str> {
+    services_with(process, |word| word == "monitor")
+}
+
+impl ImportedSentinel {
+    /// Applies the directives that concern `service`.
+    pub fn read(
+        process: &ProcessConfig,
+        service: &str,
+        notes: &mut ImportNotes,
+    ) -> ImportedSentinel {
+        let mut sentinel = ImportedSentinel {
+            settings: ImportedSettings::empty(process),
+            shows_credentials: !process.is_reply,
+            ..ImportedSentinel::default()
+        };
+        let monitored: BTreeSet<&str> = services(process).collect();
+        for directive in &process.directives {
+            let result = if directive.name == "sentinel" {
+                sentinel.apply(directive, service, &monitored, notes)
+            } else {
+                sentinel.apply_to_process(directive, notes)
+            };
+            notes.accept(result);
+        }
+        sentinel
+    }
+
+    pub fn quorum(&self) -> Option<u64> {
+        self.settings.config.get("quorum")?.as_u64()
+    }
+
+    /// `sentinelHandleConfiguration` (8.0.1, sentinel.c:1812)
+    fn apply(
+        &mut self,
+        line: &ConfigDirective,
+        service: &str,
+        monitored: &BTreeSet<&str>,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
+        let (written, arguments) = match &line.arguments[..] {
+            [word, arguments @ ..] if is_name(word) && !arguments.is_empty() => (word, arguments),
+            _ => return Err(line.error("expected a subcommand and its arguments")),
+        };
+        let word = setting_name(written);
+        let subject = (!GLOBAL.contains(&&*word)).then(|| &*arguments[0]);
+        let directive = ConfigDirective {
+            place: line.place.clone(),
+            name: format!("sentinel {}", written.to_ascii_lowercase()),
+            arguments: arguments[usize::from(subject.is_some())..].to_vec(),
+        };
+        let name = format!("sentinel {word}");
+        let is_simulated = is_sentinel_setting(&word)
+            || matches!(&*word, "monitor" | "known-replica" | "known-sentinel");
+        let is_known = is_simulated
+            || is_access_setting(&name)
+            || catalog::classify(&name, "").0 != SettingTreatment::Unknown;
+        let treatment = match subject {
+            _ if !is_known => (SettingTreatment::Unknown, None),
+            Some(other) if !monitored.is_empty() && !monitored.contains(other) => {
+                let expected = format!(
+                    "expected the name of a monitored primary first, such as {}",
+                    quoted(service)
+                );
+                return Err(directive.error(&expected));
+            }
+            Some(other) if other != service => (SettingTreatment::OtherService, None),
+            _ if is_simulated => {
+                self.set(word, &directive, notes)?;
+                (SettingTreatment::Simulated, None)
+            }
+            _ if is_access_setting(&name) => {
+                access::import(
+                    (&name, subject),
+                    &directive,
+                    &mut self.settings.server_config,
+                    notes,
+                )?;
+                (
+                    if word == "auth-pass" {
+                        SettingTreatment::Simulated
+                    } else {
+                        SettingTreatment::RealServers
+                    },
+                    None,
+                )
+            }
+            _ => self.settings.set_unmodelled(name, &directive)?,
+        };
+        notes.record(&directive, treatment);
+        Ok(())
+    }
+
+    fn set(
+        &mut self,
+        word: String,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
+        let number = |text: &str, least: u64| {
+            directive.check_rendered(text)?;
+            let number = text.parse::<u64>().ok().filter(|number| *number >= least);
+            number.ok_or_else(|| directive.error(&format!("expected a number, at least {least}")))
+        };
+        match (&*word, &directive.arguments[..]) {
+            ("monitor", [host, port, quorum]) => {
+                self.primary = Some((host.clone(), port.clone()));
+                self.settings
+                    .config
+                    .insert("quorum".to_owned(), number(quorum, 1)?.into());
+                if self.settings.container.is_none() {
+                    note_placeholder_address(directive, notes);
+                }
+            }
+            ("monitor", _) => {
+                directive.check_rendered(&directive.value())?;
+                return Err(directive.error("expected a name, a host, a port and a quorum"));
+            }
+            // A manifest lists the processes itself.
+            ("known-replica" | "known-sentinel", _) if self.settings.container.is_some() => {}
+            ("known-replica", [host, port]) => self.replicas.extend(node_name(host, port)),
+            ("known-replica", _) => {
+                return Err(directive.error("expected a name, a host and a port"));
+            }
+            ("known-sentinel", _) => drop(self.peers.insert(directive.value())),
+            (_, [value]) => {
+                let least = u64::from(!word.contains("reboot") && word != "parallel-syncs");
+                self.settings
+                    .config
+                    .insert(word, number(value, least)?.into());
+            }
+            _ => return Err(directive.error("expected the primary's name and one number")),
+        }
+        Ok(())
+    }
+
+    /// Applies a setting of the Sentinel's own process, which holds no data.
+    fn apply_to_process(
+        &mut self,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) -> Result<(), String> {
+        let name = setting_name(&directive.name);
+        if matches!(&*name, "include" | "aclfile") {
+            self.settings.has_include |= name == "include";
+            self.settings.has_hidden_users = true;
+            warn_of_missing_file(directive, notes);
+        }
+        let treatment = match catalog::classify(&name, &directive.value()) {
+            _ if matches!(&*name, "requirepass" | "user") => {
+                access::import(
+                    (&name, None),
+                    directive,
+                    &mut self.settings.server_config,
+                    notes,
+                )?;
+                (SettingTreatment::RealServers, None)
+            }
+            unsupported @ (SettingTreatment::Unsupported, _) => unsupported,
+            _ if catalog::is_known(&name) => (SettingTreatment::Irrelevant, None),
+            unknown => unknown,
+        };
+        notes.record(directive, treatment);
+        Ok(())
+    }
+}

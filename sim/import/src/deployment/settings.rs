@@ -1,0 +1,310 @@
+//! Sorts a server's imported settings into simulated ones and those only for real servers.
+
+use rebound_sim::scenario::{is_access_setting, parse, setting_name};
+use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
+use serde_json::{Map, Value, json};
+
+use crate::catalog::{self, TOPOLOGY};
+use crate::deployment::access;
+use crate::deployment::network::NetworkSettings;
+use crate::directive::ConfigDirective;
+use crate::notes::ImportNotes;
+use crate::process::{ContainerFacts, ProcessConfig};
+use crate::report::SettingTreatment;
+use crate::source::InputPlace;
+use crate::template::find_placeholder;
+
+/// The settings of a server.
+#[derive(Clone, Default)]
+pub struct ImportedSettings {
+    /// Entries of a scenario's `config`.
+    pub config: Map<String, Value>,
+    /// Entries of a scenario's `server_config`.
+    pub server_config: Map<String, Value>,
+    /// The values of the [`TOPOLOGY`] settings.
+    topology: Map<String, Value>,
+    /// Whether it includes a file that is not among the inputs.
+    pub has_include: bool,
+    /// Whether it may have ACL users that the inputs do not show.
+    pub has_hidden_users: bool,
+    pub network: NetworkSettings,
+    pub place: InputPlace,
+    pub container: Option<ContainerFacts>,
+}
+
+/// Returns the name in a scenario of the node at this address, if that is a valid name.
+pub fn node_name(host: &str, port: &str) -> Option<String> {
+    let is_ip = host.parse::<std::net::IpAddr>().is_ok();
+    let name = match port.parse::<u16>().ok()? {
+        0 => host.to_owned(),
+        6379 if !is_ip => host.to_owned(),
+        port if host.contains(':') => format!("[{host}]:{port}"),
+        port => format!("{host}:{port}"),
+    };
+    let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
+    parse(&scenario.to_string(), "").is_ok().then_some(name)
+}
+
+/// Warns that `directive` has no effect on the drill, because its file is missing.
+pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
+    notes.warn(directive.error("the file is not among the inputs, so the drill lacks its settings. Pass it to init as well."));
+}
+
+/// Tells the user if an address of a plain file is a placeholder.
+pub fn note_placeholder_address(directive: &ConfigDirective, notes: &mut ImportNotes) {
+    if find_placeholder(&directive.value()).is_some() {
+        notes.assume(
+            directive.error("the address is a template's placeholder, and is taken to be correct."),
+        );
+    }
+}
+
+impl ImportedSettings {
+    /// Applies the directives of a server in order.
+    pub fn read(process: &ProcessConfig, notes: &mut ImportNotes) -> ImportedSettings {
+        let mut settings = ImportedSettings::empty(process);
+        for directive in &process.directives {
+            match settings.apply(directive, notes) {
+                Ok(treatment) => notes.record(directive, treatment),
+                Err(error) => notes.errors.push(error),
+            }
+        }
+        settings
+    }
+
+    /// Returns the facts about `process`, without its directives.
+    pub fn empty(process: &ProcessConfig) -> ImportedSettings {
+        ImportedSettings {
+            has_hidden_users: process.is_reply,
+            network: NetworkSettings::of(process),
+            place: process.place.clone(),
+            container: process.container.clone(),
+            ..ImportedSettings::default()
+        }
+    }
+
+    /// Adds the settings of `later`. Returns the names of those whose value it changes.
+    pub fn overlay(&mut self, later: &ImportedSettings) -> Vec<String> {
+        let mut changed = Vec::new();
+        for (own, other) in [
+            (&mut self.config, &later.config),
+            (&mut self.server_config, &later.server_config),
+        ] {
+            for (name, value) in other {
+                if let Value::Array(lines) = value {
+                    lines
+                        .iter()
+                        .filter_map(Value::as_str)
+                        .for_each(|line| access::add_line(own, name, line));
+                    continue;
+                }
+                let old = own.insert(name.clone(), value.clone());
+                changed.extend(old.filter(|old| old != value).map(|_| name.clone()));
+            }
+        }
+        self.topology.extend(later.topology.clone());
+        self.has_hidden_users |= later.has_hidden_users;
+        self.has_include |= later.has_include;
+        self.network.overlay(&later.network);
+        self.place = later.place.clone();
+        self.container.clone_from(&later.container);
+        changed
+    }
+
+    fn topology_setting(&self, name: &str) -> Option<&str> {
+        let value = self.topology.get(name)?.as_str();
+        value.filter(|value| !["", "0"].contains(value))
+    }
+
+    pub fn is_cluster(&self) -> bool {
+        self.topology_setting("cluster-enabled") == Some("yes")
+    }
+
+    pub fn is_replica(&self) -> bool {
+        self.topology_setting("replicaof").is_some()
+    }
+
+    pub fn port(&self) -> &str {
+        self.topology_setting("port").unwrap_or("6379")
+    }
+
+    /// Returns the host and port that this node replicates.
+    pub fn primary_address(&self) -> Option<(&str, &str)> {
+        self.topology_setting("replicaof")?.split_once(' ')
+    }
+
+    /// Returns the name of the node that this one replicates.
+    pub fn primary_name(&self) -> Option<String> {
+        self.primary_address()
+            .and_then(|(host, port)| node_name(host, port))
+    }
+
+    /// Returns the name that this node announces.
+    pub fn own_name(&self) -> Option<String> {
+        let port = self
+            .topology_setting("replica-announce-port")
+            .or(self.topology_setting("port"));
+        let tls_port = self
+            .network
+            .get("tls-port")
+            .map(ConfigDirective::value)
+            .filter(|it| it != "0");
+        node_name(
+            self.topology_setting("replica-announce-ip")?,
+            port.or(tls_port.as_deref()).unwrap_or("6379"),
+        )
+    }
+
+    fn apply(
+        &mut self,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) -> Result<(SettingTreatment, Option<&'static str>), String> {
+        let name = setting_name(&directive.name);
+        let value = directive.value();
+        if TOPOLOGY.contains(&&*name) {
+            self.set_topology(name, directive)?;
+            if self.container.is_none() {
+                note_placeholder_address(directive, notes);
+            }
+            return Ok((SettingTreatment::Simulated, None));
+        }
+        if is_access_setting(&name) {
+            access::import((&name, None), directive, &mut self.server_config, notes)?;
+            let treatment = match &*name {
+                "requirepass" | "primaryauth" => SettingTreatment::Simulated,
+                _ if value.is_empty() => SettingTreatment::Default,
+                _ => SettingTreatment::RealServers,
+            };
+            return Ok((treatment, None));
+        }
+        if catalog::is_modelled(&name) {
+            check_arity(&name, directive)?;
+            directive.check_rendered(&value)?;
+            return Ok((self.set_modelled(name, directive)?, None));
+        }
+        if name == "sentinel" {
+            return Err(directive.error("a server refuses this line: start it with --sentinel"));
+        }
+        if matches!(&*name, "include" | "aclfile") && !value.is_empty() {
+            self.has_include |= name == "include";
+            self.has_hidden_users = true;
+            warn_of_missing_file(directive, notes);
+        }
+        self.set_unmodelled(name, directive)
+    }
+
+    /// Keeps a setting that the model lacks for real servers, if it matters and they can use it.
+    pub fn set_unmodelled(
+        &mut self,
+        name: String,
+        directive: &ConfigDirective,
+    ) -> Result<(SettingTreatment, Option<&'static str>), String> {
+        let value = directive.value();
+        let (treatment, reason) = catalog::classify(&name, &value);
+        if treatment == SettingTreatment::RealServers {
+            check_arity(&name, directive)?;
+            directive.check_rendered(&value)?;
+            catalog::check_value(&name, &value)
+                .map_err(|it| directive.error(&format!("expected {it}")))?;
+            self.server_config.insert(name, value.into());
+        } else {
+            self.server_config.remove(&name);
+        }
+        Ok((treatment, reason))
+    }
+
+    fn set_topology(&mut self, name: String, directive: &ConfigDirective) -> Result<(), String> {
+        let mut value = directive.value().to_ascii_lowercase();
+        if name != "replicaof" {
+            check_arity(&name, directive)?;
+        }
+        match &*name {
+            "replicaof" if value == "no one" => value.clear(),
+            "replicaof" if !value.is_empty() && value.split(' ').count() != 2 => {
+                return Err(directive.error("expected a host and a port"));
+            }
+            "cluster-enabled" if value != "yes" && value != "no" => {
+                directive.check_rendered(&directive.value())?;
+                return Err(directive.error("expected yes or no"));
+            }
+            _ => {}
+        }
+        self.topology.insert(name, value.into());
+        Ok(())
+    }
+
+    fn set_modelled(
+        &mut self,
+        name: String,
+        directive: &ConfigDirective,
+    ) -> Result<SettingTreatment, String> {
+        let text = directive.value();
+        check_server_syntax(&name, &text)
+            .map_err(|it| directive.error(&format!("expected {it}")))?;
+        let earlier = self.config.get(&name).and_then(Value::as_str);
+        let value: Value = match (&*name, earlier) {
+            // The server clamps it (`loadServerConfigFromString`, 8.0.1, config.c:413).
+            ("hz", _) => (text.parse::<u32>()).map_or(json!(text), |hz| hz.clamp(1, 500).into()),
+            // Their lines add up, until `save ""` (`setConfigSaveOption`, 8.0.1, config.c:2728).
+            ("save" | "client-output-buffer-limit", Some(earlier)) if !text.is_empty() => {
+                format!("{earlier} {text}").trim().into()
+            }
+            _ => text.as_str().into(),
+        };
+        // The newest behaviour accepts every value, and the whole scenario is validated later.
+        let config = json!({&name: value});
+        let scenario = json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
+        let Err(error) = parse(&scenario.to_string(), "") else {
+            self.server_config.remove(&name);
+            self.config.insert(name, value);
+            return Ok(SettingTreatment::Simulated);
+        };
+        let parameter = Parameter::ALL.iter().find(|it| it.name() == name);
+        match parameter.map(|parameter| ConfigSetting::read(*parameter, &text)) {
+            // The value is valid, but beyond the limits of the model.
+            Some(Ok(_)) => {
+                self.config.remove(&name);
+                self.server_config.insert(name, text.into());
+                Ok(SettingTreatment::RealServers)
+            }
+            Some(Err(expected)) => Err(directive.error(&format!("expected {expected}"))),
+            None => Err(directive.error(&error.message)),
+        }
+    }
+}
+
+/// Refuses the spellings that a scenario accepts and a server does not, such as `30s` and `true`.
+fn check_server_syntax(name: &str, text: &str) -> Result<(), String> {
+    let parameter = Parameter::ALL.iter().find(|it| it.name() == name);
+    let accepts = |text| parameter.is_some_and(|it| ConfigSetting::read(*it, text).is_ok());
+    let (fits, expected) = if name == "repl-backlog-size" {
+        (
+            parse_bytes(text).is_some_and(|it| it > 0),
+            "at least one byte, such as 16384 or 1mb",
+        )
+    } else if accepts("100") {
+        (
+            text.parse::<u64>().is_ok_and(|it| it.to_string() == text),
+            "a number without a unit, a sign or leading zeros",
+        )
+    } else {
+        (
+            !["true", "false"]
+                .iter()
+                .any(|it| it.eq_ignore_ascii_case(text)),
+            "yes or no",
+        )
+    };
+    fits.then_some(()).ok_or_else(|| expected.to_owned())
+}
+
+/// Requires one argument, unless the setting is a `MULTI_ARG_CONFIG` (8.0.1, config.c).
+fn check_arity(name: &str, directive: &ConfigDirective) -> Result<(), String> {
+    let takes_several =
+        matches!(name, "save" | "client-output-buffer-limit") || name.starts_with("shutdown-on-");
+    if takes_several || directive.arguments.len() == 1 {
+        return Ok(());
+    }
+    Err(directive.error("expected one value, in quotes if it has spaces"))
+}

@@ -1,0 +1,251 @@
+//! The primary and the replicas among the servers of a manifest.
+
+use itertools::Itertools;
+
+use super::ImportedNode;
+use super::replicated::invent_replica_name;
+use crate::deployment::ImportedDeployment;
+use crate::deployment::network::{is_host_name, is_loopback};
+use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::notes::ImportNotes;
+use crate::template::find_placeholder;
+
+/// Returns the name of the server at `index`: that of its container, if that is valid and unique.
+pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
+    let host = |server: &ImportedSettings| server.container.as_ref().map(|it| it.host.clone());
+    let own = host(servers[index]).filter(|own| {
+        !servers[..index]
+            .iter()
+            .any(|it| host(it).as_ref() == Some(own))
+    });
+    // The clients are called `app`.
+    own.filter(|it| it != "app")
+        .and_then(|it| node_name(&it, "0"))
+        .unwrap_or_else(|| format!("server-{index}"))
+}
+
+/// Returns the index of the server that `host` names, and whether a Service lies in between.
+fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize, bool)> {
+    let label = host.split('.').next().unwrap_or(host);
+    let is_meant =
+        |name: &String| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(label);
+    let mut containers = servers.iter().flat_map(|it| &it.container);
+    if let Some(index) = containers.clone().position(|it| is_meant(&it.host)) {
+        return Some((index, false));
+    }
+    // Compose and Swarm put the project's name before that of the service.
+    let is_prefixed = |service: &str| {
+        [
+            format!("_{service}"),
+            format!("_{service}_1"),
+            format!("-{service}-1"),
+        ]
+        .iter()
+        .any(|it| host.ends_with(it))
+    };
+    containers
+        .clone()
+        .find_position(|it| is_meant(&it.workload) || it.aliases.iter().any(is_meant))
+        .or_else(|| containers.find_position(|it| !it.is_pod && is_prefixed(&it.workload)))
+        .map(|(index, it)| (index, it.is_pod))
+}
+
+/// Returns whether only a container or a Service of the manifests could have the address `host`.
+fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
+    let sentinels = deployment.service.sentinels.iter().map(|it| &it.settings);
+    let containers = deployment
+        .servers()
+        .chain(sentinels)
+        .flat_map(|it| &it.container)
+        .collect_vec();
+    if containers
+        .iter()
+        .any(|it| it.shared_network.is_some() || it.extra_hosts.iter().any(|name| name == host))
+    {
+        return false;
+    }
+    match host.rsplit_once('.') {
+        None => is_host_name(host),
+        Some(_) if is_host_name(host) => host.split('.').any(|it| it == "svc"),
+        // The first address of a subnet is the gateway, which has the published ports.
+        Some((subnet, last)) => {
+            last != "1"
+                && deployment.servers().flat_map(|it| &it.container).all(|it| {
+                    it.aliases
+                        .iter()
+                        .any(|alias| alias.rsplit_once('.').is_some_and(|own| own.0 == subnet))
+                })
+        }
+    }
+}
+
+/// Returns the index of the server to which an address leads, and notes a wrong address.
+fn resolve_address(
+    deployment: &ImportedDeployment,
+    servers: &[&ImportedSettings],
+    (host, port): (&str, &str),
+    notes: &mut ImportNotes,
+) -> Option<usize> {
+    const FIX: &str = "Check replicaof and `sentinel monitor`";
+    let listens = |server: &&ImportedSettings| server.network.may_listen_on(port);
+    let by_name = find_by_name(servers, host);
+    let by_port = servers.iter().positions(listens).exactly_one().ok();
+    match (
+        node_name(host, port).filter(|_| find_placeholder(host).is_none()),
+        by_name,
+    ) {
+        (Some(name), Some((index, is_forwarded))) if !listens(&servers[index]) => {
+            let text = format!(
+                "{name} has a port on which {} does not listen. {FIX}.",
+                container_name(servers, index)
+            );
+            if is_forwarded {
+                notes.warn(format!(
+                    "{text} The drill assumes that the port is forwarded."
+                ));
+            } else {
+                notes.problem(text);
+            }
+        }
+        (Some(_), None) if is_loopback(host) && servers.iter().any(listens) => {}
+        (Some(name), None) if is_loopback(host) => {
+            notes.problem(format!("No server listens on {name}. {FIX}."))
+        }
+        (Some(name), None) if is_internal(deployment, host) => notes.problem(format!(
+            "{name} is not the address of any server or Service in the files. {FIX}, or pass the \
+             file that defines it."
+        )),
+        (Some(name), None) if by_port.is_none() => notes.warn(format!(
+            "{name} is not the address of any container in the files. The drill assumes that it \
+             leads to the primary. {FIX}."
+        )),
+        _ => {}
+    }
+    by_name.map(|(index, _)| index).or(by_port)
+}
+
+/// Returns a primary, followed by its replicas.
+pub fn nodes(
+    deployment: &ImportedDeployment,
+    wanted: Option<usize>,
+    notes: &mut ImportNotes,
+) -> Vec<ImportedNode> {
+    let servers: Vec<_> = deployment
+        .containers
+        .iter()
+        .min_set_by_key(|it| it.is_cluster());
+    let names: Vec<String> = (0..servers.len())
+        .map(|index| container_name(&servers, index))
+        .collect();
+    let mut resolve = |address: (&str, &str)| resolve_address(deployment, &servers, address, notes);
+    let addresses = deployment
+        .service
+        .sentinels
+        .iter()
+        .flat_map(|it| &it.primary);
+    let targets = addresses
+        .filter_map(|(host, port)| resolve((host, port)))
+        .unique()
+        .count();
+    let monitored = deployment
+        .service
+        .address
+        .as_ref()
+        .and_then(|(host, port)| resolve((host, port)));
+    let mut parents: Vec<Option<usize>> = servers
+        .iter()
+        .map(|it| resolve(it.primary_address()?))
+        .collect();
+    let start = monitored.or(parents.iter().flatten().next().copied());
+    let start = start
+        .or(servers.iter().position(|it| !it.is_replica()))
+        .unwrap_or(0);
+    let primary = std::iter::successors(Some(start), |it| parents[*it])
+        .take(servers.len())
+        .last()
+        .unwrap_or(start);
+    if targets > 1 {
+        notes.problem(format!("The Sentinels monitor different servers. Give every `sentinel monitor` the address of {}.", names[primary]));
+    } else if monitored.is_some_and(|it| it != primary) {
+        notes.problem(format!(
+            "The Sentinels monitor the replica {}. Give `sentinel monitor` the address of {}.",
+            names[start], names[primary]
+        ));
+    }
+    if servers[primary].is_replica() {
+        notes.assume(format!(
+            "{} starts as the primary, although it may have replicaof.",
+            names[primary]
+        ));
+    }
+    let workload = |index: usize| {
+        servers[index]
+            .container
+            .as_ref()
+            .map_or("", |it| &it.workload)
+    };
+    for (index, parent) in parents.iter_mut().enumerate() {
+        if index == primary {
+            *parent = None;
+        } else if servers[index].is_replica() {
+            *parent = parent.filter(|it| *it != index).or(Some(primary));
+        } else if workload(index) == workload(primary) {
+            *parent = Some(primary);
+            notes.warn(format!(
+                "No instance of {} is seen to get replicaof, so each may be a primary with its own data. \
+                 The drill assumes that the others replicate {}. If nothing arranges that, add \
+                 replicaof to their start script.",
+                workload(index), names[primary]
+            ));
+        }
+    }
+    let order = replication_tree(&parents, primary);
+    let others = (0..servers.len())
+        .filter(|it| !order.contains(it))
+        .map(workload)
+        .unique()
+        .join(", ");
+    if !others.is_empty() {
+        notes.warn(format!("The drill leaves out the servers that do not replicate {}: {others}. A replica needs replicaof.", names[primary]));
+    }
+    let node = |index: usize| ImportedNode {
+        name: names[index].clone(),
+        replica_of: parents[index].map(|it| names[it].clone()),
+        slots: None,
+        settings: servers[index].clone(),
+    };
+    let mut nodes = order.into_iter().map(node).collect();
+    if let Some(replicas) = wanted {
+        resize(&mut nodes, replicas + 1);
+    }
+    nodes
+}
+
+/// Returns `root` and all servers that replicate it, each after its own primary.
+fn replication_tree(parents: &[Option<usize>], root: usize) -> Vec<usize> {
+    let (mut order, mut next) = (vec![root], 0);
+    while let Some(&parent) = order.get(next) {
+        order.extend(parents.iter().positions(|it| *it == Some(parent)));
+        next += 1;
+    }
+    order
+}
+
+/// Removes the last nodes, or adds replicas with the last one's settings.
+fn resize(nodes: &mut Vec<ImportedNode>, total: usize) {
+    let (primary, settings) = (
+        nodes[0].name.clone(),
+        nodes[nodes.len() - 1].settings.clone(),
+    );
+    for name in (0..total).map(|ordinal| invent_replica_name(&primary, ordinal)) {
+        if nodes.iter().all(|it| it.name != name) {
+            nodes.push(ImportedNode {
+                name,
+                replica_of: Some(primary.clone()),
+                slots: None,
+                settings: settings.clone(),
+            });
+        }
+    }
+    nodes.truncate(total);
+}

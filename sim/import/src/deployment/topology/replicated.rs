@@ -1,0 +1,179 @@
+//! The primary and the replicas that configuration files and replies describe.
+
+use rebound_host::info::member;
+use rebound_sim::scenario::MAX_NODES;
+
+use super::ImportedNode;
+use crate::deployment::ImportedDeployment;
+use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::notes::ImportNotes;
+
+/// Returns a primary, followed by its replicas.
+pub fn nodes(
+    deployment: &ImportedDeployment,
+    wanted: Option<usize>,
+    notes: &mut ImportNotes,
+) -> Vec<ImportedNode> {
+    let primary = primary_name(deployment);
+    let names = replica_names(deployment, &primary, wanted, notes);
+    let files = &deployment.replicas;
+    let describes = |file: &ImportedSettings, name: &String| {
+        let has_port = |name: &&String| name.rsplit(':').next() == Some(file.port());
+        file.own_name().as_ref() == Some(name) || names.iter().filter(has_port).eq([name])
+    };
+    let mut unmatched = files
+        .iter()
+        .filter(|file| !names.iter().any(|name| describes(file, name)));
+    let settings = deployment
+        .primary
+        .clone()
+        .unwrap_or_else(|| assumed_settings(deployment, &primary, notes));
+    let mut nodes = vec![ImportedNode {
+        name: primary.clone(),
+        replica_of: None,
+        slots: None,
+        settings,
+    }];
+    for name in &names {
+        let mut settings = match files
+            .iter()
+            .find(|it| describes(it, name))
+            .or_else(|| unmatched.next())
+        {
+            Some(own) => {
+                // The included file was passed under another name.
+                let mut settings = deployment
+                    .primary
+                    .clone()
+                    .filter(|shared| own.has_include && !shared.has_include)
+                    .unwrap_or_default();
+                settings.overlay(own);
+                settings
+            }
+            None => assumed_settings(deployment, name, notes),
+        };
+        for (_, shown) in deployment
+            .service
+            .replica_settings
+            .iter()
+            .filter(|it| it.0 == *name)
+        {
+            settings.config.extend(shown.config.clone());
+        }
+        nodes.push(ImportedNode {
+            name: name.clone(),
+            replica_of: Some(primary.clone()),
+            slots: None,
+            settings,
+        });
+    }
+    for file in unmatched {
+        notes.assume(format!(
+            "{} is left out, because there are fewer replicas than files (--replicas).",
+            file.place.file
+        ));
+    }
+    nodes
+}
+
+/// Returns the settings of a node that has no file of its own.
+fn assumed_settings(
+    deployment: &ImportedDeployment,
+    name: &str,
+    notes: &mut ImportNotes,
+) -> ImportedSettings {
+    let Some(replica) = deployment.replicas.first() else {
+        return deployment.primary.clone().unwrap_or_default();
+    };
+    let mut settings = deployment.primary.as_ref().unwrap_or(replica).clone();
+    let mut exception = "";
+    if deployment.primary.is_none() && settings.config.remove("replica-priority").is_some() {
+        exception = ", except replica-priority";
+    }
+    for (key, value) in replica
+        .server_config
+        .iter()
+        .filter(|it| it.0.starts_with("master"))
+    {
+        if !settings.server_config.contains_key(key) {
+            settings.server_config.insert(key.clone(), value.clone());
+            exception = ", and logs in like the first replica";
+        }
+    }
+    notes.assume(format!(
+        "{name} has no file of its own, so it has the settings of {}{exception}.",
+        settings.place.file
+    ));
+    settings
+}
+
+fn primary_name(deployment: &ImportedDeployment) -> String {
+    let mut infos = deployment.server_infos.iter();
+    deployment
+        .service
+        .address
+        .as_ref()
+        .and_then(|(host, port)| node_name(host, port))
+        .or_else(|| infos.find_map(|it| node_name(it.get("master_host")?, it.get("master_port")?)))
+        .or_else(|| (deployment.replicas.iter()).find_map(ImportedSettings::primary_name))
+        .or_else(|| deployment.primary.as_ref()?.own_name())
+        .unwrap_or_else(|| "valkey-0".to_owned())
+}
+
+fn replica_names(
+    deployment: &ImportedDeployment,
+    primary: &str,
+    wanted: Option<usize>,
+    notes: &mut ImportNotes,
+) -> Vec<String> {
+    // Sentinel and `INFO` may have different names for one replica, so only one list is used.
+    let mut listed = deployment.service.replicas.clone();
+    if listed.is_empty() {
+        let infos = deployment.server_infos.iter();
+        let infos = infos.filter(|info| info.get("role") == Some("master"));
+        let name = |entry| node_name(member(entry, "ip")?, member(entry, "port")?);
+        listed.extend(infos.flat_map(|info| info.list("slave")).filter_map(name));
+    }
+    let files = &deployment.replicas;
+    let is_listed = !listed.is_empty();
+    if !is_listed {
+        listed.extend(files.iter().filter_map(ImportedSettings::own_name));
+    }
+    let mut names: Vec<String> = Vec::new();
+    let add = |names: &mut Vec<String>, name: String| {
+        let is_same = |other: &str| other.eq_ignore_ascii_case(&name);
+        if !is_same(primary) && !names.iter().any(|other| is_same(other)) {
+            names.push(name);
+        }
+    };
+    listed.into_iter().for_each(|name| add(&mut names, name));
+    let shown = is_listed.then_some(names.len());
+    let known = wanted.or(shown).or(deployment.service.replica_count);
+    let total = known.unwrap_or(files.len().max(2));
+    if known.is_none() {
+        notes.assume(format!("The primary has {total} replicas (--replicas)."));
+    }
+    let kept = total.min(MAX_NODES - 1);
+    if kept < total {
+        notes.assume(format!(
+            "A scenario has at most {MAX_NODES} nodes, so it keeps {kept} of {total} replicas."
+        ));
+    }
+    (0..=kept).for_each(|ordinal| add(&mut names, invent_replica_name(primary, ordinal)));
+    names.truncate(kept);
+    names
+}
+
+/// Invents a replica's name. A primary such as `db-0.headless` is a pod of a StatefulSet, whose
+/// other pods differ only in the ordinal.
+pub fn invent_replica_name(primary: &str, ordinal: usize) -> String {
+    /// A larger number is more likely a year or a version.
+    const MAX_ORDINAL: usize = 15;
+    let (label, domain) = primary.split_at(primary.find(['.', ':']).unwrap_or(primary.len()));
+    match label.rsplit_once('-') {
+        Some((set, own)) if own.parse::<usize>().is_ok_and(|own| own <= MAX_ORDINAL) => {
+            format!("{set}-{ordinal}{domain}")
+        }
+        Some(_) | None => format!("replica-{}", ordinal + 1),
+    }
+}

@@ -1,0 +1,177 @@
+//! Stage 3: assembles the scenario that `init` writes.
+//!
+//! The servers and clients are loaded as a scenario of their own first. The drill and the phases
+//! then follow from that plan, with all defaults and overrides applied.
+
+mod clients;
+mod servers;
+mod steps;
+mod versions;
+mod warnings;
+
+use itertools::Itertools;
+use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
+use serde_json::{Value, json};
+
+use crate::deployment::ImportedDeployment;
+use crate::notes::ImportNotes;
+use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
+use crate::process::ContainerFacts;
+use servers::DrillServers;
+pub use steps::START;
+use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
+
+/// The assumed speed at which a server saves or loads its data, in bytes per millisecond.
+const DISK_RATE: u64 = 100_000;
+/// The assumed time from a pod's exit until its replacement listens.
+const POD_START: &str = "10s";
+/// The longest run that a scenario allows, in seconds.
+const LONGEST_RUN: u64 = 3_600;
+
+/// A drill for a deployment.
+pub struct ImportedDrill {
+    pub plan: Plan,
+    /// The container of each server and Sentinel that has one, with its name in the scenario.
+    pub containers: Vec<(String, ContainerFacts)>,
+}
+
+/// Returns the scenario for `drill`, whose canonical form has no passwords.
+pub fn build(
+    deployment: &ImportedDeployment,
+    drill: FailoverDrill,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) -> Result<ImportedDrill, String> {
+    let mode = deployment.mode(options, notes)?;
+    let servers = DrillServers::new(deployment, mode, options, notes)?;
+    let mut document = servers.to_json(deployment, drill, options, notes)?;
+    servers.check_connectivity(
+        deployment,
+        document["behaviour"].as_str().unwrap_or_default(),
+        notes,
+    );
+    if !notes.problems.is_empty() {
+        let problems = notes.problems.iter().map(|it| &it.text).unique();
+        document["known_problems"] = problems.map(|it| escape(it)).collect();
+    }
+    mask_passwords(&mut document);
+    let running = document["behaviour"]
+        .as_str()
+        .filter(|_| drill == FailoverDrill::RollingUpgrade);
+    let parameters = DrillParameters {
+        upgrade_to: running
+            .map(|it| versions::upgrade_target(it, options))
+            .transpose()?,
+        grace_periods: servers.grace_periods(),
+        sentinels_down: deployment.service.sentinels_down,
+    };
+    let name = options.name.as_deref().map_or(drill.to_string(), escape);
+    document["name"] = json!(truncate(&name, 90));
+    document["source"] = format!("rebound init --drill {drill}").into();
+    add_machine_times(&mut document, deployment, drill, options, notes);
+    let mut group = clients::group(deployment, mode, options, notes)?;
+    if mode == DeploymentMode::Cluster {
+        let nodes = document["nodes"].as_array().into_iter().flatten();
+        let primaries = nodes.filter(|node| node["replica_of"].is_null());
+        group["start"] = primaries.map(|node| node["name"].clone()).collect();
+    }
+    document["clients"] = json!([group]);
+    let plan = load(&document)?
+        .with_overrides(&options.overrides)
+        .map_err(|error| error.to_string())?;
+    let mut document = Value::clone(&plan.written);
+    // Certain failures come before the doubts about the inputs.
+    notes
+        .warnings
+        .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
+    let timeline = steps::timeline(drill, &plan, &parameters)?;
+    add_drill(&mut document, &plan, timeline, notes);
+    Ok(ImportedDrill {
+        plan: load(&document)?,
+        containers: servers.containers(),
+    })
+}
+
+fn load(document: &Value) -> Result<Plan, String> {
+    parse(&document.to_string(), "the scenario").map_err(|error| {
+        format!(
+            "the files give no valid scenario: {}: {}",
+            error.path, error.message
+        )
+    })
+}
+
+/// Adds the times that depend on the machine and on the size of the dataset.
+fn add_machine_times(
+    document: &mut Value,
+    deployment: &ImportedDeployment,
+    drill: FailoverDrill,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) {
+    if (drill.is_rolling() || drill == FailoverDrill::AllPodsRestart)
+        && !options.overrides_key("boot")
+    {
+        document["config"]["boot"] = POD_START.into();
+        notes.assume(format!(
+            "A stopped server listens again after {POD_START}, at the same address \
+             (--set boot=DURATION)."
+        ));
+    }
+    let infos = deployment.server_infos.iter();
+    let bytes = infos.filter_map(|info| info.number("used_memory")).max();
+    match bytes.filter(|bytes| bytes / DISK_RATE >= 100) {
+        Some(bytes) => {
+            let time = format!("{}ms", bytes / DISK_RATE);
+            for name in ["dataset-load", "snapshot-save", "snapshot-load"] {
+                document["config"][name] = json!(time);
+            }
+            notes.assume(format!(
+                "The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
+                 snapshot-save and snapshot-load).",
+                bytes / 1_000_000,
+                DISK_RATE / 1_000
+            ));
+        }
+        None if options.overrides_key("dataset-load") => {}
+        None => notes.assume(
+            "The dataset is small and loads at once. Pass the output of INFO for its size, or \
+             --set dataset-load=DURATION.",
+        ),
+    }
+}
+
+/// Adds the steps, and the phases and pace that fit them.
+fn add_drill(document: &mut Value, plan: &Plan, timeline: DrillTimeline, notes: &mut ImportNotes) {
+    let group = &plan.groups[0];
+    // A command that is open when the load ends may have to wait for its timeout.
+    let settle = 30 + group.policy.command_timeout.map_or(30, seconds).min(120);
+    let needed = timeline.ends_at + timeline.recovery;
+    let load_until = needed.min(LONGEST_RUN - settle);
+    if load_until < needed {
+        let text = "The drill fits into an hour, the longest run. It may need more, and is then \
+                    inconclusive.";
+        notes.assume(text);
+    }
+    document["description"] = timeline.description.into();
+    document["timeline"] = timeline.steps.into();
+    document["phases"] = json!({
+        "faults_until": format!("{}s", timeline.ends_at.min(load_until)),
+        "load_until": format!("{load_until}s"),
+        "settle_within": format!("{settle}s"),
+    });
+    if timeline.moves_service {
+        document["names"] = json!([{"name": SERVICE, "leads_to": plan.nodes[0].name}]);
+        document["clients"][0]["start"] = SERVICE.into();
+    }
+    let clients = u64::from(group.count);
+    if document["clients"][0]["workload"]["pace"].is_null() {
+        let think = format!("{}ms", clients::think_millis(clients, load_until));
+        notes.assume(format!(
+            "Each client waits about {think} between commands, which keeps a run short. Counts of \
+             errors and lost writes grow with your real rate (--set pace.closed.think=DURATION)."
+        ));
+        let pace = json!({"closed": {"workers": 1, "think": think}});
+        document["clients"][0]["workload"]["pace"] = pace;
+    }
+}

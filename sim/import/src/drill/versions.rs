@@ -1,0 +1,82 @@
+//! The versions that the servers run before and after a drill.
+
+use rebound_sim::valkey::{behaviour_named, canonical_version};
+
+use crate::deployment::ImportedDeployment;
+use crate::deployment::settings::ImportedSettings;
+use crate::files::InfoOutput;
+use crate::notes::ImportNotes;
+use crate::options::{FailoverDrill, ImportOptions};
+
+/// Returns the plain name of a version that the model has.
+pub fn modelled(text: &str) -> Result<String, String> {
+    behaviour_named(text)?;
+    Ok(canonical_version(text).unwrap_or_else(|| text.to_owned()))
+}
+
+/// Returns the version of a container's image, if its tag has one.
+pub fn of_image(settings: &ImportedSettings) -> Result<Option<String>, String> {
+    let tag = settings
+        .container
+        .as_ref()
+        .and_then(|it| it.version.as_deref());
+    tag.map(modelled).transpose().map_err(|why| {
+        format!(
+            "{}: image: {why}; choose a version with --from",
+            settings.place
+        )
+    })
+}
+
+/// Returns the version that `--from` or `INFO` gives to all servers.
+pub fn stated(
+    deployment: &ImportedDeployment,
+    options: &ImportOptions,
+) -> Result<Option<String>, String> {
+    if let Some(text) = &options.from {
+        return modelled(text)
+            .map(Some)
+            .map_err(|why| format!("--from: {why}"));
+    }
+    let mut infos = deployment
+        .server_infos
+        .iter()
+        .chain(&deployment.sentinel_infos);
+    let version = infos.find_map(InfoOutput::version).map(|it| modelled(&it));
+    version
+        .transpose()
+        .map_err(|why| format!("INFO: {why}; choose a version with --from"))
+}
+
+/// Returns the version of servers that do not show theirs.
+pub fn assumed(drill: FailoverDrill, notes: &mut ImportNotes) -> Result<String, String> {
+    if drill == FailoverDrill::RollingUpgrade {
+        let message = "rolling-upgrade needs the version that the servers run: pass --from, or the output of INFO";
+        return Err(message.to_owned());
+    }
+    let latest = modelled("latest")?;
+    notes.assume(format!("The servers run Valkey {latest} (--from)."));
+    Ok(latest)
+}
+
+/// Returns the version that an upgrade installs in place of `running`.
+pub fn upgrade_target(running: &str, options: &ImportOptions) -> Result<String, String> {
+    let to = modelled(options.to.as_deref().unwrap_or("latest"))
+        .map_err(|why| format!("--to: {why}"))?;
+    if to == running {
+        return Err(format!(
+            "the servers already run {to}: pass another version with --to, or --drill rolling-restart"
+        ));
+    }
+    Ok(to)
+}
+
+/// Returns whether `version`, such as `6.2.14` or `redis:6`, is older than a `release` of Redis up
+/// to 7.2. A major version alone stands for its last release.
+pub fn is_before(version: &str, release: (u32, u32)) -> bool {
+    let parts = version.trim_start_matches("redis:").split(['.', '+']);
+    let mut numbers = parts.map_while(|it| it.parse::<u32>().ok());
+    numbers
+        .next()
+        .is_some_and(|major| (major, numbers.next().unwrap_or(u32::MAX)) < release)
+}

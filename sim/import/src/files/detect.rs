@@ -1,0 +1,160 @@
+//! Recognition of an input's format by its content.
+
+use rebound_sim::scenario::shell_path;
+
+use super::{ClusterNodesEntry, InfoOutput, cluster_nodes, elasticache, reply};
+use crate::catalog::is_known;
+use crate::directive::{self, ConfigDirective, is_name};
+use crate::files::containers::Manifest;
+use crate::notes::ImportNotes;
+use crate::source::InputLine;
+use crate::template::find_placeholder;
+
+/// The end of a message about an input in no known format.
+pub const EXPECTED: &str = "expected valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a \
+    Compose file, an ElastiCache parameter group, or the output of CLUSTER NODES, INFO, CONFIG GET * \
+    or SENTINEL MASTERS";
+
+/// Top-level keys that are common in the values of Helm charts.
+const HELM_KEYS: &str = "architecture auth commonConfiguration fullnameOverride global image master \
+    nameOverride persistence primary redis redis-ha replica replicaCount replicas sentinel valkey";
+
+/// The parsed content of an input that is not a manifest of containers.
+pub enum InitInputContent {
+    ConfigFile(Vec<ConfigDirective>),
+    ConfigReply(Vec<ConfigDirective>),
+    SentinelReply(Vec<ConfigDirective>),
+    ParameterGroup(Vec<ConfigDirective>),
+    ClusterNodes(Vec<ClusterNodesEntry>),
+    Info(InfoOutput),
+}
+
+/// Parses `lines`, which are not empty. Mistakes in single lines go to `notes`.
+///
+/// # Errors
+/// If they have no known format.
+pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputContent, String> {
+    let file = &lines[0].place.file;
+    let manifest = resembles_yaml(lines).then(|| Manifest::parse(lines));
+    let parameters = match &manifest {
+        Some(Ok(manifest)) => elasticache::from_manifest(manifest),
+        Some(Err(_)) | None => elasticache::from_columns(lines, &mut notes.errors),
+    };
+    if let Some(parameters) = parameters {
+        // RDS prints its parameter groups in the same way.
+        let known = parameters.iter().filter(|it| is_known(&it.name)).count();
+        if 2 * known < parameters.len() {
+            return Err(format!(
+                "{file} has the parameters of another engine: expected Valkey or Redis"
+            ));
+        }
+        if let Some(malformed) = parameters.iter().find(|it| !is_name(&it.name)) {
+            return Err(format!(
+                "{}: expected the name of a parameter",
+                malformed.place
+            ));
+        }
+        return Ok(InitInputContent::ParameterGroup(parameters));
+    }
+    if let Some(nodes) = cluster_nodes::parse(lines, notes) {
+        return Ok(InitInputContent::ClusterNodes(nodes));
+    }
+    match reply::parse(lines, notes) {
+        Some(pairs) if reply::is_from_sentinel(&pairs) => {
+            return Ok(InitInputContent::SentinelReply(pairs));
+        }
+        Some(pairs) => return Ok(InitInputContent::ConfigReply(pairs)),
+        None => {}
+    }
+    if let Some(info) = InfoOutput::parse(lines) {
+        return Ok(InitInputContent::Info(info));
+    }
+    if let Some(manifest) = manifest {
+        return Err(explain_other_yaml(file, &manifest?));
+    }
+    if resembles_config_file(lines) {
+        return Ok(InitInputContent::ConfigFile(directive::parse(
+            lines,
+            &mut notes.errors,
+        )));
+    }
+    Err(format!("{file} is not recognised: {EXPECTED}"))
+}
+
+/// Returns whether the first line that is not a template's starts a YAML or JSON document.
+pub fn resembles_yaml(lines: &[InputLine]) -> bool {
+    let is_literal = |line: &&InputLine| {
+        line.has_content()
+            && !["{{", "{%", "{#"]
+                .iter()
+                .any(|it| line.text.trim_start().starts_with(it))
+    };
+    let word = lines
+        .iter()
+        .find(is_literal)
+        .and_then(|it| it.text.split_whitespace().next());
+    word.is_some_and(|it| {
+        it.ends_with(':') || it.starts_with(['{', '[']) || matches!(it, "-" | "---")
+    }) || lines
+        .iter()
+        .any(|line| line.text.starts_with("apiVersion:"))
+}
+
+/// Returns whether at least half of the lines are settings. Other programs also have a `port`.
+pub fn resembles_config_file(lines: &[InputLine]) -> bool {
+    let (mut settings, mut others) = (0, 0);
+    for line in lines.iter().filter(|it| it.has_content()) {
+        let text = line.text.trim();
+        let (name, value) = text.split_once([' ', '\t']).unwrap_or((text, ""));
+        // INI files, nginx and HAProxy.
+        let is_foreign = value.trim_start().starts_with("= ")
+            || value.ends_with([';', '{']) && !name.ends_with("pass");
+        if matches!(name, "frontend" | "backend" | "listen" | "defaults") {
+            return false;
+        }
+        let is_of_module = is_name(name) && name.contains('.');
+        let is_template = find_placeholder(text).is_some_and(|it| it.start == 0);
+        if !is_foreign && (is_known(name) || name.eq_ignore_ascii_case("sentinel")) {
+            settings += 1;
+        } else if is_foreign || !is_of_module && !is_template {
+            others += 1;
+        }
+    }
+    settings >= others.max(1)
+}
+
+fn explain_other_yaml(file: &str, manifest: &Manifest) -> String {
+    let has = |key| manifest.documents.iter().any(|it| it.has(key));
+    let values = if file == "standard input" {
+        "values.yaml"
+    } else {
+        file
+    };
+    let helm = format!(
+        "`helm template RELEASE CHART -f {} | rebound init -`",
+        shell_path(values)
+    );
+    if has("name") && (has("nodes") || has("timeline")) {
+        format!("{file} is already a scenario: pass it to `rebound run`")
+    } else if [
+        "Parameters",
+        "CacheParameterGroups",
+        "ReplicationGroups",
+        "CacheClusters",
+        "Resources",
+    ]
+    .into_iter()
+    .any(has)
+    {
+        format!(
+            "{file} has no parameter with a value: pass the output of `aws elasticache \
+             describe-cache-parameters --cache-parameter-group-name NAME`"
+        )
+    } else if HELM_KEYS.split_whitespace().any(has) {
+        format!(
+            "{file} looks like the values of a Helm chart, which only the chart can interpret: run {helm}"
+        )
+    } else {
+        format!("{file} is not recognised: {EXPECTED}. For the values of a Helm chart, run {helm}")
+    }
+}

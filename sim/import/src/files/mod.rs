@@ -1,0 +1,314 @@
+//! Stage 1: parses all inputs, and resolves their references to each other.
+
+mod cluster_nodes;
+pub(crate) mod containers;
+mod detect;
+mod elasticache;
+mod include;
+mod info;
+mod reply;
+mod sentinel_reply;
+mod terminal;
+
+use std::cell::Cell;
+
+use crate::directive::{self, ConfigDirective};
+use crate::notes::ImportNotes;
+use crate::process::ProcessConfig;
+use crate::report::InitInputFormat;
+use crate::source::{self, InputPlace, InputText, find_by_path};
+pub use cluster_nodes::ClusterNodesEntry;
+use containers::Manifest;
+use detect::{EXPECTED, InitInputContent};
+pub use info::InfoOutput;
+pub use sentinel_reply::SentinelReplyEntry;
+
+/// The content of all inputs.
+#[derive(Default)]
+pub struct InitInputs {
+    pub manifests: Vec<Manifest>,
+    pub processes: Vec<ProcessConfig>,
+    pub infos: Vec<InfoOutput>,
+    pub sentinel_replies: Vec<SentinelReplyEntry>,
+    pub cluster_nodes: Vec<ClusterNodesEntry>,
+    /// The replicas per shard with which a manifest creates its cluster.
+    pub cluster_replicas: Option<usize>,
+}
+
+impl InitInputs {
+    /// Parses the `given` files, and those that they mount.
+    pub fn parse(given: Vec<InputText>, notes: &mut ImportNotes) -> InitInputs {
+        let (manifests, mut texts) = separate_manifests(given, notes);
+        texts.extend(containers::embedded_files(&manifests));
+        let mut inputs = InitInputs {
+            processes: containers::processes(&manifests, &texts, notes),
+            cluster_replicas: manifests.iter().find_map(Manifest::cluster_replicas),
+            ..InitInputs::default()
+        };
+        let mut files = Vec::new();
+        for text in texts.iter().filter(|it| !it.is_used.get()) {
+            let file = if text.is_embedded {
+                inputs.read_embedded(text, notes)
+            } else {
+                inputs.add(text, notes)
+            };
+            files.extend(file.map(|file| (text, file)));
+        }
+        for (text, file) in &mut files {
+            expand_includes(text, file, &texts, notes);
+        }
+        files.retain(|(text, _)| !text.is_used.get());
+        if inputs.processes.is_empty() && !files.iter().any(|(text, _)| text.is_embedded) {
+            let is_unused =
+                |_: &&Manifest| !texts.iter().any(|it| it.is_embedded && it.is_used.get());
+            notes.errors.extend(
+                manifests
+                    .iter()
+                    .filter(is_unused)
+                    .map(Manifest::explain_no_server),
+            );
+        }
+        let mut files = join_replies(files.into_iter().map(|(_, file)| file));
+        for is_sentinel in [false, true] {
+            inputs.give_files_to_containers(is_sentinel, &mut files, notes);
+        }
+        inputs.processes.extend(files);
+        inputs.manifests = manifests;
+        inputs
+    }
+
+    /// Parses an entry of a ConfigMap, if it is a configuration file that the containers lack.
+    fn read_embedded(&self, text: &InputText, notes: &mut ImportNotes) -> Option<ProcessConfig> {
+        let key = text
+            .path
+            .file_name()?
+            .to_string_lossy()
+            .to_ascii_lowercase();
+        // An entry of one line is usually a variable, and may be a password.
+        let is_file = key.contains("conf") || text.lines.len() > 1;
+        if !is_file || key.ends_with(".sh") || !detect::resembles_config_file(&text.lines) {
+            return None;
+        }
+        let mut errors = Vec::new();
+        let file = ProcessConfig::of_file(
+            &text.lines[0].place,
+            directive::parse(&text.lines, &mut errors),
+        );
+        let of_kind = self
+            .processes
+            .iter()
+            .filter(|it| it.is_sentinel == file.is_sentinel);
+        if of_kind
+            .flat_map(|it| &it.container)
+            .any(|it| it.has_config_file)
+        {
+            return None;
+        }
+        if !self.processes.is_empty() {
+            notes.warn(format!(
+                "No container is seen to read {} ({}). The drill assumes that it is in use. Check that \
+                 a container's command names it.",
+                text.path.display(),
+                file.place
+            ));
+        }
+        notes.errors.extend(errors);
+        Some(file)
+    }
+
+    /// Adds the content of `text`, but returns the configuration of a process.
+    fn add(&mut self, text: &InputText, notes: &mut ImportNotes) -> Option<ProcessConfig> {
+        let place: &InputPlace = &text.lines[0].place;
+        let reply = |directives: Vec<ConfigDirective>| {
+            Some(ProcessConfig {
+                is_reply: true,
+                ..ProcessConfig::of_file(place, directives)
+            })
+        };
+        let content = detect::parse(&text.lines, notes);
+        let (format, process) = match notes.accept(content)? {
+            InitInputContent::ConfigFile(directives) => (
+                InitInputFormat::ValkeyConf,
+                Some(ProcessConfig::of_file(place, directives)),
+            ),
+            InitInputContent::ConfigReply(directives) => {
+                (InitInputFormat::ConfigGet, reply(directives))
+            }
+            InitInputContent::ParameterGroup(directives) => {
+                notes.warn(
+                    "ElastiCache's own failover logic is not simulated, and neither are the parameters \
+                     that depend on the node type. The drill shows plain servers with your parameters. \
+                     Measure the service with `aws elasticache test-failover`.",
+                );
+                (InitInputFormat::Elasticache, reply(directives))
+            }
+            InitInputContent::SentinelReply(pairs) => {
+                self.sentinel_replies
+                    .extend(SentinelReplyEntry::split(&pairs));
+                (InitInputFormat::SentinelReply, None)
+            }
+            InitInputContent::ClusterNodes(nodes) => {
+                if !self.cluster_nodes.is_empty() {
+                    notes.assume(format!(
+                        "{} replaces an earlier table of nodes.",
+                        place.file
+                    ));
+                }
+                self.cluster_nodes = nodes;
+                (InitInputFormat::ClusterNodes, None)
+            }
+            InitInputContent::Info(info) => {
+                self.infos.push(info);
+                (InitInputFormat::Info, None)
+            }
+        };
+        notes.input(&place.file, format);
+        process
+    }
+
+    /// Puts the `files` that no container names before the containers' own settings.
+    fn give_files_to_containers(
+        &mut self,
+        is_sentinel: bool,
+        files: &mut Vec<ProcessConfig>,
+        notes: &mut ImportNotes,
+    ) {
+        let is_of_kind = |it: &ProcessConfig| it.is_sentinel == is_sentinel;
+        let containers: Vec<_> = self
+            .processes
+            .iter_mut()
+            .filter(|it| is_of_kind(it))
+            .collect();
+        if containers.is_empty() {
+            return;
+        }
+        let files: Vec<_> = files.extract_if(.., |it| is_of_kind(it)).collect();
+        let is_one_each = files.len() == containers.len();
+        for (index, process) in containers.into_iter().enumerate() {
+            let Some(facts) = &process.container else {
+                continue;
+            };
+            if files.is_empty() {
+                notes.errors.extend(facts.missing_file.clone());
+            }
+            let own = if is_one_each {
+                &files[index..=index]
+            } else {
+                &files
+            };
+            for file in own.iter().rev() {
+                let name = if is_one_each {
+                    &facts.host
+                } else {
+                    &facts.workload
+                };
+                notes.assume(format!("{name} has the settings of {}.", file.place.file));
+                process.directives.splice(..0, file.directives.clone());
+                process.is_reply |= file.is_reply;
+            }
+        }
+    }
+}
+
+/// Returns the manifests of containers, and all other texts.
+fn separate_manifests(
+    given: Vec<InputText>,
+    notes: &mut ImportNotes,
+) -> (Vec<Manifest>, Vec<InputText>) {
+    let (mut manifests, mut texts) = (Vec::new(), Vec::new());
+    for InputText { path, lines, .. } in given {
+        let file = source::display_name(&path);
+        let outputs = terminal::split_outputs(&lines);
+        if outputs.is_empty() {
+            let is_blank = lines.iter().all(|it| it.text.trim().is_empty());
+            let problem = if is_blank {
+                "is empty"
+            } else {
+                "has no setting"
+            };
+            notes.errors.push(format!("{file} {problem}: {EXPECTED}"));
+        }
+        for lines in outputs {
+            if detect::resembles_yaml(&lines)
+                && let Ok(manifest) = Manifest::parse(&lines)
+                && let Some(format) = manifest.format()
+            {
+                notes.input(&file, format);
+                manifests.push(manifest);
+            } else {
+                texts.push(InputText {
+                    path: path.clone(),
+                    lines,
+                    is_embedded: false,
+                    is_used: Cell::new(false),
+                });
+            }
+        }
+    }
+    (manifests, texts)
+}
+
+/// Inserts the `texts` that `file` includes. `own` is the text of `file`.
+fn expand_includes(
+    own: &InputText,
+    file: &mut ProcessConfig,
+    texts: &[InputText],
+    notes: &mut ImportNotes,
+) {
+    // A file that only replicas include still describes the primary.
+    let uses_up = !file.sets("replicaof");
+    let is_sentinel = file.is_sentinel;
+    let mut read = |path: &str| {
+        // `*.conf` also matches the files of other processes.
+        let is_whole = |text: &InputText| {
+            let other =
+                ProcessConfig::of_file(&file.place, directive::parse(&text.lines, &mut Vec::new()));
+            other.is_sentinel != is_sentinel || other.sets("include") || other.sets("replicaof")
+        };
+        let others = texts
+            .iter()
+            .filter(|it| it.path != own.path && !(path.contains('*') && is_whole(it)));
+        let mut found = find_by_path(others, path);
+        // Files that include each other are an error, which the expansion reports.
+        if found.is_empty() && own.is_used.get() {
+            found = find_by_path([own], path);
+        }
+        found
+            .iter()
+            .for_each(|it| it.is_used.update(|used| used || uses_up));
+        (!found.is_empty()).then(|| found.iter().flat_map(|it| it.lines.clone()).collect())
+    };
+    file.directives = include::expand(std::mem::take(&mut file.directives), &mut read, notes);
+    // All `sentinel` lines may be in an included file that is missing.
+    let includes_sentinel = |it: &ConfigDirective| {
+        it.is("include")
+            && it
+                .value()
+                .rsplit('/')
+                .take(1)
+                .any(|name| name.contains("sentinel"))
+    };
+    file.is_sentinel = file.sets("sentinel") || file.directives.iter().any(includes_sentinel);
+}
+
+/// Joins consecutive replies of one session, unless they repeat a setting.
+fn join_replies(files: impl Iterator<Item = ProcessConfig>) -> Vec<ProcessConfig> {
+    let mut joined: Vec<ProcessConfig> = Vec::new();
+    for file in files {
+        match joined.last_mut() {
+            Some(last)
+                if last.is_reply
+                    && file.is_reply
+                    && last.place.file == file.place.file
+                    && !file
+                        .directives
+                        .iter()
+                        .any(|new| last.directives.iter().any(|it| it.name == new.name)) =>
+            {
+                last.directives.extend(file.directives);
+            }
+            Some(_) | None => joined.push(file),
+        }
+    }
+    joined
+}

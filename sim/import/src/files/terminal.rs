@@ -1,0 +1,113 @@
+//! Removes the prompts, notices and indentation of text that was copied from a terminal.
+
+use crate::catalog::is_known;
+use crate::source::InputLine;
+
+/// The beginnings of lines that `valkey-cli`, `kubectl` and `helm` print besides their output.
+const NOTICES: [&str; 5] = [
+    "Warning: ",
+    "WARNING: ",
+    "Defaulted container ",
+    "(empty ",
+    "```",
+];
+
+/// The programs with which a pasted session usually starts.
+const PROGRAMS: [&str; 9] = [
+    "aws",
+    "docker",
+    "helm",
+    "kubectl",
+    "podman",
+    "redis-cli",
+    "ssh",
+    "sudo",
+    "valkey-cli",
+];
+
+/// Returns the output of each command in a pasted session. An ordinary file is one such output.
+pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
+    let margin = margin_of(lines);
+    let mut outputs = Vec::new();
+    let mut start = 0;
+    for (index, line) in lines.iter().enumerate() {
+        // A pipe has each value of `CONFIG GET` on its own line, and a password can be anything.
+        let is_value = (1..lines.len() - 1).contains(&index)
+            && [index - 1, index + 1]
+                .iter()
+                .all(|at| is_known(lines[*at].text.trim()));
+        let is_outermost = index == 0 || indentation(line) <= margin;
+        // A selection often begins after the first prompt.
+        let program = line.text.trim().split_once(' ').map(|(first, _)| first);
+        let is_command = index == 0 && program.is_some_and(|it| PROGRAMS.contains(&it));
+        if is_outermost && (is_command || is_prompt(line.text.trim())) && !is_value {
+            outputs.push(&lines[start.min(index)..index]);
+            let continued = lines[index..]
+                .iter()
+                .take_while(|it| it.text.ends_with('\\'));
+            start = (index + 1 + continued.take(20).count()).min(lines.len());
+        }
+    }
+    outputs.push(&lines[start..]);
+    outputs.into_iter().filter_map(trim).collect()
+}
+
+fn indentation(line: &InputLine) -> usize {
+    line.text.len() - line.text.trim_ascii_start().len()
+}
+
+fn margin_of(lines: &[InputLine]) -> usize {
+    lines
+        .iter()
+        .filter(|it| it.has_content())
+        .map(indentation)
+        .min()
+        .unwrap_or(0)
+}
+
+fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
+    let is_output = |line: &InputLine| {
+        let text = line.text.trim();
+        line.has_content() && text != "OK" && !NOTICES.iter().any(|it| text.starts_with(it))
+    };
+    let first = lines.iter().position(is_output)?;
+    let mut last = lines.iter().rposition(is_output)?;
+    // The last value of `CONFIG GET` may look like a comment.
+    if is_known(lines[last].text.trim()) && lines.get(last + 1).is_some_and(|it| !it.has_content())
+    {
+        last += 1;
+    }
+    let lines = &lines[first..=last];
+    let margin = margin_of(lines);
+    let dedent = |line: &InputLine| {
+        line.place
+            .with_text(&line.text[margin.min(indentation(line))..])
+    };
+    Some(lines.iter().map(dedent).collect())
+}
+
+fn is_prompt(text: &str) -> bool {
+    const SIGNS: [char; 6] = ['$', '#', '%', '>', '❯', '➜'];
+    // A virtual environment puts its name in front.
+    let after_name = text.strip_prefix('(').and_then(|it| it.split_once(") "));
+    let text = after_name.map_or(text, |(_, rest)| rest);
+    let words: Vec<&str> = text.split_whitespace().take(4).collect();
+    let Some(end) = words.iter().position(|word| word.ends_with(SIGNS)) else {
+        return false;
+    };
+    let first = words[0];
+    if first.starts_with(['#', '{', '<', '"']) || first.ends_with(':') {
+        return false;
+    }
+    if end == 0 {
+        // `1#` starts an entry of a RESP3 map, and `INFO` has percentages.
+        let is_percentage = first.ends_with('%') && first.contains(':') && !first.contains('@');
+        return !is_percentage && first.trim_end_matches('#').parse::<u32>().is_err();
+    }
+    let is_location = first.contains('@') || first.starts_with(['/', '~']);
+    // Containers whose user is not in /etc/passwd have the last of these prompts.
+    is_location
+        || first == "PS"
+        || first.contains(':') && words[end].ends_with('$')
+        || text.starts_with("I have no name!")
+}

@@ -1,0 +1,31 @@
+//! The readers behind `rebound init`, which turn a deployment's files into a failover scenario.
+//! This crate is internal to Rebound, and has no stable API.
+//!
+//! There are three stages:
+//!
+//! 1. `files` recognises and parses each input, and follows containers to their processes.
+//! 2. `deployment` merges those into servers, Sentinels and a topology.
+//! 3. `drill` adds clients and the steps of a drill.
+//!
+//! The inputs hold passwords. A value is therefore copied or quoted only if its setting is known to
+//! be harmless or it is masked, and an error about a line never quotes the line.
+
+mod catalog;
+#[doc(hidden)]
+pub mod deployment;
+mod directive;
+#[doc(hidden)]
+pub mod drill;
+#[doc(hidden)]
+pub mod files;
+#[doc(hidden)]
+pub mod notes;
+#[doc(hidden)]
+pub mod options;
+#[doc(hidden)]
+pub mod process;
+#[doc(hidden)]
+pub mod report;
+#[doc(hidden)]
+pub mod source;
+mod template;

@@ -1,0 +1,87 @@
+//! The user's choices for a drill.
+
+use clap::ValueEnum;
+use rebound_sim::client::ClientLibraryPreset;
+use rebound_sim::scenario::ScenarioOverride;
+
+/// The options of `rebound init` with the same names.
+#[derive(Default)]
+pub struct ImportOptions {
+    /// The scenario's name, if it is not that of the drill.
+    pub name: Option<String>,
+    pub client: Option<String>,
+    pub clients: Option<u32>,
+    pub from: Option<String>,
+    pub to: Option<String>,
+    pub mode: Option<DeploymentMode>,
+    pub replicas: Option<u8>,
+    pub service: Option<String>,
+    /// The values of `--set`.
+    pub overrides: Vec<ScenarioOverride>,
+}
+
+/// The most clients that a scenario can have.
+pub const MAX_CLIENTS: u32 = 100_000;
+
+/// An operation or a fault to rehearse.
+// Doc comments on the variants would switch the help to its long layout.
+#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
+#[strum(serialize_all = "kebab-case")]
+pub enum FailoverDrill {
+    PlannedFailover,
+    PrimaryCrash,
+    HostLoss,
+    Partition,
+    RollingRestart,
+    RollingUpgrade,
+    AllPodsRestart,
+    ZoneLoss,
+}
+
+impl FailoverDrill {
+    pub(crate) fn is_rolling(self) -> bool {
+        matches!(
+            self,
+            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
+        )
+    }
+}
+
+/// The way in which a deployment replaces a primary.
+#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
+#[strum(serialize_all = "kebab-case")]
+pub enum DeploymentMode {
+    Standalone,
+    Sentinel,
+    Cluster,
+}
+
+impl DeploymentMode {
+    /// Returns the kind of deployment that a preset connects to.
+    pub(crate) fn of_preset(preset: &ClientLibraryPreset) -> DeploymentMode {
+        let policy = preset.policy();
+        if policy.cluster.is_some() {
+            DeploymentMode::Cluster
+        } else if policy.sentinel.is_some() {
+            DeploymentMode::Sentinel
+        } else {
+            DeploymentMode::Standalone
+        }
+    }
+}
+
+impl ImportOptions {
+    /// Returns the value that `--set` gives to `TARGET:KEY`.
+    pub(crate) fn override_value(&self, name: &str) -> Option<&str> {
+        let mut overrides = self.overrides.iter();
+        overrides
+            .rfind(|entry| entry.name().replace('.', ":") == name)
+            .map(ScenarioOverride::value)
+    }
+
+    /// Returns whether `--set` changes `key`.
+    pub(crate) fn overrides_key(&self, key: &str) -> bool {
+        let mut names = self.overrides.iter().map(ScenarioOverride::name);
+        names.any(|name| name.rsplit([':', '.']).next() == Some(key))
+    }
+}

@@ -1,0 +1,102 @@
+//! The treatment of each input and setting, as the report of `init` lists it.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use strum::VariantArray;
+
+/// An input file.
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "InitInputReport")]
+pub struct InitInputFileEntry {
+    /// Its path, or `standard input`.
+    pub file: String,
+    /// The format that its content has.
+    pub format: InitInputFormat,
+    /// Each line that sets something.
+    pub settings: Vec<SettingImportReport>,
+}
+
+/// The format of an input.
+#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
+#[serde(rename_all = "kebab-case")]
+pub enum InitInputFormat {
+    /// `valkey.conf` or `redis.conf`.
+    #[strum(to_string = "server configuration")]
+    ValkeyConf,
+    /// `sentinel.conf`.
+    #[strum(to_string = "Sentinel configuration")]
+    SentinelConf,
+    /// `nodes.conf`, or the output of `CLUSTER NODES`.
+    #[strum(to_string = "cluster nodes")]
+    ClusterNodes,
+    /// The output of `INFO`.
+    #[strum(to_string = "INFO")]
+    Info,
+    /// The output of `CONFIG GET`.
+    #[strum(to_string = "CONFIG GET")]
+    ConfigGet,
+    /// The output of `SENTINEL MASTERS`, `MASTER`, `REPLICAS` or `SENTINELS`.
+    #[strum(to_string = "reply of a Sentinel")]
+    SentinelReply,
+    /// Kubernetes manifests.
+    #[strum(to_string = "Kubernetes manifests")]
+    Kubernetes,
+    /// A Compose file.
+    #[strum(to_string = "Compose file")]
+    Compose,
+    /// An ElastiCache parameter group.
+    #[strum(to_string = "ElastiCache parameter group")]
+    Elasticache,
+}
+
+/// A line of an input. The value is left out, because it may be a password.
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "SettingReport")]
+pub struct SettingImportReport {
+    /// The line's number, from 1.
+    pub line: usize,
+    /// The setting's name as it is written, in lower case.
+    pub name: String,
+    /// Its effect on the scenario.
+    pub treatment: SettingTreatment,
+    /// The reason why it is unsupported, as the rest of a sentence that starts with its name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<&'static str>,
+}
+
+/// The effect of a setting on the scenario.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, VariantArray)]
+#[serde(rename_all = "kebab-case")]
+pub enum SettingTreatment {
+    /// The model and real servers use it.
+    Simulated,
+    /// It can change a failover, and only real servers use it. It is in `server_config`.
+    RealServers,
+    /// It can change a failover, but neither the model nor real servers can use it.
+    Unsupported,
+    /// Rebound does not know it, and leaves it out.
+    Unknown,
+    /// It belongs to another monitored primary.
+    OtherService,
+    /// The model lacks it, and it has the value that real servers have anyway.
+    Default,
+    /// It does not affect a failover.
+    Irrelevant,
+}
+
+impl SettingTreatment {
+    /// Returns its heading in the text report.
+    pub const fn label(self) -> &'static str {
+        match self {
+            SettingTreatment::Simulated => "simulated",
+            SettingTreatment::RealServers => "needs --server",
+            SettingTreatment::Unsupported => "left out",
+            SettingTreatment::Unknown => "unknown",
+            SettingTreatment::OtherService => "other primaries",
+            SettingTreatment::Default => "server default",
+            SettingTreatment::Irrelevant => "does not matter",
+        }
+    }
+}

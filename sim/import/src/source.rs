@@ -1,0 +1,172 @@
+//! The text of the input files, as lines that know their place.
+
+use std::cell::Cell;
+use std::fmt;
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use itertools::Itertools;
+use rebound_sim::scenario::decode_text;
+
+/// The size of the largest input. The stock `valkey.conf` has about 130 KB.
+pub const MAX_BYTES: usize = 4 << 20;
+
+/// A line's file and number from 1. It displays as `FILE:LINE`.
+#[derive(Clone, Default)]
+pub struct InputPlace {
+    pub file: Rc<str>,
+    pub line: usize,
+}
+
+impl InputPlace {
+    /// Returns one line at this place.
+    pub fn with_text(&self, text: impl Into<String>) -> InputLine {
+        InputLine {
+            place: self.clone(),
+            text: text.into(),
+        }
+    }
+
+    /// Returns the lines of a generated text, all at this place.
+    pub fn with_lines(&self, text: &str) -> Vec<InputLine> {
+        text.lines().map(|line| self.with_text(line)).collect()
+    }
+}
+
+impl fmt::Display for InputPlace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
+/// A line of an input. It has no `Debug`, because it may hold a password.
+#[derive(Clone)]
+pub struct InputLine {
+    pub place: InputPlace,
+    pub text: String,
+}
+
+impl InputLine {
+    /// Returns whether the line is neither blank nor a comment.
+    pub fn has_content(&self) -> bool {
+        let text = self.text.trim_start();
+        !text.is_empty() && !text.starts_with('#')
+    }
+}
+
+/// Returns the text of `lines`, without a final line end.
+pub fn join_lines(lines: &[InputLine]) -> String {
+    lines.iter().map(|line| &line.text).join("\n")
+}
+
+/// Splits a file with any line ends.
+fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
+    let file: Rc<str> = display_name(path).into();
+    if bytes.len() > MAX_BYTES {
+        return Err(format!(
+            "{file} is larger than 4 MiB: pass only the part that describes the servers"
+        ));
+    }
+    // The server reads bytes, so a comment or a password may have any encoding.
+    let text =
+        decode_text(bytes).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect());
+    // A terminal adds a second CR to the line ends of `INFO`.
+    let lines = text
+        .lines()
+        .flat_map(|line| line.trim_end_matches('\r').split('\r'));
+    let number = |(line, text): (usize, &str)| InputLine {
+        place: InputPlace {
+            file: Rc::clone(&file),
+            line,
+        },
+        // Web pages indent with no-break spaces.
+        text: text.trim_start_matches('\u{feff}').replace('\u{a0}', " "),
+    };
+    Ok((1..).zip(lines).map(number).collect())
+}
+
+/// Returns the name of an input in messages.
+pub fn display_name(path: &Path) -> String {
+    if path == Path::new("-") {
+        "standard input".to_owned()
+    } else {
+        path.display().to_string()
+    }
+}
+
+fn read_bytes(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    (File::open(path)?.take(MAX_BYTES as u64 + 1)).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// A file of the command line or of a ConfigMap, to which other inputs can refer by name.
+pub struct InputText {
+    pub path: PathBuf,
+    pub lines: Vec<InputLine>,
+    /// Whether it is an entry of a ConfigMap or a Secret.
+    pub is_embedded: bool,
+    /// Whether it is part of another input, and so describes no process of its own.
+    pub is_used: Cell<bool>,
+}
+
+impl InputText {
+    /// Reads a file from disk.
+    pub fn read(path: &Path) -> Result<InputText, String> {
+        let bytes =
+            read_bytes(path).map_err(|why| format!("cannot read {}: {why}", path.display()))?;
+        InputText::decode(path, &bytes)
+    }
+
+    /// Decodes the content of `path`, which is `-` for standard input.
+    pub fn decode(path: &Path, bytes: &[u8]) -> Result<InputText, String> {
+        Ok(InputText {
+            path: path.to_owned(),
+            lines: decode_lines(path, bytes)?,
+            is_embedded: false,
+            is_used: Cell::new(false),
+        })
+    }
+}
+
+/// Returns the texts whose paths share the longest ending with `path`, which may have wildcards.
+pub fn find_by_path<'t>(
+    texts: impl IntoIterator<Item = &'t InputText>,
+    path: &str,
+) -> Vec<&'t InputText> {
+    let shared_parts = |text: &&InputText| {
+        let parts = text
+            .path
+            .iter()
+            .rev()
+            .zip(path.rsplit(['/', '\\']).filter(|it| !it.is_empty()));
+        parts
+            .take_while(|(own, pattern)| matches_glob(&own.to_string_lossy(), pattern))
+            .count()
+    };
+    let mut found = texts
+        .into_iter()
+        .filter(|it| shared_parts(it) > 0)
+        .max_set_by_key(shared_parts);
+    if !path.contains('*') {
+        found.truncate(1);
+    }
+    found.sort_by_key(|text| &text.path);
+    found
+}
+
+/// Returns whether `text` matches `pattern`, in which `*` stands for any text.
+pub fn matches_glob(text: &str, pattern: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let (Some(first), Some(last)) = (parts.next(), parts.next_back()) else {
+        return text == pattern;
+    };
+    let middle = text
+        .strip_prefix(first)
+        .and_then(|rest| rest.strip_suffix(last));
+    middle
+        .and_then(|middle| parts.try_fold(middle, |rest, part| Some(rest.split_once(part)?.1)))
+        .is_some()
+}
