@@ -177,8 +177,14 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     let verdict = verdict(out, report.verdict);
     layout.required(format!("{}: {verdict}\n", run_title(report)));
     // The figures of such a run describe another deployment.
-    let lacks_setting = report.findings.iter().any(|it| {
-        it.cause == Cause::UnsimulatedSetting.name() || it.cause == Cause::KnownProblem.name()
+    let lacks_setting = report.findings.iter().any(|finding| {
+        [
+            Cause::UnsimulatedSetting,
+            Cause::KnownProblem,
+            Cause::SkippedHook,
+        ]
+        .iter()
+        .any(|cause| finding.cause == cause.name())
     });
     if !out.quiet() && (out.verbose() || !lacks_setting) {
         add_body(&mut layout, out, report, context);

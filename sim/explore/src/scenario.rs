@@ -92,6 +92,9 @@ impl UntimedScenario {
         if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
             return refuse("a step on a zone or a machine", plain);
         }
+        if plan.describe_unknowns(plan.behaviour).is_some() {
+            return refuse("\"unknowns\"", plain);
+        }
         if plan.describe_known_problems().is_some() {
             return refuse("\"known_problems\"", plain);
         }

@@ -9,10 +9,11 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 17] = [
+const ORDER: [&str; 18] = [
     "name",
     "description",
     "source",
+    "unknowns",
     "known_problems",
     "behaviour",
     "nodes",

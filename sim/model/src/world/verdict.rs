@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_client::ClientId;
+use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{
     Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects, MODEL,
@@ -63,6 +64,14 @@ impl TraceRecorder {
             let what = format!("The clients sent {commands}");
             self.checks
                 .report_unsimulated(Cause::UnsimulatedCommand, &what);
+        }
+        if let Some((skips_hook, why)) = plan.describe_unknowns(behaviour) {
+            if skips_hook && plan.describe_known_problems().is_none() {
+                self.checks.replace_findings(Cause::SkippedHook, why);
+            } else {
+                let found = RawFinding::of_nodes(Cause::UnknownInput, Time::ZERO, why);
+                self.checks.findings.add(found.cause, || found);
+            }
         }
         if let Some(reason) = cut_short {
             let why = format!("The run was stopped: {reason}.");

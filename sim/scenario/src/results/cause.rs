@@ -315,6 +315,10 @@ pub enum Cause {
 
     /// A script lacked a file or a program of its image.
     MissingFile,
+    /// A part of the deployment was not understood.
+    UnknownInput,
+    /// The run would trigger a hook that it does not have.
+    SkippedHook,
 }
 
 impl From<StallReason> for Cause {
@@ -378,7 +382,9 @@ impl Cause {
             | Cause::NeverRecovered
             | Cause::NoServerKnown => CheckId::StuckClient,
             Cause::ConnectionLost | Cause::OtherNode | Cause::LostPop => CheckId::LostMessage,
-            Cause::NoCommands | Cause::IdenticalRequests => CheckId::NotJudged,
+            Cause::NoCommands | Cause::UnknownInput | Cause::IdenticalRequests => {
+                CheckId::NotJudged
+            }
             Cause::Error(_) => CheckId::ErrorSurfaced,
             Cause::ByClient | Cause::ByServer => CheckId::ConnectionStorm,
             Cause::ToReplica | Cause::ToDeadNode | Cause::ToNobody => CheckId::StaleRedirect,
@@ -440,7 +446,8 @@ impl Cause {
             Cause::UnsimulatedSetting
             | Cause::UnsimulatedCommand
             | Cause::KnownProblem
-            | Cause::MissingFile => CheckId::NotSimulated,
+            | Cause::MissingFile
+            | Cause::SkippedHook => CheckId::NotSimulated,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::ExitCode | Cause::FatalSignal | Cause::UnfinishedScript => {
                 CheckId::ProgramFailed

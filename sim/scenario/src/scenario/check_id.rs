@@ -88,7 +88,7 @@ pub enum CheckId {
     NotSimulated,
     /// A program exited with a code other than zero, or died of a signal.
     ProgramFailed,
-    /// A real client's traffic does not allow a verdict, so the run is inconclusive.
+    /// A real client's traffic or an unknown input prevents a verdict, so the run is inconclusive.
     NotJudged,
 }
 
@@ -445,7 +445,7 @@ impl CheckId {
                 real_time: Err("the model has no system calls to compare with"),
             },
             CheckId::NotJudged => CheckDescription {
-                summary: "A real client's traffic did not allow a verdict.",
+                summary: "A real client's traffic or an unknown input prevented a verdict.",
                 class: CheckClass::Clients,
                 harm: Harm::Unnoticed,
                 follows_outage: false,

@@ -8,6 +8,7 @@ use rebound_server::valkey::{Addr, NodeId};
 use super::check_settings::ExtendedChecksConfig;
 use super::identity::SentinelInstancePlan;
 use super::programs::ProgramPlan;
+use super::unknowns::ScenarioUnknown;
 use super::{DnsPlan, Plan};
 
 /// The data of a plan that has no field in [`Plan`], which users can construct.
@@ -32,6 +33,8 @@ pub struct PlanExtensions {
     pub(super) has_access_settings: bool,
     /// See [`Plan::access_restriction`].
     pub(super) access_restriction: Option<String>,
+    /// See [`Plan::describe_unknowns`].
+    pub(super) unknowns: Vec<ScenarioUnknown>,
     /// See [`Plan::describe_known_problems`].
     pub(super) known_problems: Vec<String>,
 }

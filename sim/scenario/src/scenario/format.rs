@@ -18,6 +18,7 @@ use super::string_or_object::{
     BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, LatencySpec, NameList,
     PathEndHosts,
 };
+use super::unknowns::ScenarioUnknown;
 use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule};
 use rebound_server::sentinel::{FailoverMode, SentinelRelease};
@@ -70,6 +71,10 @@ pub struct ScenarioFile {
     /// fix. Any entry makes the verdict inconclusive, also on real servers.
     #[serde(default)]
     pub known_problems: Vec<String>,
+    /// The parts of the deployment that `init` did not understand. With any entry, a run is
+    /// inconclusive unless a check flags it.
+    #[serde(default)]
+    pub unknowns: Vec<ScenarioUnknown>,
     /// The password that nodes with `requirepass` require from real clients in `rebound serve`.
     /// Default: they accept any.
     pub password: Option<String>,

@@ -214,6 +214,7 @@ const LISTS: &[&str] = &[
     "timeline",
     "to",
     "trouble",
+    "unknowns",
 ];
 
 /// Returns the path of a list that stands where an object belongs. serde would accept it as the

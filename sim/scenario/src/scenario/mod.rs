@@ -42,6 +42,7 @@ mod server_expectation;
 mod shards;
 mod string_or_object;
 mod syntax;
+mod unknowns;
 mod validation_status;
 pub mod wire_evidence;
 mod zones;

@@ -81,6 +81,7 @@ impl SummaryOpening {
                 .map_or(0, |count| count.findings),
             has_real_clients: !extensions.traffic.is_empty() || !extensions.programs.is_empty(),
             traffic: &extensions.traffic,
+            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -109,6 +110,8 @@ impl SummaryOpening {
             caveats.push(
                 "The result is unknown, because the scenario has \"known_problems\".".to_owned(),
             );
+        } else if count_of_cause(&report.causes, Cause::SkippedHook).is_some() {
+            caveats.push("The result is unknown, because the runs skip a hook.".to_owned());
         } else if report.findings.contains_key(CheckId::NotSimulated.name()) {
             caveats.push("The result is unknown, and the figures do not apply: the runs depend on something that the model does not simulate. Use --server PATH.".to_owned());
         }
@@ -125,6 +128,10 @@ impl SummaryOpening {
             ));
         }
         let open_questions = [
+            (
+                Cause::UnknownInput,
+                "the scenario's \"unknowns\" may change the result",
+            ),
             (
                 Cause::NoCommands,
                 "a client program did not read, write or subscribe",
@@ -152,6 +159,7 @@ impl SummaryOpening {
                 .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
             traffic: &[],
+            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -291,6 +299,7 @@ struct ClientImpactMetrics<'a> {
     examples: &'a [Finding],
     lost_pops: u64,
     has_real_clients: bool,
+    has_unknowns: bool,
     traffic: &'a [ClientTraffic],
     checks_off: &'a [CheckId],
     real_servers: Option<&'a RealServersReport>,
@@ -360,6 +369,10 @@ impl ClientImpactMetrics<'_> {
             .is_some_and(|real| real.not_judged.contains(&CheckId::LostWrite))
         {
             sentences.push("Lost writes cannot be judged.".to_owned());
+        } else if self.has_unknowns {
+            sentences.push(
+                "The deployment itself may behave differently, and may lose writes.".to_owned(),
+            );
         } else if writes.lost == 0 && self.is_complete {
             sentences.push("No writes lost.".to_owned());
         }

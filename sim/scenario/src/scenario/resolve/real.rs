@@ -215,13 +215,12 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         plan.sentinel_settings =
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
+    for (index, unknown) in scenario.unknowns.iter().enumerate() {
+        check_one_line(format!("unknowns[{index}].text"), &unknown.text)?;
+        plan.extensions.unknowns.push(unknown.clone());
+    }
     for (index, problem) in scenario.known_problems.iter().enumerate() {
-        if problem.trim().is_empty() || problem.contains(char::is_control) {
-            bail!(
-                format!("known_problems[{index}]"),
-                "expected one line of text"
-            );
-        }
+        check_one_line(format!("known_problems[{index}]"), problem)?;
         plan.extensions.known_problems.push(problem.clone());
     }
     plan.extensions.announces_cluster_ip = scenario
@@ -230,6 +229,13 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         .is_some_and(|cluster| cluster.announce_ip);
     plan.extensions.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
+}
+
+fn check_one_line(path: String, text: &str) -> Result<()> {
+    if text.trim().is_empty() || text.contains(char::is_control) {
+        bail!(path, "expected one line of text");
+    }
+    Ok(())
 }
 
 pub(super) fn resolve_process(
