@@ -16,9 +16,20 @@ pub struct KnownProblem {
     pub warning: String,
 }
 
+/// An entry of a scenario's `unknowns`.
+#[derive(Clone, PartialEq, Eq, Hash, serde::Serialize)]
+pub struct ImportUnknown {
+    pub text: String,
+    /// The kind of script that has the answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub script: Option<&'static str>,
+}
+
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
 #[derive(Clone, Default)]
 pub struct ImportNotes {
+    /// The parts of the deployment that were not understood, and that keep a drill from being clean.
+    pub unknowns: Vec<ImportUnknown>,
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
     /// Advice that follows the errors, if there are any.
@@ -50,6 +61,21 @@ impl ImportNotes {
         self.problems.push(KnownProblem {
             warning: format!("{place}: {text}"),
             text,
+        });
+    }
+
+    pub fn unknown(&mut self, text: impl Into<String>) {
+        self.unknowns.push(ImportUnknown {
+            text: text.into(),
+            script: None,
+        });
+    }
+
+    /// Notes an unknown that a run with the deployment's own scripts answers.
+    pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
+        self.unknowns.push(ImportUnknown {
+            text,
+            script: Some(script),
         });
     }
 

@@ -36,6 +36,7 @@ pub enum FailoverDrill {
     RollingUpgrade,
     AllPodsRestart,
     ZoneLoss,
+    QuickRestart,
 }
 
 impl FailoverDrill {

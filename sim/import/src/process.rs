@@ -36,6 +36,10 @@ pub struct ContainerFacts {
     pub storage: DataStorage,
     /// The seconds from SIGTERM until SIGKILL.
     pub grace: u64,
+    /// Whether its restart policy starts it again at once after a crash.
+    pub restarts_at_once: bool,
+    /// The place of a hook that runs before it gets SIGTERM.
+    pub pre_stop_hook: Option<InputPlace>,
     /// Whether the process reads a configuration file.
     pub has_config_file: bool,
     /// The error to report unless another input supplies the configuration file.

@@ -77,6 +77,9 @@ impl DrillOutcome {
         if let Some(problems) = plan.describe_known_problems() {
             return not_run(Some(Verdict::Inconclusive), &problems);
         }
+        if let Some((true, skipped_hooks)) = plan.describe_unknowns(behaviour) {
+            return not_run(Some(Verdict::Inconclusive), &skipped_hooks);
+        }
         match (behaviour.binaries(), plan.unsimulated_setting()) {
             (Some(binaries), _) if plan.changes_versions() && binaries.builds().len() < 2 => {
                 return not_run(None, "needs --server once for each version");

@@ -154,9 +154,10 @@ fn build(
         file: (arguments.out.as_ref()).map(|path| path.display().to_string()),
         inputs: notes.inputs,
         warnings: notes
-            .problems
+            .unknowns
             .into_iter()
-            .map(|it| it.warning)
+            .map(|unknown| unknown.text)
+            .chain(notes.problems.into_iter().map(|problem| problem.warning))
             .unique()
             .chain(notes.warnings)
             .collect(),

@@ -4,6 +4,7 @@ mod connectivity;
 mod containers;
 mod formats;
 mod mistakes;
+mod platforms;
 
 use itertools::Itertools;
 use serde_json::{Value, json};

@@ -47,7 +47,7 @@ pub fn node_name(host: &str, port: &str) -> Option<String> {
 
 /// Warns that `directive` has no effect on the drill, because its file is missing.
 pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
-    notes.warn(directive.error("the file is not among the inputs, so the drill lacks its settings. Pass it to init as well."));
+    notes.unknown(directive.error("the file is not among the inputs, so the drill lacks its settings. Pass it to init as well."));
 }
 
 /// Tells the user if an address of a plain file is a placeholder.

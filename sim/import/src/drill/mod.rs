@@ -54,6 +54,9 @@ pub fn build(
         let problems = notes.problems.iter().map(|it| &it.text).unique();
         document["known_problems"] = problems.map(|it| escape(it)).collect();
     }
+    servers.assign_machines(&mut document, notes);
+    let containers = servers.containers();
+    add_unknowns(&mut document, &containers, drill, notes);
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()
@@ -63,6 +66,10 @@ pub fn build(
             .map(|it| versions::upgrade_target(it, options))
             .transpose()?,
         grace_periods: servers.grace_periods(),
+        restarts_at_once: containers
+            .first()
+            .is_some_and(|(_, facts)| facts.restarts_at_once),
+        sidecar_sentinels: servers.sidecar_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
     };
     let name = options.name.as_deref().map_or(drill.to_string(), escape);
@@ -88,8 +95,47 @@ pub fn build(
     add_drill(&mut document, &plan, timeline, notes);
     Ok(ImportedDrill {
         plan: load(&document)?,
-        containers: servers.containers(),
+        containers,
     })
+}
+
+/// Adds the unknowns of the deployment, and the hooks that `drill` would trigger.
+fn add_unknowns(
+    document: &mut Value,
+    containers: &[(String, ContainerFacts)],
+    drill: FailoverDrill,
+    notes: &mut ImportNotes,
+) {
+    let is_terminated = |name: &str| {
+        drill == FailoverDrill::AllPodsRestart
+            || drill.is_rolling() && !name.starts_with("sentinel/")
+    };
+    // The notes are shared by all drills, so they may have the hooks of another.
+    let mut unknowns = notes.unknowns.clone();
+    unknowns.retain(|unknown| unknown.script != Some("pre-stop"));
+    for (_, facts) in containers.iter().filter(|(name, _)| is_terminated(name)) {
+        if let Some(place) = &facts.pre_stop_hook {
+            let option = if facts.is_pod {
+                "--export-scripts DIR"
+            } else {
+                "--pre-stop-script"
+            };
+            notes.unknown_in_script(
+                "pre-stop",
+                format!(
+                    "{place}: the drill skips the pre-stop hook of {}. Run it with {option}.",
+                    facts.workload
+                ),
+            );
+            unknowns.extend(notes.unknowns.last().cloned());
+        }
+    }
+    for unknown in &mut unknowns {
+        unknown.text = escape(&unknown.text);
+    }
+    if !unknowns.is_empty() {
+        document["unknowns"] = json!(unknowns.iter().unique().collect_vec());
+    }
 }
 
 fn load(document: &Value) -> Result<Plan, String> {

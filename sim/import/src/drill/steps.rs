@@ -26,6 +26,10 @@ pub struct DrillParameters {
     pub grace_periods: Vec<u64>,
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
+    /// Whether the primary's restart policy starts it again at once.
+    pub restarts_at_once: bool,
+    /// Each node with a Sentinel that is replaced together with it.
+    pub sidecar_sentinels: Vec<(String, String)>,
 }
 
 /// The timeline of a drill.
@@ -73,7 +77,10 @@ fn drill_steps(
 ) -> Result<DrillTimeline, String> {
     let (primary, replica) = failover_pair(plan);
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
-    let lasts = detection_seconds(plan) + OVERRUN;
+    let is_quick = drill == FailoverDrill::QuickRestart
+        || drill == FailoverDrill::PrimaryCrash && parameters.restarts_at_once;
+    let window = detection_seconds(plan) + OVERRUN;
+    let lasts = if is_quick { 1 } else { window };
     let span = format!("{lasts}s");
     let (what, action) = match drill {
         FailoverDrill::PlannedFailover => {
@@ -97,7 +104,7 @@ fn drill_steps(
                 json!({"host_down": {"node": format!("zone/{zone}"), "lasts": span}}),
             )
         }
-        FailoverDrill::PrimaryCrash => (
+        FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => (
             "crashes, and restarts after",
             json!({"crash": {"node": name, "restart_after": span}}),
         ),
@@ -120,7 +127,7 @@ fn drill_steps(
     Ok(DrillTimeline {
         description: format!("The primary {name} {what} {lasts} s."),
         steps: vec![json!({"at": format!("{START}s"), "do": action})],
-        ends_at: START + lasts,
+        ends_at: START + window,
         recovery: startup_seconds(node) + recovery_seconds(plan, node),
         moves_service: false,
     })
@@ -263,18 +270,33 @@ fn rolling_restart(plan: &Plan, parameters: &DrillParameters) -> DrillTimeline {
     let (mut steps, mut ends_at) = (Vec::new(), START);
     for (node, grace) in order {
         let name = &node.name;
+        let sidecars = parameters
+            .sidecar_sentinels
+            .iter()
+            .filter(|(node, _)| node == name)
+            .map(|(_, sentinel)| sentinel);
+        let stop_sidecars = sidecars
+            .clone()
+            .map(|sentinel| json!({"then": true, "do": terminate(sentinel, *grace)}));
         let terminate = terminate(name, *grace);
         steps.push(if steps.is_empty() {
             json!({"at": format!("{START}s"), "do": terminate})
         } else {
             json!({"then": true, "do": terminate})
         });
+        steps.extend(stop_sidecars);
+        steps.extend(sidecars.clone().map(
+            |sentinel| json!({"then": true, "wait_for": {"node": sentinel, "is": "stopped"}}),
+        ));
         let mut restart = json!({"node": name});
         if let Some(version) = upgrade_to {
             restart["behaviour"] = version.into();
         }
         let stopped = json!({"node": name, "is": "stopped"});
         steps.push(json!({"then": true, "wait_for": stopped, "do": {"restart": restart}}));
+        steps.extend(
+            sidecars.map(|sentinel| json!({"then": true, "do": {"restart": {"node": sentinel}}})),
+        );
         let state = node.replica_of.map_or("ready", |_| "in-sync");
         steps.push(json!({"then": true, "wait_for": {"node": name, "is": state}}));
         if plan.cluster.is_some() && node.replica_of.is_none() {

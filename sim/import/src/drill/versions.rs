@@ -20,12 +20,14 @@ pub fn of_image(settings: &ImportedSettings) -> Result<Option<String>, String> {
         .container
         .as_ref()
         .and_then(|it| it.version.as_deref());
-    tag.map(modelled).transpose().map_err(|why| {
-        format!(
-            "{}: image: {why}; choose a version with --from",
-            settings.place
-        )
-    })
+    tag.map(|tag| modelled(if is_before(tag, (6, 2)) { "6.2" } else { tag }))
+        .transpose()
+        .map_err(|why| {
+            format!(
+                "{}: image: {why}; choose a version with --from",
+                settings.place
+            )
+        })
 }
 
 /// Returns the version that `--from` or `INFO` gives to all servers.

@@ -105,8 +105,7 @@ impl InitInputs {
             return None;
         }
         if !self.processes.is_empty() {
-            notes.warn(format!(
-                "No container is seen to read {} ({}). The drill assumes that it is in use. Check that \
+            notes.unknown_in_script("start", format!("No container is seen to read {} ({}). The drill assumes that it is in use. Check that \
                  a container's command names it.",
                 text.path.display(),
                 file.place

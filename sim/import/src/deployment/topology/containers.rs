@@ -191,8 +191,7 @@ pub fn nodes(
             *parent = parent.filter(|it| *it != index).or(Some(primary));
         } else if workload(index) == workload(primary) {
             *parent = Some(primary);
-            notes.warn(format!(
-                "No instance of {} is seen to get replicaof, so each may be a primary with its own data. \
+            notes.unknown_in_script("start", format!("No instance of {} is seen to get replicaof, so each may be a primary with its own data. \
                  The drill assumes that the others replicate {}. If nothing arranges that, add \
                  replicaof to their start script.",
                 workload(index), names[primary]

@@ -2,6 +2,7 @@
 
 mod connectivity;
 mod hidden_access;
+mod machines;
 
 use serde_json::{Map, Value, json};
 
@@ -89,6 +90,25 @@ impl DrillServers {
         self.named()
             .filter_map(|(name, settings)| Some((name, settings.container.clone()?)))
             .collect()
+    }
+
+    /// Returns the name of each node that has a Sentinel in its pod, and that Sentinel's name.
+    pub fn sidecar_sentinels(&self) -> Vec<(String, String)> {
+        let (machines, mut pairs) = (self.shared_machines(), Vec::new());
+        for ((sentinel, settings), pod) in self.named().zip(&machines).skip(self.nodes.len()) {
+            let is_in_pod = pod.is_some()
+                && settings
+                    .container
+                    .as_ref()
+                    .is_some_and(|facts| facts.is_pod);
+            let node = self
+                .nodes
+                .iter()
+                .zip(&machines)
+                .find(|(_, own)| is_in_pod && *own == pod);
+            pairs.extend(node.map(|(node, _)| (node.name.clone(), sentinel)));
+        }
+        pairs
     }
 
     /// Returns the seconds from SIGTERM until SIGKILL for each node.
@@ -215,7 +235,7 @@ impl DrillServers {
         if entries.iter().any(|it| *it != json!({})) {
             section["instances"] = entries.into();
         }
-        if drill.is_rolling() {
+        if drill.is_rolling() && self.sidecar_sentinels().is_empty() {
             notes.assume("The Sentinels keep running, and keep their version.");
         }
         section
@@ -277,7 +297,11 @@ fn loses_files(
          Mount one there.",
         facts.workload
     ));
-    let survives = facts.storage == DataStorage::Pod && drill == FailoverDrill::PrimaryCrash;
+    let survives = facts.storage == DataStorage::Pod
+        && matches!(
+            drill,
+            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
+        );
     if survives {
         notes.assume("A crash restarts only the container, which keeps its emptyDir.");
     }

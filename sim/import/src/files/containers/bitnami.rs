@@ -3,6 +3,22 @@
 use super::files::ContainerFiles;
 use super::shell::{ShellVariables, file_value, split_words};
 
+/// The variables that are simulated or cannot matter, without the product's prefix.
+const KNOWN_VARIABLES: &str = "ACLFILE AOF_ENABLED CLUSTER_CREATOR CLUSTER_REPLICAS DISABLE_COMMANDS EXTRA_FLAGS \
+    MASTER_HOST MASTER_PASSWORD MASTER_PORT_NUMBER MASTER_SET NODES PASSWORD PORT_NUMBER RDB_POLICY \
+    REPLICATION_MODE SENTINEL_DOWN_AFTER_MILLISECONDS SENTINEL_FAILOVER_TIMEOUT SENTINEL_PASSWORD \
+    SENTINEL_PORT_NUMBER SENTINEL_QUORUM SENTINEL_RESOLVE_HOSTNAMES";
+
+/// Returns the variables for the image that [`arguments`] does not understand.
+pub fn unknown_variables(variables: &ShellVariables) -> Vec<&str> {
+    let is_unknown = |name: &&str| {
+        let own = name.strip_prefix("REDIS_").or(name.strip_prefix("VALKEY_"));
+        let own = own.map(|own| own.trim_end_matches("_FILE").replace("PRIMARY", "MASTER"));
+        own.is_some_and(|own| KNOWN_VARIABLES.split(' ').all(|known| known != own))
+    };
+    variables.names().filter(is_unknown).collect()
+}
+
 /// Returns the server's arguments that are equivalent to what `image` configures.
 pub fn arguments(
     image: &str,

@@ -18,6 +18,13 @@ use crate::source::{InputLine, InputText};
 const DEFAULT_GRACE: u64 = 10;
 /// The longest chain of `extends`.
 const MAX_EXTENDS: usize = 10;
+/// The fields of a service that this module reads.
+const READ_FIELDS: &str = "build command configs container_name deploy entrypoint env_file environment extends \
+    external_links extra_hosts hostname image links network_mode networks pre_stop profiles restart \
+    scale secrets stop_grace_period tmpfs volumes working_dir";
+/// The fields that cannot change a drill. Any other is unknown.
+const HARMLESS_FIELDS: &str = "cap_add cap_drop cpus depends_on expose healthcheck init labels logging mem_limit \
+    platform ports privileged pull_policy security_opt stdin_open tty ulimits user";
 
 /// Returns the servers and Sentinels of all services.
 pub fn processes(
@@ -34,6 +41,11 @@ pub fn processes(
     let Some((_, (manifest, first))) = definitions.clone().next() else {
         return Vec::new();
     };
+    for manifest in manifests {
+        for root in manifest.documents.iter().filter(|root| root.has("include")) {
+            notes.unknown(format!("{}: init does not read included services. Run `docker compose config | rebound init -`.", manifest.place(&root["include"])));
+        }
+    }
     let mut files = ContainerFiles::new(texts);
     files.project = Path::new(&*manifest.place(first).file).parent();
     let mut environment = ShellVariables::default();
@@ -46,7 +58,7 @@ pub fn processes(
             .map(|it| it.1)
             .collect_vec()
     };
-    let mut processes = Vec::new();
+    let (mut processes, mut networks) = (Vec::new(), Vec::new());
     for name in definitions.clone().map(|(name, _)| name).unique() {
         let mut layers = layers_of(name);
         for _ in 0..MAX_EXTENDS {
@@ -67,8 +79,22 @@ pub fn processes(
             layers,
             environment: &environment,
         };
-        processes.extend(service.read_containers(files.clone(), notes));
+        let own = service.read_containers(files.clone(), notes);
+        if let Some(process) = own
+            .first()
+            .filter(|_| service.items("network_mode").is_empty())
+        {
+            networks.push((name, service.networks(), process.place.clone()));
+        }
+        processes.extend(own);
     }
+    for ((one, first, _), (other, second, place)) in networks.iter().tuple_combinations() {
+        if !first.iter().any(|network| second.contains(network)) {
+            notes.unknown(format!("{place}: {one} and {other} share no network, but the drill connects them. Give them a common one."));
+            break;
+        }
+    }
+    notes.assume("Compose gets no variable from your shell, and no compose.override.yaml unless you pass it. For those, run `docker compose config | rebound init -`.");
     processes
 }
 
@@ -158,14 +184,20 @@ impl ComposeService<'_> {
                     }
                 }),
                 extra_hosts: self.extra_hosts(),
+                restarts_at_once: scalar("restart").is_some_and(|policy| policy != "no"),
+                pre_stop_hook: self.items("pre_stop").first().map(|_| place.clone()),
                 workload: self.name.to_owned(),
                 grace: grace.map_or(DEFAULT_GRACE, |it| it.as_nanos().div_ceil(1_000_000_000)),
                 ..ContainerFacts::default()
             },
         };
         let Some(process) = spec.read_process(&mut files, notes) else {
+            if spec.image.is_empty() && spec.entrypoint.is_empty() && spec.arguments.is_empty() {
+                notes.unknown(format!("{place}: init does not read the Dockerfile of {}, which may start a server or a Sentinel. Give the service its `command`.", self.name));
+            }
             return Vec::new();
         };
+        self.report_unknown_fields(notes);
         if !self.items("profiles").is_empty() {
             notes.warn(format!(
                 "{} starts only with a profile, which the drill takes to be active. To leave it out, \
@@ -187,6 +219,38 @@ impl ComposeService<'_> {
             copy
         };
         (1..=count).map(copy).collect()
+    }
+
+    fn report_unknown_fields(&self, notes: &mut ImportNotes) {
+        for (manifest, service) in &self.layers {
+            for (key, value) in service.fields() {
+                if !key.starts_with("x-")
+                    && !READ_FIELDS
+                        .split(' ')
+                        .chain(HARMLESS_FIELDS.split(' '))
+                        .contains(&&**key)
+                {
+                    notes.unknown(format!("{}: the field {key} is not simulated. If it cannot matter, remove this entry from the scenario's \"unknowns\".", manifest.place(value)));
+                }
+            }
+        }
+    }
+
+    fn networks(&self) -> Vec<String> {
+        let listed = self
+            .items("networks")
+            .into_iter()
+            .filter_map(|name| self.text(name));
+        let names = self
+            .field("networks")
+            .1
+            .fields()
+            .iter()
+            .map(|(name, _)| name.clone());
+        names
+            .chain(listed)
+            .pad_using(1, |_| "default".to_owned())
+            .collect()
     }
 
     fn extra_hosts(&self) -> Vec<String> {

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use itertools::Itertools;
 use rebound_sim::scenario::ManifestNode;
 
 use super::files::{ContainerFiles, ContainerMount};
@@ -74,6 +75,16 @@ pub fn processes(
         .iter()
         .flat_map(|manifest| manifest.objects().map(move |it| (manifest, it)))
         .collect();
+    for text in texts
+        .iter()
+        .filter(|text| text.is_embedded)
+        .duplicates_by(|text| &text.path)
+    {
+        notes.unknown(format!(
+            "{} is defined twice, and init takes the last. Pass the objects of one namespace.",
+            text.path.display()
+        ));
+    }
     let has_controller = objects
         .iter()
         .any(|(_, it)| matches!(text(&it["kind"]), "StatefulSet" | "Deployment"));
@@ -131,9 +142,19 @@ struct KubernetesWorkload<'m> {
 
 impl KubernetesWorkload<'_> {
     fn read_pods(&self, files: &ContainerFiles<'_>, notes: &mut ImportNotes) -> Vec<ProcessConfig> {
-        let mut processes = self.read_pod(0, files.clone(), notes);
+        let first = text(&self.object["spec"]["ordinals"]["start"])
+            .parse::<u32>()
+            .map_or(0, u64::from);
+        let mut processes = self.read_pod(first, files.clone(), notes);
         if processes.is_empty() {
             return processes;
+        }
+        let service = &self.object["spec"]["serviceName"];
+        if service
+            .text()
+            .is_some_and(|name| !self.services.iter().any(|own| own == name))
+        {
+            notes.unknown(format!("{}: no Service in the files has this serviceName and selects these pods, so their names may not resolve. Correct it, or pass that Service.", self.manifest.place(service)));
         }
         let mut number = |parent: &ManifestNode, key| {
             let node = &parent[key];
@@ -146,7 +167,7 @@ impl KubernetesWorkload<'_> {
         let grace = number(self.pod, "terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE);
         processes.retain(|_| count > 0);
         for ordinal in 1..count {
-            processes.extend(self.read_pod(ordinal, files.clone(), notes));
+            processes.extend(self.read_pod(first + ordinal, files.clone(), notes));
         }
         processes
             .iter_mut()
@@ -163,6 +184,14 @@ impl KubernetesWorkload<'_> {
     ) -> Vec<ProcessConfig> {
         let name = self.object["metadata"]["name"].text().unwrap_or("valkey");
         let is_pod = text(&self.object["kind"]) == "Pod";
+        let (sidecars, initializers): (Vec<_>, Vec<_>) = self.pod["initContainers"]
+            .items()
+            .iter()
+            .partition(|container| text(&container["restartPolicy"]) == "Always");
+        let containers = self.pod["containers"].items().iter().chain(sidecars);
+        let hooked = containers
+            .clone()
+            .find(|container| container["lifecycle"].has("preStop"));
         let facts = ContainerFacts {
             host: if is_pod {
                 name.to_owned()
@@ -170,20 +199,26 @@ impl KubernetesWorkload<'_> {
                 format!("{name}-{ordinal}")
             },
             is_pod: true,
+            restarts_at_once: text(&self.pod["restartPolicy"]) != "Never",
+            pre_stop_hook: hooked.map(|container| {
+                self.manifest
+                    .place(&container["lifecycle"]["preStop"])
+                    .clone()
+            }),
             aliases: self.services.clone(),
             workload: name.to_owned(),
             storage: DataStorage::Container,
             ..ContainerFacts::default()
         };
         let mut is_conditional = false;
-        for container in self.pod["initContainers"].items() {
+        for container in initializers {
             is_conditional |= self
                 .prepare(container, &facts, &mut files)
                 .trace(&mut files)
                 .is_conditional;
         }
         let mut processes = Vec::new();
-        for container in self.pod["containers"].items() {
+        for container in containers {
             let mut files = files.clone();
             let spec = self.prepare(container, &facts, &mut files);
             let Some(process) = spec.read_process(&mut files, notes) else {
@@ -192,10 +227,8 @@ impl KubernetesWorkload<'_> {
             if is_conditional {
                 spec.warn_of_script(notes);
             }
-            if container["lifecycle"].has("preStop") {
-                notes.assume(format!(
-                    "The preStop hook of {name} does not run, so it starts no failover."
-                ));
+            if container["lifecycle"].has("postStart") {
+                notes.unknown_in_script("start", format!("{}: the drill skips the postStart hook of {name}. Run it with --export-scripts DIR.", spec.place));
             }
             processes.push(process);
         }

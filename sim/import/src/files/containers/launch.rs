@@ -66,8 +66,11 @@ impl ContainerSpec {
             .iter()
             .any(|it| self.variables.get(it).is_some());
         // A private registry may mirror the image under another name.
-        let is_mirror =
-            self.image.contains("-debian-") || has_variables && self.image.matches('/').count() > 1;
+        let is_mirror = self.image.contains("-debian-")
+            || has_variables
+                && self.image.matches('/').count() > 1
+                && !self.image.contains("/library/")
+                && !self.image.contains("valkey/valkey");
         (self.image.contains("bitnami") || is_mirror) && names_server(self.image_and_tag().0)
     }
 
@@ -104,9 +107,9 @@ impl ContainerSpec {
             "init follows start scripts only in part. If the servers start, pass the output of \
              CONFIG GET * and SENTINEL MASTERS instead",
         );
-        notes.warn(format!("The start script of {} makes decisions at run time. init takes the settings of every \
+        notes.unknown_in_script("start", format!("{}: the start script of {} makes decisions at run time. init takes the settings of every \
              branch that it cannot decide, and the drill does not run the script again at a restart. \
-             For the exact settings, pass the output of CONFIG GET * and SENTINEL MASTERS instead.",
+             For the exact settings, pass the output of CONFIG GET * and SENTINEL MASTERS instead.",self.place,
             self.facts.workload
         ));
     }
@@ -140,6 +143,7 @@ impl ContainerSpec {
             parse_arguments(&command[1..], notes)
         } else if self.is_bitnami() && (has_no_command || outcome.image_script.is_some()) {
             is_sentinel = image.contains("sentinel");
+            self.check_bitnami_variables(is_sentinel, notes);
             let mut arguments = bitnami::arguments(image, &outcome.variables, files)
                 .into_iter()
                 .map(|it| self.place.with_text(it))
@@ -154,21 +158,11 @@ impl ContainerSpec {
         } else if (has_no_command || outcome.image_script.is_some() || outcome.is_cut_short)
             && (has_server_name || has_no_command && names_server(image))
         {
-            facts.missing_file = Some(format!(
-                "{}: the settings of {} come from its image or from a script that init cannot read: \
-                 pass {} as well, or pass only the configuration files",
-                self.place,
-                self.name,
-                if is_sentinel {
-                    "its sentinel.conf"
-                } else {
-                    "its valkey.conf or the output of CONFIG GET *"
-                }
-            ));
+            facts.missing_file = Some(self.explain_hidden_settings(is_sentinel));
             Vec::new()
         } else {
             if has_version && has_server_name {
-                notes.warn(format!("{}: the command of {} is not seen to start a server, so the drill leaves it out. If it starts one, pass its configuration file instead.", self.place, self.name));
+                notes.unknown(format!("{}: the command of {} is not seen to start a server, so the drill leaves it out. If it starts one, pass its configuration file instead.", self.place, self.name));
             }
             return None;
         };
@@ -207,6 +201,37 @@ impl ContainerSpec {
         })
     }
 
+    fn check_bitnami_variables(&self, is_sentinel: bool, notes: &mut ImportNotes) {
+        let names = bitnami::unknown_variables(&self.variables).join(", ");
+        if !names.is_empty() {
+            notes.unknown_in_script("start", format!("{}: the effect of {names} is unknown. Pass the output of CONFIG GET * and SENTINEL MASTERS instead.", self.place));
+        }
+        if !is_sentinel
+            && !self.variables.is_incomplete
+            && self.entrypoint.is_empty()
+            && !self.variables.names().any(|name| name.contains("PASSWORD"))
+        {
+            notes.problem_at(
+                &self.place,
+                "Bitnami's image exits without a password. Set one, or ALLOW_EMPTY_PASSWORD=yes.",
+            );
+        }
+    }
+
+    fn explain_hidden_settings(&self, is_sentinel: bool) -> String {
+        format!(
+            "{}: the settings of {} come from its image or from a script that init cannot read: \
+                 pass {} as well, or pass only the configuration files",
+            self.place,
+            self.name,
+            if is_sentinel {
+                "its sentinel.conf"
+            } else {
+                "its valkey.conf or the output of CONFIG GET *"
+            }
+        )
+    }
+
     /// Returns the product and the version in the image's tag.
     fn version(&self, notes: &mut ImportNotes) -> String {
         let (image, tag) = self.image_and_tag();
@@ -222,6 +247,16 @@ impl ContainerSpec {
             .filter(|it| it.starts_with(|c: char| c.is_ascii_digit()));
         if number.is_none() {
             notes.assume("An image without a version number has the latest version (--from).");
+        }
+        let mut parts = number
+            .unwrap_or_default()
+            .split('.')
+            .map_while(|part| part.parse::<u32>().ok());
+        if parts
+            .next()
+            .is_some_and(|major| (major, parts.next().unwrap_or(u32::MAX)) < (6, 2))
+        {
+            notes.warn("An image is older than 6.2, the oldest version that Rebound simulates. It runs as 6.2 (--from).");
         }
         format!("{product}:{}", number.unwrap_or("latest"))
     }

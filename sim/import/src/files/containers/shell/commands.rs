@@ -25,6 +25,30 @@ const WRAPPERS: [&str; 7] = [
     "--",
 ];
 
+/// Programs that change no file, variable or server.
+const HARMLESS: &str = "cut date dig getent grep head hostname id ls nc nslookup ping sha1sum tr";
+
+/// Returns whether a command has an effect that [`ScriptTracer::call`] only approximates.
+fn is_approximated(name: &str, words: &[&str]) -> bool {
+    let has_other_option = |known: &[&str]| {
+        words
+            .iter()
+            .any(|word| word.starts_with('-') && !known.contains(word))
+    };
+    match name {
+        "rm" | "exit" => true,
+        // The server writes these files, so the test has another result at a restart.
+        "[" | "[[" | "test" => words
+            .iter()
+            .any(|word| word.ends_with("nodes.conf") || word.ends_with(".rdb")),
+        "set" => words.contains(&"--"),
+        "echo" => matches!(words, ["-n" | "-en" | "-ne", ..]),
+        "tee" | "cp" | "mv" => has_other_option(&["-a", "-f", "-p", "-v"]),
+        "sed" => has_other_option(&["-i", "-e"]),
+        _ => false,
+    }
+}
+
 impl ScriptTracer<'_, '_> {
     /// Follows one command, whose standard input is `input`.
     pub(super) fn call(&mut self, command: &[InputLine], input: Vec<InputLine>) -> CommandSuccess {
@@ -39,6 +63,7 @@ impl ScriptTracer<'_, '_> {
         if let Some(body) = self.functions.get(name).cloned() {
             return self.with_arguments(&words, |tracer| tracer.run_commands(&body));
         }
+        self.outcome.is_conditional |= is_approximated(name, &words);
         match (name, &operands[..]) {
             ("[" | "[[" | "test", _) => {
                 return self
@@ -93,6 +118,7 @@ impl ScriptTracer<'_, '_> {
                 }
             }
             ("sed", _) => self.edit(place, &words, input),
+            ("sh" | "bash" | "ash" | "dash", []) => return self.run_script(&input),
             ("sh" | "bash" | "ash" | "dash" | "." | "source", _) => {
                 return self.call_shell(name, rest);
             }
@@ -151,6 +177,8 @@ impl ScriptTracer<'_, '_> {
         if is_script {
             self.outcome.image_script = Some(command.to_vec());
         }
+        self.outcome.is_conditional |= !HARMLESS.split(' ').contains(&name)
+            && !matches_glob(&program.text, "/opt/bitnami/scripts/*");
         self.print(program.place.with_lines(UNKNOWN_OUTPUT));
         None
     }

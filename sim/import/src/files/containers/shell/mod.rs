@@ -304,6 +304,9 @@ impl ScriptTracer<'_, '_> {
             let path = self.expand_unsplit(path);
             input = self.read(place, &path);
         }
+        // Variables have no scopes here, so those of a subshell or a function would leak.
+        self.outcome.is_conditional |=
+            command.separator == ")" || words.first().is_some_and(|word| word == "local");
         let is_negated = words.first().is_some_and(|it| it == "!");
         let words = &words[usize::from(is_negated)..];
         if words

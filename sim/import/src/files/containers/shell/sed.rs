@@ -18,6 +18,9 @@ pub fn apply(mut script: &str, lines: &mut Vec<InputLine>) -> Option<()> {
                 let delimiter = chars.next()?;
                 let (pattern, rest) = split_at_delimiter(chars.as_str(), delimiter)?;
                 let (replacement, rest) = split_at_delimiter(rest, delimiter)?;
+                if replacement.replace("\\&", "").contains('&') {
+                    return None;
+                }
                 let (flags, rest) = rest.split_once([';', '\n']).unwrap_or((rest, ""));
                 let (pattern, replacement) = (SedPattern::parse(pattern)?, unescape(replacement));
                 let (mut edited, mut bytes) = (Vec::new(), 0);
@@ -83,8 +86,9 @@ impl SedPattern {
             .trim_start_matches('^')
             .trim_end_matches('$')
             .split(".*");
-        let is_text =
-            |part: &str| !part.contains(['[', '*', '(', '+', '?', '|']) && !part.contains("\\s");
+        let is_text = |part: &str| {
+            !part.contains(['.', '[', '*', '(', '+', '?', '|']) && !part.contains("\\s")
+        };
         Some(SedPattern {
             parts: parts
                 .map(|it| is_text(it).then(|| unescape(it)))
