@@ -9,6 +9,7 @@ mod load;
 mod overrides;
 mod programs;
 mod run;
+mod scripts;
 mod seeds;
 mod servers;
 pub mod session;

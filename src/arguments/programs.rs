@@ -14,7 +14,7 @@ use rebound_sim::scenario::programs::{ALL_CLIENTS, ProgramLauncher};
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::ScenarioSource;
-use super::variables::ProgramVariables;
+use super::variables::{ProgramVariables, ScriptVariableArguments};
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::print_message;
@@ -31,12 +31,14 @@ pub struct ProgramArguments {
     /// and "operator" adds a program beside them
     #[arg(long = "program", value_name = "GROUP=COMMAND", help_heading = HEADING)]
     programs: Vec<String>,
-    /// Pass a secret variable to the programs. Every output shows ${NAME} in place of its value
+    /// Pass a secret variable to programs and scripts. Every output shows ${NAME} in place of its value
     #[arg(long = "env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     variables: Vec<OsString>,
     /// Pass a variable that is no secret. Programs inherit only search paths such as PATH
     #[arg(long = "plain-env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     plain_variables: Vec<OsString>,
+    #[command(flatten)]
+    for_scripts: ScriptVariableArguments,
     /// Lead an address in the programs' own configuration to a node, a name or a Sentinel
     #[arg(long = "map", value_name = "HOST:PORT=TARGET", help_heading = HEADING)]
     address_map: Vec<String>,
@@ -79,7 +81,9 @@ impl ProgramArguments {
             let with_programs = plan.with_programs(Arc::new(self.resolve()?));
             plan = Arc::new(with_programs.map_err(Failure::usage)?);
             self.warn_of_other_hashes(&plan);
-        } else if !self.variables.is_empty() || !self.plain_variables.is_empty() {
+        } else if !self.for_scripts.has_scripts
+            && (!self.variables.is_empty() || !self.plain_variables.is_empty())
+        {
             return Err(Failure::usage(
                 "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));

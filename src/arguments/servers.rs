@@ -8,14 +8,13 @@ use std::sync::{Arc, OnceLock};
 use clap::Args;
 use itertools::{Either, Itertools};
 use rebound_engine::{Duration, Time};
-use rebound_host::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
+use rebound_host::{DebuggerAttachPoint, ServerBinarySelection};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
 use super::load::{behaviour_named, load};
-use super::programs::resolve_command;
-use super::variables::ProgramVariables;
+use super::scripts::ScriptArguments;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{print_message, print_multiline};
@@ -40,23 +39,8 @@ pub struct RealServerArguments {
         help_heading = "Real servers"
     )]
     logs: Option<PathBuf>,
-    /// Run this command for each start of a node. It chooses the configuration and executes
-    /// valkey-server
-    #[arg(
-        long,
-        value_name = "COMMAND",
-        requires = "servers",
-        help_heading = "Real servers"
-    )]
-    start_script: Option<String>,
-    /// Run this command when a node is terminated, before its server gets SIGTERM
-    #[arg(
-        long,
-        value_name = "COMMAND",
-        requires = "servers",
-        help_heading = "Real servers"
-    )]
-    pre_stop_script: Option<String>,
+    #[command(flatten)]
+    pub scripts: ScriptArguments,
     /// Warn unless binaries and scripts have these hashes; printed replay commands include this
     #[arg(
         long,
@@ -145,7 +129,7 @@ impl RealServerArguments {
             let mut selection = ServerBinarySelection::new(programs[0]);
             selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
             selection.overrides.clone_from(&overrides);
-            selection.scripts = self.scripts()?;
+            self.scripts.add_to(&mut selection)?;
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
             selection.logs = self
                 .logs
@@ -163,28 +147,6 @@ impl RealServerArguments {
         }
         self.warn_of_other_builds(&behaviours);
         Ok(cache.get_or_init(|| behaviours).clone())
-    }
-
-    fn scripts(&self) -> Result<Vec<NodeScript>, Failure> {
-        let mut scripts = Vec::new();
-        for (kind, text) in [
-            (NodeScriptKind::Start, &self.start_script),
-            (NodeScriptKind::PreStop, &self.pre_stop_script),
-        ] {
-            let Some(text) = text else { continue };
-            if text.trim().is_empty() {
-                let option = kind.option_name();
-                return Err(Failure::usage(format!(
-                    "--{option} is empty: expected a command, such as ./script.sh"
-                )));
-            }
-            scripts.push(NodeScript::new(
-                kind,
-                text,
-                resolve_command(text, &ProgramVariables::default())?,
-            ));
-        }
-        Ok(scripts)
     }
 
     fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {

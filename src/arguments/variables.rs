@@ -1,13 +1,69 @@
-//! The environment variables that the command line passes to programs.
+//! The environment variables that the command line passes to programs and scripts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
 use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
 
 use crate::exit::Failure;
+
+/// The ID of the group of options that run scripts.
+pub(super) const SCRIPT_OPTIONS: &str = "script_options";
+
+/// The values of `--env` and `--plain-env`, if there are scripts to receive them.
+///
+/// It declares no option. `ProgramArguments` does, and consumes the values, so a command lists its servers
+/// before its programs.
+#[derive(Clone, Default)]
+pub(super) struct ScriptVariableArguments {
+    pub(super) has_scripts: bool,
+    secret: Vec<OsString>,
+    plain: Vec<OsString>,
+}
+
+impl ScriptVariableArguments {
+    pub(super) fn parse(&self) -> Result<ProgramVariables, Failure> {
+        ProgramVariables::parse(&self.secret, &self.plain)
+    }
+}
+
+impl FromArgMatches for ScriptVariableArguments {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        // A command may lack either set of options.
+        let has_scripts = matches.try_contains_id(SCRIPT_OPTIONS).unwrap_or(false);
+        let [secret, plain] = ["variables", "plain_variables"].map(|id| {
+            let values = matches
+                .try_get_many::<OsString>(id)
+                .ok()
+                .flatten()
+                .filter(|_| has_scripts);
+            values.into_iter().flatten().cloned().collect()
+        });
+        Ok(ScriptVariableArguments {
+            has_scripts,
+            secret,
+            plain,
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Args for ScriptVariableArguments {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
 
 /// The variables of `--env` and of `--plain-env`.
 #[derive(Default)]

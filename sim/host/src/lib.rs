@@ -23,6 +23,8 @@
 #[doc(hidden)]
 pub mod cluster_nodes;
 pub mod config_files;
+#[doc(hidden)]
+pub mod container;
 pub mod coverage;
 mod debug_info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -35,6 +37,8 @@ mod program;
 pub mod programs;
 pub mod reply;
 pub mod resp;
+#[doc(hidden)]
+pub mod script_folder;
 mod selection;
 #[doc(hidden)]
 pub mod server_log;

@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::coverage::WatchedLines;
 use crate::programs::ProgramCommand;
+use crate::script_folder::ScriptFolder;
 
 /// The binaries of a run.
 ///
@@ -34,6 +35,12 @@ pub struct ServerBinarySelection {
     pub watched_lines: Option<Arc<WatchedLines>>,
     /// The scripts of all nodes, at most one of each kind.
     pub scripts: Vec<NodeScript>,
+    /// The containers of a deployment, which run in place of `scripts`.
+    #[doc(hidden)]
+    pub script_folder: Option<Arc<ScriptFolder>>,
+    /// The options that pass variables to the scripts, as replay commands print them.
+    #[doc(hidden)]
+    pub script_variable_options: Vec<String>,
 }
 
 impl ServerBinarySelection {
@@ -48,6 +55,8 @@ impl ServerBinarySelection {
             warn: |_| {},
             watched_lines: None,
             scripts: Vec::new(),
+            script_folder: None,
+            script_variable_options: Vec::new(),
         }
     }
 }

@@ -94,8 +94,8 @@ pub(super) fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
 }
 
 /// Returns the node or Sentinel at a host that a server has named.
-pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
-    let addr = lookup(plan, host)?;
+pub(super) fn process_named(plan: &Plan, host: &str, port: u16) -> Option<InstanceId> {
+    let addr = lookup_with_port(plan, host, port)?;
     process_listening(plan, addr).or_else(|| {
         // A load balancer identifies the node that announces it.
         let dns = plan.dns();
@@ -105,6 +105,25 @@ pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
             .map(|(node, _)| InstanceId::Node(node));
         nodes.find(|node| dns.host_record(*node).address == Some(addr))
     })
+}
+
+/// Returns the Sentinel on a node's machine, if `port` is not that of the node.
+pub(super) fn sidecar_at(plan: &Plan, process: InstanceId, port: u16) -> Option<InstanceId> {
+    let is_sentinel = |process: &InstanceId| matches!(process, InstanceId::Sentinel(_));
+    let sidecar = plan
+        .zones
+        .on_machine_of(process)
+        .iter()
+        .copied()
+        .find(is_sentinel);
+    sidecar.filter(|_| !is_sentinel(&process) && of_process(plan, process).port() != port)
+}
+
+/// Like [`lookup`], for a host that a node may share with a Sentinel.
+pub(super) fn lookup_with_port(plan: &Plan, host: &str, port: u16) -> Option<Addr> {
+    let addr = lookup(plan, host)?;
+    let sidecar = process_listening(plan, addr).and_then(|process| sidecar_at(plan, process, port));
+    Some(sidecar.map_or(addr, |sentinel| initial_addr(plan, sentinel)))
 }
 
 fn process_listening(plan: &Plan, addr: Addr) -> Option<InstanceId> {

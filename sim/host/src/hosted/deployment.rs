@@ -8,7 +8,6 @@ use rebound_net::HostId;
 use rebound_sim::real::{
     Context, Effect, FinalNodeState, Input, ServerError, SocketId, simulated_ip,
 };
-use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::{Event, ServerCoverage};
@@ -96,6 +95,7 @@ impl RealServerDeployment {
     ) -> Result<(), ServerError> {
         self.scripts = NodeScriptRunner::default();
         self.servers.begin_run(seed, self.stream, context)?;
+        self.scripts = NodeScriptRunner::new(&self.plan, &self.servers, context)?;
         self.observers = Observers::new(&self.plan, &self.servers);
         self.relay = Relay::new(&self.plan, &self.servers);
         self.checks = Checks::new(&self.plan, &self.servers);
@@ -118,21 +118,18 @@ impl RealServerDeployment {
 
     /// Stops the scripts and Rebound's own commands, so that the nodes' data stay as they are.
     pub(super) fn end_scenario(&mut self, context: &mut Context<'_>) {
-        let hanging = self.stop_scripts(context.now).into_iter();
-        context
-            .effects
-            .extend(hanging.map(|text| Effect::Violation(Cause::UnfinishedScript, text)));
+        let unfinished = std::mem::take(&mut self.scripts).unfinished(&self.servers, context.now);
+        context.effects.extend(
+            unfinished
+                .into_iter()
+                .map(|(cause, text)| Effect::Violation(cause, text)),
+        );
         self.checks.stop();
         self.exercise.stop();
     }
 
-    pub(super) fn has_running_scripts(&self) -> bool {
-        !self.scripts.is_idle()
-    }
-
-    /// See [`NodeScriptRunner::stop`].
-    pub(super) fn stop_scripts(&mut self, now: Time) -> Vec<String> {
-        self.scripts.stop(&self.servers, now)
+    pub(super) fn scripts(&self) -> &NodeScriptRunner {
+        &self.scripts
     }
 
     /// Returns the scripts, with the parts that those of the server at `index` use.
@@ -178,7 +175,6 @@ impl RealServerDeployment {
         index: usize,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        self.servers.prepare_start(index)?;
         let (scripts, mut host) = self.scripts_at(index);
         if scripts.start(&mut host, context)? {
             return Ok(());
@@ -399,7 +395,10 @@ impl RealServerDeployment {
             checks: &mut self.checks,
             exercise: &mut self.exercise,
         };
-        turn.run(context)
+        let duration = turn.run(context)?;
+        self.scripts
+            .restart_after_shutdown(&self.servers, index, context.effects);
+        Ok(duration)
     }
 
     /// Makes the node at `index` report its status in its next turn.

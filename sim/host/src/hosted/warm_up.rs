@@ -67,7 +67,17 @@ pub(super) fn run(
     let spread = node_timeout.map_or(SECOND, |timeout| {
         SECOND.min(Duration(timeout.as_nanos() / 4))
     });
+    let mut started_at = Time::ZERO;
     if warm_up
+        .deployment
+        .servers()
+        .binaries()
+        .script_folder
+        .is_some()
+    {
+        warm_up.start_pods(spread)?;
+        started_at = warm_up.context.now;
+    } else if warm_up
         .deployment
         .servers()
         .script_of(0, NodeScriptKind::Start)
@@ -77,7 +87,7 @@ pub(super) fn run(
     } else {
         warm_up.start(0..plan.nodes.len(), spread)?;
     }
-    warm_up.await_replication()?;
+    warm_up.await_replication(started_at)?;
     warm_up.feed_streams()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
     // half the node timeout.
@@ -186,8 +196,42 @@ impl WarmUpScheduler<'_, '_> {
         }
         self.start(nodes.clone().filter(|index| !is_first(index)), spread)?;
         self.await_scripts()?;
-        if let Some(failure) = self.deployment.stop_scripts(self.context.now).first() {
-            return Err(initial_start_error(failure));
+        self.check_scripted_start()
+    }
+
+    /// Brings the pods up in the same order. Outside a cluster, each waits for the one before it.
+    fn start_pods(&mut self, spread: Duration) -> Result<(), ServerError> {
+        let plan = self.deployment.plan().clone();
+        let mut order = Vec::from_iter(0..self.deployment.servers().len());
+        order.sort_by_key(|index| match plan.nodes.get(*index) {
+            Some(node) if node.replica_of.is_none() => 0,
+            None => 1,
+            Some(_) => 2,
+        });
+        if plan.cluster.is_some() {
+            self.start(order.drain(..), spread)?;
+            self.await_scripts()?;
+        }
+        for index in order {
+            let members = self.deployment.scripts().pod_members(index);
+            if members[0] == index {
+                self.start(members.into_iter(), spread)?;
+                self.await_scripts()?;
+            }
+        }
+        self.check_scripted_start()
+    }
+
+    /// Fails unless the scripts have started every node in the role that the scenario gives it.
+    fn check_scripted_start(&mut self) -> Result<(), ServerError> {
+        let (plan, servers) = (self.deployment.plan().clone(), self.deployment.servers());
+        if let Some((_, failure)) = self
+            .deployment
+            .scripts()
+            .unfinished(servers, self.context.now)
+            .first()
+        {
+            return Err(initial_start_error(servers, failure));
         }
         self.advance(POLL_INTERVAL)?;
         self.refresh_statuses()?;
@@ -199,10 +243,13 @@ impl WarmUpScheduler<'_, '_> {
                 } else {
                     "replica"
                 };
-                return Err(initial_start_error(&format!(
-                    "The script made {} a {role}, which contradicts \"replica_of\" in the scenario.",
-                    node.name
-                )));
+                return Err(initial_start_error(
+                    self.deployment.servers(),
+                    &format!(
+                        "The script made {} a {role}, which contradicts \"replica_of\" in the scenario.",
+                        node.name
+                    ),
+                ));
             }
         }
         Ok(())
@@ -211,7 +258,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Runs until no script is left, or for [`SCRIPT_TIMEOUT`].
     fn await_scripts(&mut self) -> Result<(), ServerError> {
         let deadline = self.context.now + SCRIPT_TIMEOUT;
-        while self.deployment.has_running_scripts() && self.context.now < deadline {
+        while !self.deployment.scripts().is_idle() && self.context.now < deadline {
             self.advance(POLL_INTERVAL)?;
         }
         Ok(())
@@ -260,7 +307,7 @@ impl WarmUpScheduler<'_, '_> {
         (covered && !view.ok).then_some("reach cluster_state:ok")
     }
 
-    fn await_replication(&mut self) -> Result<(), ServerError> {
+    fn await_replication(&mut self, since: Time) -> Result<(), ServerError> {
         let plan = self.deployment.plan().clone();
         let delays = plan
             .nodes
@@ -277,7 +324,7 @@ impl WarmUpScheduler<'_, '_> {
             else {
                 return Ok(());
             };
-            if self.context.now > Time::ZERO + limit {
+            if self.context.now > since + limit {
                 let is_observed = |index| self.deployment.observer(index).status().is_some();
                 if plan.access_restriction().is_some() && (0..plan.nodes.len()).all(is_observed) {
                     return Ok(());

@@ -84,6 +84,15 @@ pub(crate) fn create_subdirectories(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)
 }
 
+/// Fails if a script has put a symbolic link on the way to `path`, which was canonical. Linux would
+/// follow the link out of the [`RunTempDir`].
+pub(crate) fn require_no_symlinks(path: &Path) -> io::Result<()> {
+    if path.ancestors().any(Path::is_symlink) {
+        return Err(rustix::io::Errno::LOOP.into());
+    }
+    Ok(())
+}
+
 /// Removes the directories of the runs in progress. Those runs then block at their end, so none
 /// reports a result that its missing files have caused.
 pub(crate) fn remove_all_before_exit() {

@@ -88,6 +88,25 @@ impl ProgramCommand {
         })
     }
 
+    /// Returns a command that inherits nothing, and whose program a container's shell looks up.
+    #[doc(hidden)]
+    pub fn in_container(
+        words: impl Iterator<Item = String>,
+        variables: BTreeMap<OsString, OsString>,
+    ) -> ProgramCommand {
+        let shell = ["sh", "-c", "exec \"$@\"", "sh"].map(OsString::from);
+        ProgramCommand {
+            executable: "/bin/sh".into(),
+            arguments: shell.into_iter().chain(words.map(OsString::from)).collect(),
+            search_paths: BTreeMap::new(),
+            variables,
+            plain_variables: BTreeMap::new(),
+            directory: "/".into(),
+            home: None,
+            hash: String::new(),
+        }
+    }
+
     /// Returns the command line, starting with the program's name.
     pub fn arguments(&self) -> &[OsString] {
         &self.arguments

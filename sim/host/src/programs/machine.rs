@@ -106,6 +106,7 @@ impl ProgramMachine {
                 home: command.home.as_deref(),
                 volume: options.volume.as_deref(),
             },
+            container: options.container.as_ref(),
             seed: options.seed,
             address: options.address,
             host_name: &options.host_name,
@@ -342,6 +343,16 @@ impl ProgramMachine {
     /// If there is no such file.
     pub fn read_file(&self, path: &str) -> io::Result<Vec<u8>> {
         self.kernel.read_file(path.as_ref())
+    }
+
+    /// Returns the real path of that file, if it is writable and outlasts the machine.
+    pub(crate) fn lasting_path(&self, path: &str) -> Option<PathBuf> {
+        self.kernel.lasting_path(path.as_ref())
+    }
+
+    /// Returns whether `path` is on a volume.
+    pub(crate) fn is_mounted(&self, path: &str) -> bool {
+        self.kernel.is_mounted(path.as_ref())
     }
 
     /// Adds the end of the output to an error, because the run will have no report that shows it.

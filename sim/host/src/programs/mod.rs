@@ -19,6 +19,7 @@ use std::path::PathBuf;
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
 
+use crate::container::ContainerView;
 pub use command::ProgramCommand;
 pub use machine::ProgramMachine;
 
@@ -40,6 +41,8 @@ pub struct ProgramMachineOptions {
     pub volume: Option<PathBuf>,
     /// If true, executing a server yields [`ProgramOutput::ServerExec`].
     pub intercepts_servers: bool,
+    /// Replaces the caller's directories and account.
+    pub container: Option<ContainerView>,
 }
 
 impl ProgramMachineOptions {
@@ -53,6 +56,7 @@ impl ProgramMachineOptions {
             wall_clock: Duration::secs(1_750_000_000),
             volume: None,
             intercepts_servers: false,
+            container: None,
         }
     }
 }

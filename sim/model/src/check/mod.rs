@@ -163,7 +163,7 @@ impl RawFinding {
 /// The findings of a run: counts for each cause, and the first few in full.
 #[derive(Clone, Debug)]
 pub(crate) struct Findings {
-    /// The first report of [`Cause::MissingFile`], which replaces all findings when the run ends.
+    /// The latest report of [`Cause::MissingFile`], which replaces all findings when the run ends.
     pub(crate) missing_file: Option<String>,
     /// One entry per cause. A run has few causes, so a linear search is fine.
     by_cause: Vec<CauseFindings>,

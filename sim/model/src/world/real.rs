@@ -310,12 +310,7 @@ impl ActiveRun<'_> {
 
     fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
         if cause == Cause::MissingFile {
-            self.state
-                .recorder
-                .checks
-                .findings
-                .missing_file
-                .get_or_insert(why);
+            self.state.recorder.checks.findings.missing_file = Some(why);
             return;
         }
         let found = || RawFinding::of_nodes(cause, now, why);

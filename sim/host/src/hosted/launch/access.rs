@@ -1,7 +1,7 @@
 //! Rebound's own access to a server, which depends on neither its accounts nor its command names.
 
 use rebound_sim::scenario::{
-    AccessSettings, Plan, RESERVED_NAME_PREFIX, quote_config_word, split_config_line,
+    AccessSettings, Plan, RESERVED_NAME_PREFIX, ServerSetting, quote_config_word, split_config_line,
 };
 use rebound_sim::sentinel::InstanceId;
 
@@ -22,15 +22,17 @@ fn admin_user() -> String {
     format!("{RESERVED_NAME_PREFIX}admin")
 }
 
+fn with_password(password: &str) -> Vec<String> {
+    vec!["AUTH".to_owned(), password.to_owned()]
+}
+
 impl ServerAccess {
     pub(super) fn new(plan: &Plan, process: InstanceId) -> ServerAccess {
-        let settings = plan.access_of(process);
-        let with_password = |password: &str| vec!["AUTH".to_owned(), password.to_owned()];
-        let admin_login = if settings.restricts_default_user {
-            Some(vec!["AUTH".to_owned(), admin_user(), admin_user()])
-        } else {
-            settings.required_password.as_deref().map(with_password)
-        };
+        let ServerAccess {
+            settings,
+            admin_login,
+            ..
+        } = ServerAccess::from_settings(plan.access_of(process));
         // An application has one password for all nodes. Its ACL user is unknown.
         let client_login = match process {
             InstanceId::Node(_) if !settings.restricts_default_user => admin_login
@@ -42,6 +44,20 @@ impl ServerAccess {
             settings,
             admin_login,
             client_login,
+        }
+    }
+
+    /// Returns the access to a server whose clients know whatever password it has.
+    pub(super) fn from_settings(settings: AccessSettings) -> ServerAccess {
+        let admin_login = if settings.restricts_default_user {
+            Some(vec!["AUTH".to_owned(), admin_user(), admin_user()])
+        } else {
+            settings.required_password.as_deref().map(with_password)
+        };
+        ServerAccess {
+            settings,
+            client_login: admin_login.clone(),
+            admin_login,
         }
     }
 
@@ -64,12 +80,15 @@ impl ServerAccess {
     }
 }
 
-/// Returns the lines of a process's `server_config`, changed so that Rebound keeps its access.
-pub(super) fn server_config_lines(plan: &Plan, process: InstanceId) -> Vec<String> {
+/// Returns the lines for a process's `settings`, changed so that Rebound keeps its access.
+pub(super) fn server_config_lines<'a>(
+    settings: impl Iterator<Item = &'a ServerSetting>,
+    access: &AccessSettings,
+) -> Vec<String> {
     let mut lines = Vec::new();
     // The commands renamed so far, since a line may rename one again.
     let mut earlier = AccessSettings::default();
-    for (name, value) in plan.real.settings_of(process) {
+    for (name, value) in settings {
         let words = split_config_line(value).unwrap_or_default();
         let ("rename-command", [old, new]) = (&**name, &words[..]) else {
             lines.push(format!("{name} {value}"));
@@ -91,7 +110,7 @@ pub(super) fn server_config_lines(plan: &Plan, process: InstanceId) -> Vec<Strin
         }
         earlier.renamed_commands.insert(standard, new.clone());
     }
-    if plan.access_of(process).restricts_default_user {
+    if access.restricts_default_user {
         lines.push(format!("user {0} on >{0} ~* &* +@all", admin_user()));
     }
     lines

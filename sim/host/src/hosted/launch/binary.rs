@@ -23,6 +23,7 @@ use crate::kernel::{
     OpenFileTable, ProcessExit,
 };
 use crate::program::{binary_hash, find};
+use crate::script_folder::ScriptFolder;
 use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
@@ -232,6 +233,8 @@ pub(crate) struct VerifiedBinarySet {
     warned: Arc<Once>,
     shown_warnings: Arc<Mutex<BTreeSet<String>>>,
     pub(super) scripts: Vec<NodeScript>,
+    pub(crate) script_folder: Option<Arc<ScriptFolder>>,
+    script_variable_options: Vec<String>,
 }
 
 impl VerifiedBinarySet {
@@ -265,6 +268,8 @@ impl VerifiedBinarySet {
             warned: Arc::new(Once::new()),
             shown_warnings: Arc::default(),
             scripts: selection.scripts,
+            script_folder: selection.script_folder,
+            script_variable_options: selection.script_variable_options,
         };
         watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
         Ok(binaries)
@@ -361,7 +366,12 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
     }
 
     fn script_labels(&self) -> Vec<String> {
-        self.scripts.iter().map(NodeScript::label).collect()
+        let folder = self.script_folder.iter().map(|folder| folder.label());
+        self.scripts
+            .iter()
+            .map(NodeScript::label)
+            .chain(folder)
+            .collect()
     }
 
     fn options(&self) -> String {
@@ -389,7 +399,19 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .map(ServerBuild::short_hash)
             .chain(script_hashes)
             .collect();
-        let scripts = self.scripts.iter().map(|script| script.option() + " ");
+        let folder = self.script_folder.iter().map(|folder| {
+            format!(
+                "--scripts={}",
+                shell_word(&folder.path.display().to_string())
+            )
+        });
+        let scripts = self
+            .scripts
+            .iter()
+            .map(NodeScript::option)
+            .chain(folder)
+            .chain(self.script_variable_options.clone())
+            .map(|option| option + " ");
         format!(
             "{}{}--build {}",
             ([&self.default].into_iter().chain(&self.alternatives))

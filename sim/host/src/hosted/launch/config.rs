@@ -2,8 +2,8 @@
 //! those files cannot express.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
+use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{
     AddressBook, Command, Config, ConfigSetting, NodeId, Parameter, Persistence,
@@ -38,14 +38,8 @@ fn quote(text: &str) -> String {
     format!("\"{}\"", text.bytes().map(escape).collect::<String>())
 }
 
-/// Returns the name and the contents of each file with which a process starts on an empty volume.
-/// `incarnation` counts the volumes that it has lost.
-pub(crate) fn initial_files(
-    plan: &Plan,
-    process: InstanceId,
-    incarnation: u32,
-    binary: &VerifiedServerBinary,
-) -> Vec<(&'static str, String)> {
+/// Returns the settings without which a process cannot run in the simulation.
+fn hosting_lines(plan: &Plan, process: InstanceId, binary: &VerifiedServerBinary) -> Vec<String> {
     let address = addresses::of_process(plan, process);
     let mut lines = vec![
         format!("bind {}", address.ip()),
@@ -60,6 +54,34 @@ pub(crate) fn initial_files(
         // Later versions disable the command by default.
         lines.push("rename-command MODULE \"\"".to_owned());
     }
+    lines
+}
+
+/// Returns the configuration of a process whose container has chosen all its `settings`.
+pub(super) fn container_file(
+    plan: &Plan,
+    process: InstanceId,
+    binary: &VerifiedServerBinary,
+    settings: &[ServerSetting],
+    access: &AccessSettings,
+) -> String {
+    let mut lines = hosting_lines(plan, process, binary);
+    lines.extend(server_config_lines(settings.iter(), access));
+    if let InstanceId::Node(node) = process {
+        lines.extend(simulation_lines(plan, node, binary));
+    }
+    lines.join("\n") + "\n"
+}
+
+/// Returns the name and the contents of each file with which a process starts on an empty volume.
+/// `incarnation` counts the volumes that it has lost.
+pub(crate) fn initial_files(
+    plan: &Plan,
+    process: InstanceId,
+    incarnation: u32,
+    binary: &VerifiedServerBinary,
+) -> Vec<(&'static str, String)> {
+    let mut lines = hosting_lines(plan, process, binary);
     let mut files = Vec::new();
     match process {
         InstanceId::Node(node) => {
@@ -79,7 +101,10 @@ pub(crate) fn initial_files(
         InstanceId::Sentinel(id) => lines.extend(sentinel_lines(plan, id, incarnation)),
     }
     lines.extend(hostnames::settings(plan, process));
-    lines.extend(server_config_lines(plan, process));
+    lines.extend(server_config_lines(
+        plan.real.settings_of(process),
+        &plan.access_of(process),
+    ));
     files.push((CONFIG_FILE, lines.join("\n") + "\n"));
     files
 }
@@ -133,6 +158,20 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     if config.dual_channel_replication_enabled {
         lines.push("dual-channel-replication-enabled yes".to_owned());
     }
+    lines.extend(simulation_lines(plan, node, binary));
+    if plan.cluster.is_some() {
+        let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
+        lines.extend(cluster_settings(&config, since_8_1));
+    } else if let Some(primary) = own.replica_of {
+        let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
+        lines.push(format!("replicaof {host} {port}"));
+    }
+    lines
+}
+
+/// Returns the settings on which the checks, the load times and the cluster bus rely.
+fn simulation_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<String> {
+    let mut lines = Vec::new();
     if reloads_aof(plan) && binary.is_at_least(7, 0) {
         lines.push("enable-debug-command local".to_owned());
     }
@@ -148,11 +187,6 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         if bus_port(port) < port && binary.is_at_least(7, 0) {
             lines.push(format!("cluster-port {}", bus_port(port)));
         }
-        let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
-        lines.extend(cluster_settings(&config, since_8_1));
-    } else if let Some(primary) = own.replica_of {
-        let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
-        lines.push(format!("replicaof {host} {port}"));
     }
     lines
 }

@@ -17,7 +17,7 @@ mod sanitizer;
 mod server;
 
 use std::ops::{Index, IndexMut};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
@@ -30,7 +30,7 @@ use self::binary::EPOCH;
 pub(crate) use self::binary::VerifiedBinarySet;
 pub(super) use self::clock::RunClock;
 pub(super) use self::server::{
-    RealServerInstance, StartedProcess, is_script_socket, owning_server,
+    RealServerInstance, StartMethod, StartedProcess, is_script_socket, owning_server,
 };
 use super::addresses;
 use crate::kernel::affinity::CpuPin;
@@ -207,7 +207,7 @@ impl RealServers {
     }
 
     pub(super) fn has_scripts(&self) -> bool {
-        !self.binaries.scripts.is_empty()
+        !self.binaries.scripts.is_empty() || self.binaries.script_folder.is_some()
     }
 
     /// Returns the script of this kind for the server at `index`. A Sentinel has none.
@@ -222,14 +222,22 @@ impl RealServers {
 
     /// Returns the real directory that the server at `index` sees as `/data`.
     pub(super) fn directory_of(&self, index: usize) -> PathBuf {
-        let resources = self.resources.as_ref().expect("the run has begun");
-        resources.directory.path().join(self[index].file_name())
+        self.run_directory().join(self[index].file_name())
     }
 
-    /// Gives that directory the files that the server's next process finds.
-    pub(super) fn prepare_start(&mut self, index: usize) -> Result<(), ServerError> {
+    pub(super) fn run_directory(&self) -> &Path {
+        let resources = self.resources.as_ref().expect("the run has begun");
+        resources.directory.path()
+    }
+
+    /// Gives a server's directory the files that its next process finds.
+    pub(super) fn prepare_start(
+        &mut self,
+        index: usize,
+        method: StartMethod,
+    ) -> Result<(), ServerError> {
         let directory = self.directory_of(index);
-        self.servers[index].prepare_start(&self.plan, &directory)
+        self.servers[index].prepare_start(&self.plan, &directory, method)
     }
 
     /// Starts a process of the server at `index`, after [`prepare_start`](Self::prepare_start). It runs

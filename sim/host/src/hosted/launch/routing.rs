@@ -27,7 +27,7 @@ impl RealServers {
         let neighbours = self.plan.zones.on_machine_of(holder.id());
         [holder.id()].iter().chain(neighbours).find_map(|process| {
             let index = self.index_of(*process);
-            let wanted = to.port();
+            let wanted = self[index].assigned_port(to.port());
             let (host, port) = self.hosts(index).find(|(_, port)| *port == wanted)?;
             Some((
                 ConnectDestination::Host(host),

@@ -142,7 +142,7 @@ fn cluster_event(plan: &Plan, me: NodeId, event: ClusterLogEvent<'_>) -> Option<
 /// Returns the node or Sentinel that a Sentinel's event is about.
 pub(super) fn sentinel_subject(plan: &Plan, event: SentinelLogEvent<'_>) -> Option<InstanceId> {
     match event.subject? {
-        SentinelLogSubject::Address(host, _) => addresses::process_named(plan, host),
+        SentinelLogSubject::Address(host, port) => addresses::process_named(plan, host, port),
         SentinelLogSubject::Id(id) => {
             let index = addresses::index_of_id(id)?;
             let sentinel = plan.sentinels().find(|id| u16::from(id.0) == index);

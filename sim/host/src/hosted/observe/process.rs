@@ -9,10 +9,10 @@ use super::log;
 use super::node_state::{NodeStateTracker, ReplIdAndShardMap};
 use super::status::{self, NodeStatus};
 use crate::hosted::admin::AdminConnection;
-use crate::hosted::launch::RealServerInstance;
+use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::kernel::{EmulatedKernel, FileId, OpenFileTable};
 use crate::reply::Resp;
-use crate::server_log::SentinelLogEvent;
+use crate::server_log::{SentinelLogEvent, SentinelLogSubject};
 
 /// The purpose of a command that the observer has sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -213,7 +213,12 @@ impl ProcessObserver {
     }
 
     /// Returns the trace event that a notice or a warning in the log stands for.
-    pub(crate) fn read_log_line(&mut self, plan: &Plan, text: &str) -> Option<Event> {
+    pub(crate) fn read_log_line(
+        &mut self,
+        plan: &Plan,
+        servers: &RealServers,
+        text: &str,
+    ) -> Option<Event> {
         match self.id {
             InstanceId::Node(node) => {
                 let event = self
@@ -224,10 +229,14 @@ impl ProcessObserver {
             InstanceId::Sentinel(by) => {
                 let event = SentinelLogEvent::parse(text)?;
                 self.sentinel_epoch = event.new_epoch.unwrap_or(self.sentinel_epoch);
+                let scripted = servers.iter().find(|server| matches!(event.subject, Some(SentinelLogSubject::Id(id)) if server.has_scripted_sentinel_id(id)));
                 Some(Event::Sentinel {
                     by,
                     what: event.kind,
-                    about: log::sentinel_subject(plan, event).unwrap_or(self.id),
+                    about: scripted
+                        .map(RealServerInstance::id)
+                        .or_else(|| log::sentinel_subject(plan, event))
+                        .unwrap_or(self.id),
                     epoch: self.sentinel_epoch,
                 })
             }

@@ -31,7 +31,7 @@ pub(super) fn translate_failover_error(
         .strip_prefix("ERR Error running script")
         .and_then(|rest| rest.split_once(": -"));
     let text = quoted.map_or(text, |(_, error)| error);
-    let address = |host: &str, _| addresses::lookup(plan, host);
+    let address = |host: &str, port| addresses::lookup_with_port(plan, host, port);
     let error = Resp::Error(text.to_owned());
     let reply = answer(CommandKind::Unknown, &error, replication, address).ok()?;
     let is_failover = verdict(reply) != GateVerdict::Passed
@@ -112,7 +112,7 @@ pub(super) fn translate(
     replication: ReplicationStatus,
     context: &mut Context<'_>,
 ) -> Option<Reply> {
-    let address = |host: &str, _| addresses::lookup(plan, host);
+    let address = |host: &str, port| addresses::lookup_with_port(plan, host, port);
     if kind == CommandKind::ClusterSlots
         && let Some(table) = topology(reply, address)
     {

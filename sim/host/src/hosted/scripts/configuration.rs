@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 
 use rebound_sim::scenario::{
-    Plan, ServerSetting, quote_config_word, quoted, server_config_refusal, setting_name,
-    split_config_line,
+    Plan, RESERVED_NAME_PREFIX, ServerSetting, quote_config_word, quoted, server_config_refusal,
+    setting_name, split_config_line,
 };
 
 use crate::hosted::launch::RealServerInstance;
@@ -14,8 +14,35 @@ use crate::hosted::launch::config::{CONFIG_FILE, initial_files};
 /// The limit also ends a cycle of `include` lines.
 const MAX_FILES: usize = 32;
 /// The settings that a scenario may not have, but that are a start script's job.
-const TOPOLOGY: [&str; 3] = ["replicaof", "replica-announce-ip", "cluster-announce-ip"];
-/// The settings that only the scenario may have, because Rebound and its clients must log in.
+const TOPOLOGY: [&str; 9] = [
+    "replicaof",
+    "replica-announce-ip",
+    "cluster-announce-ip",
+    "sentinel monitor",
+    "sentinel myid",
+    "sentinel known-replica",
+    "sentinel known-slave",
+    "sentinel known-sentinel",
+    "sentinel announce-ip",
+];
+/// The settings that most containers have, and whose absence changes no failover.
+const INCIDENTAL: [&str; 14] = [
+    "bind",
+    "cluster-config-file",
+    "cluster-enabled",
+    "crash-memcheck-enabled",
+    "dir",
+    "jemalloc-bg-thread",
+    "locale-collate",
+    "logfile",
+    "loglevel",
+    "oom-score-adj",
+    "oom-score-adj-values",
+    "pidfile",
+    "port",
+    "protected-mode",
+];
+/// The settings that `--start-script` leaves to the scenario.
 const ACCESS: [&str; 5] = [
     "requirepass",
     "primaryauth",
@@ -32,7 +59,10 @@ type ReadFile<'a> = &'a dyn Fn(&str) -> io::Result<Vec<u8>>;
 pub(super) struct ScriptedConfiguration {
     /// The path of the configuration file.
     pub(super) file: Option<String>,
-    settings: Vec<ServerSetting>,
+    pub(super) settings: Vec<ServerSetting>,
+    pub(super) port: Option<u16>,
+    /// True for a container, whose settings replace the scenario's.
+    is_complete: bool,
     /// The names of the settings that were left out.
     pub(super) ignored: BTreeSet<String>,
     files_read: usize,
@@ -45,6 +75,7 @@ impl ScriptedConfiguration {
     /// A sentence without its subject, which is the script. It quotes no value.
     pub(super) fn read(
         arguments: &[String],
+        is_complete: bool,
         read_file: ReadFile<'_>,
     ) -> Result<ScriptedConfiguration, String> {
         if let [only] = arguments
@@ -52,7 +83,10 @@ impl ScriptedConfiguration {
         {
             return Err("asked the server for its version, which Rebound does not support: use valkey-cli --version".to_owned());
         }
-        let mut configuration = ScriptedConfiguration::default();
+        let mut configuration = ScriptedConfiguration {
+            is_complete,
+            ..ScriptedConfiguration::default()
+        };
         for group in arguments.chunk_by(|_, next| !next.starts_with("--")) {
             if let Some(option) = group[0].strip_prefix("--") {
                 // One argument may hold both the name and its values, as in `--save 60 1`.
@@ -89,6 +123,23 @@ impl ScriptedConfiguration {
         base.map(|line| format!("{line}\n")).chain(own).collect()
     }
 
+    fn is_incidental(&self, name: &str, value: &str) -> bool {
+        INCIDENTAL.contains(&name)
+            || value == "no"
+            || (name.ends_with("announce-port") && value.parse().ok() == self.port)
+    }
+
+    /// Adds a line in place of an earlier one for the same user or command. A rewritten file repeats the lines
+    /// of the command line and of Rebound, and a server rejects duplicates.
+    fn replace(&mut self, name: String, value: String) {
+        let subject = value.split(' ').next();
+        self.settings
+            .retain(|(other, line)| *other != name || line.split(' ').next() != subject);
+        if !value.starts_with(RESERVED_NAME_PREFIX) {
+            self.settings.push((name, value));
+        }
+    }
+
     fn include(&mut self, path: &str, read_file: ReadFile<'_>) -> Result<(), String> {
         let problem = |why: String| format!("gave the server the file {}, {why}", quoted(path));
         self.files_read += 1;
@@ -114,9 +165,18 @@ impl ScriptedConfiguration {
             return Ok(());
         };
         let name = name.to_ascii_lowercase();
-        if let ("include", [path]) = (&*name, values) {
-            return self.include(path, read_file);
-        }
+        let (prefix, name, values) = match (&*name, values) {
+            ("include", [path]) => return self.include(path, read_file),
+            // An ACL file has the syntax of `user` lines.
+            ("aclfile", [path]) if self.is_complete && !path.is_empty() => {
+                return self.include(path, read_file);
+            }
+            ("sentinel", []) if self.is_complete => return Ok(()),
+            ("sentinel", [word, rest @ ..]) if self.is_complete => {
+                ("sentinel ", word.to_ascii_lowercase(), rest)
+            }
+            _ => ("", name, values),
+        };
         if name.is_empty()
             || !name
                 .chars()
@@ -124,11 +184,21 @@ impl ScriptedConfiguration {
         {
             return Err("gave the server a setting with a malformed name".to_owned());
         }
+        let name = format!("{prefix}{name}");
         let values: Vec<String> = values.iter().map(|word| quote_config_word(word)).collect();
         let (value, current_name) = (values.join(" "), setting_name(&name));
         let is_refused =
             server_config_refusal(&name, &value).is_some() && !TOPOLOGY.contains(&&*current_name);
-        if is_refused || ACCESS.contains(&&*current_name) {
+        if self.is_complete && is_refused {
+            if name == "port" {
+                self.port = value.parse().ok();
+            }
+            if !self.is_incidental(&name, &value) {
+                self.ignored.insert(name);
+            }
+        } else if self.is_complete && ["user", "rename-command"].contains(&&*name) {
+            self.replace(name, value);
+        } else if !self.is_complete && (is_refused || ACCESS.contains(&&*current_name)) {
             self.ignored.insert(name);
         } else {
             self.settings.push((name, value));
@@ -143,7 +213,7 @@ mod tests {
 
     fn read(arguments: &str) -> Result<ScriptedConfiguration, String> {
         let arguments: Vec<String> = arguments.split(' ').map(str::to_owned).collect();
-        ScriptedConfiguration::read(&arguments, &|path| match path {
+        ScriptedConfiguration::read(&arguments, false, &|path| match path {
             "main" => Ok(b"# it's a comment\r\nhz 5\r\ninclude more\n\nSLAVEOF a 1".into()),
             "more" => Ok(b"\"dir\" elsewhere\nmasterauth secret\nsave \"\"".into()),
             "cycle" => Ok(b"include cycle".into()),

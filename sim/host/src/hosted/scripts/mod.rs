@@ -1,35 +1,39 @@
-//! Runs the user's start and pre-stop scripts, as Kubernetes runs a container's command and its
-//! `preStop` hook.
+//! Runs the user's scripts, as Kubernetes runs the containers of a pod and their hooks.
 //!
-//! To the world, a script is part of its node's process: it has the node's host, takes its turns
-//! with the server, and is paused and killed with it.
+//! To the world, a script is part of its server's process: it has the server's host, takes its turns
+//! with the server, and is paused and killed with it. A pod's init containers belong to whichever of
+//! its servers starts first.
 
 mod configuration;
 mod environment;
+mod missing_files;
+mod outcome;
+mod pod;
+mod pod_files;
 mod process;
 mod rewrites;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::fmt::Display;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::{Context, Effect, Input, ServerError};
 use rebound_sim::results::Cause;
+use rebound_sim::scenario::Plan;
 
-use self::configuration::ScriptedConfiguration;
+pub(super) use self::outcome::initial_start_error;
+use self::pod::{ContainerCommand, RunningPod};
 pub(super) use self::process::ScriptHost;
-use self::process::{ScriptEnd, ScriptProcess};
+use self::process::{ScriptPhase, ScriptProcess};
 use self::rewrites::RewriteTarget;
-use super::launch::{RealServers, RunClock, is_script_socket};
+use super::launch::{RealServers, RunClock, StartMethod, is_script_socket};
 use crate::kernel::FileId;
 use crate::kernel::directory::write_error;
-use crate::programs::{ProgramError, ProgramExit, ProgramMachine};
+use crate::programs::{ProgramCommand, ProgramMachine, ProgramMachineOptions};
 use crate::selection::NodeScriptKind;
 
-/// The delay before a failed start script runs again: the first of Kubernetes' back-off.
-const RETRY_DELAY: Duration = Duration::secs(10);
-/// A start script that has had less time than this when the run ends does not count as hanging.
-const MIN_HANG: Duration = Duration::secs(1);
+/// The period at which a container checks whether it may start.
+const POLL_INTERVAL: Duration = Duration::millis(100);
 
 /// The step that a finished script leaves to the deployment.
 pub(super) enum AfterScript {
@@ -39,24 +43,90 @@ pub(super) enum AfterScript {
     TerminateServer,
 }
 
-/// The scripts of one run. Each map's key is the index of a node.
+/// The scripts of one run. Each `usize` is the index of a server.
 #[derive(Default)]
 pub(super) struct NodeScriptRunner {
-    running: BTreeMap<usize, ScriptProcess>,
-    /// The times at which failed start scripts run again.
-    retries: BTreeMap<usize, Time>,
+    /// A server has at most one that is not in the background.
+    running: Vec<(usize, ScriptProcess)>,
+    /// The times at which starts continue that have failed, or that wait for another container.
+    resumptions: BTreeMap<usize, Time>,
     rewrite_targets: BTreeMap<usize, RewriteTarget>,
+    /// Empty without `--scripts`.
+    pods: Vec<RunningPod>,
 }
 
-fn cannot_run(host: &ScriptHost<'_>, kind: NodeScriptKind, error: &ProgramError) -> ServerError {
+fn cannot_run(host: &ScriptHost<'_>, label: &str, error: impl Display) -> ServerError {
     ServerError::new(format!(
-        "the {kind} of {} {error}",
+        "the {label} of {} {error}",
         host.servers[host.index].name()
     ))
 }
 
 impl NodeScriptRunner {
-    /// Starts the node's script of this kind. Returns `false` if it has none.
+    /// Prepares a run in which no pod is ready yet.
+    pub(super) fn new(
+        plan: &Plan,
+        servers: &RealServers,
+        context: &mut Context<'_>,
+    ) -> Result<NodeScriptRunner, ServerError> {
+        let mut runner = NodeScriptRunner::default();
+        if let Some(folder) = &servers.binaries().script_folder {
+            runner.pods = pod::match_pods(folder, plan, servers)?;
+        }
+        for pod in &mut runner.pods {
+            pod.set_ready(false, servers, context);
+        }
+        Ok(runner)
+    }
+
+    fn pod(&self, index: usize) -> Option<&RunningPod> {
+        self.pods.iter().find(|pod| pod.members.contains(&index))
+    }
+
+    fn pod_mut(&mut self, index: usize) -> Option<&mut RunningPod> {
+        self.pods
+            .iter_mut()
+            .find(|pod| pod.members.contains(&index))
+    }
+
+    /// Returns the servers that share a pod with the one at `index`, including itself.
+    pub(super) fn pod_members(&self, index: usize) -> Vec<usize> {
+        self.pod(index)
+            .map_or_else(|| vec![index], |pod| pod.members.clone())
+    }
+
+    fn scripts_of(&mut self, index: usize) -> impl Iterator<Item = &mut ScriptProcess> {
+        self.running
+            .iter_mut()
+            .filter_map(move |(owner, script)| (*owner == index).then_some(script))
+    }
+
+    fn foreground(&mut self, index: usize) -> Option<&mut ScriptProcess> {
+        self.scripts_of(index)
+            .find(|script| script.phase != ScriptPhase::Background)
+    }
+
+    fn spawn(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        phase: ScriptPhase,
+        label: String,
+        command: &ProgramCommand,
+        mut options: ProgramMachineOptions,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        options.intercepts_servers = phase == ScriptPhase::Start;
+        let machine = ProgramMachine::start(command, options)
+            .map_err(|error| cannot_run(host, &label, error))?;
+        host.log(&format!("(the {label} begins)"), context.effects);
+        self.running.push((
+            host.index,
+            ScriptProcess::new(phase, label, machine, context.now),
+        ));
+        Ok(())
+    }
+
+    /// Starts the command line's script of this kind. Returns `false` if the server has none.
     fn launch(
         &mut self,
         host: &mut ScriptHost<'_>,
@@ -67,37 +137,113 @@ impl NodeScriptRunner {
             return Ok(false);
         };
         let seed = host.servers[host.index].draw_seed(context.chooser);
-        let mut options = environment::machine_options(host.plan, host.servers, host.index, seed);
-        options.intercepts_servers = kind == NodeScriptKind::Start;
-        let machine = ProgramMachine::start(&script.command, options)
-            .map_err(|error| cannot_run(host, kind, &error))?;
-        self.running
-            .insert(host.index, ScriptProcess::new(kind, machine, context.now));
-        host.log(&format!("(the {kind} begins)"), context.effects);
+        let options = environment::machine_options(host.plan, host.servers, host.index, seed);
+        let phase = match kind {
+            NodeScriptKind::Start => ScriptPhase::Start,
+            NodeScriptKind::PreStop => ScriptPhase::PreStop,
+        };
+        self.spawn(
+            host,
+            phase,
+            kind.to_string(),
+            &script.command,
+            options,
+            context,
+        )?;
         Ok(true)
     }
 
-    /// Starts the node's start script in its prepared directory. Returns `false` if it has none.
+    fn launch_in_pod(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        script: ContainerCommand,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let pod = self.pod(host.index).expect("the command is from this pod");
+        let seed = host.servers[host.index].draw_seed(context.chooser);
+        let (command, options) =
+            environment::in_container(host, pod, &script, seed).map_err(|error| {
+                cannot_run(
+                    host,
+                    &script.label,
+                    format!("cannot get its mounts: {error}"),
+                )
+            })?;
+        self.spawn(host, script.phase, script.label, &command, options, context)
+    }
+
+    /// Prepares the server's directory and begins its scripts. Returns `false` if it has none.
     pub(super) fn start(
         &mut self,
         host: &mut ScriptHost<'_>,
         context: &mut Context<'_>,
     ) -> Result<bool, ServerError> {
-        if host
+        let index = host.index;
+        self.carry_rewrites_over(host)?;
+        self.rewrite_targets.remove(&index);
+        let is_empty = self.pod_members(index).into_iter().all(|member| {
+            !host.servers[member].is_running()
+                && self.foreground(member).is_none()
+                && !self.resumptions.contains_key(&member)
+        });
+        if let Some(pod) = self.pod_mut(index) {
+            pod.prepare_start(host.servers, index, is_empty)?;
+            pod.set_ready(false, host.servers, context);
+        } else if host
             .servers
-            .script_of(host.index, NodeScriptKind::Start)
-            .is_none()
+            .script_of(index, NodeScriptKind::Start)
+            .is_some()
         {
+            host.servers.prepare_start(index, StartMethod::Script)?;
+        } else {
+            host.servers.prepare_start(index, StartMethod::Direct)?;
             return Ok(false);
         }
-        let volume = host.servers.directory_of(host.index);
         // The simulated disk does not see a script's changes, and could not undo older ones later.
-        host.servers[host.index].sync_disk();
-        let target = self.rewrite_targets.remove(&host.index);
-        target
-            .map_or(Ok(()), |target| target.update(&volume))
-            .map_err(|error| write_error(&error))?;
-        self.launch(host, NodeScriptKind::Start, context)
+        host.servers[index].sync_disk();
+        self.resume_start(host, context)?;
+        Ok(true)
+    }
+
+    /// Begins the next script on the way to the server, unless that must wait for another container.
+    fn resume_start(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let Some(pod) = self.pod(host.index) else {
+            return self.launch(host, NodeScriptKind::Start, context).map(drop);
+        };
+        let predecessor = self
+            .pods
+            .iter()
+            .find(|other| Some(&other.spec().name) == pod.spec().starts_after.as_ref());
+        let is_pending = pod.is_pending && predecessor.is_some_and(|other| !other.is_ready);
+        let is_initializing = self.running.iter().any(|(owner, script)| {
+            script.phase == ScriptPhase::Init && pod.members.contains(owner)
+        });
+        let command = pod.next_start_command(host.index);
+        if is_pending || is_initializing {
+            self.resumptions
+                .insert(host.index, context.now + POLL_INTERVAL);
+            return Ok(());
+        }
+        if let Some(pod) = self.pod_mut(host.index) {
+            pod.is_pending = false;
+        }
+        self.launch_in_pod(host, command, context)
+    }
+
+    /// Shows the scripts of a pod what its servers have written to their configuration files.
+    fn carry_rewrites_over(&mut self, host: &ScriptHost<'_>) -> Result<(), ServerError> {
+        for member in self.pod_members(host.index) {
+            if let Some(target) = self.rewrite_targets.get_mut(&member) {
+                target
+                    .update(&host.servers.directory_of(member))
+                    .map_err(|error| write_error(&error))?;
+            }
+        }
+        Ok(())
     }
 
     /// Handles an input that is meant for a script. Returns `false` if it is the server's.
@@ -107,41 +253,56 @@ impl NodeScriptRunner {
         input: Input,
         context: &mut Context<'_>,
     ) -> Result<bool, ServerError> {
-        let script = self.running.get_mut(&host.index);
         if let Input::Connected(socket)
         | Input::ConnectFailed(socket, _)
         | Input::Received(socket, _)
         | Input::Closed(socket, _) = input
             && is_script_socket(FileId(socket.0))
         {
-            if let Some(script) = script {
+            for script in self.scripts_of(host.index) {
                 script.handle(host, FileId(socket.0), input, context);
             }
-        } else if input == Input::GraceOver {
-            context.effects.extend(script.map(|script| {
-                let what = "was still running at the end of the grace period, and was killed";
-                let text = script.describe_failure(host.servers[host.index].name(), what);
-                Effect::Violation(Cause::UnfinishedScript, text)
-            }));
-        } else {
-            return Ok(input == Input::Terminate && self.terminate(host, context)?);
+            return Ok(true);
         }
-        Ok(true)
+        if input == Input::GraceOver
+            && let Some(script) = self.foreground(host.index)
+        {
+            let what = "was still running at the end of the grace period, and was killed";
+            let text = script.describe_failure(host.servers[host.index].name(), what);
+            context
+                .effects
+                .push(Effect::Violation(Cause::UnfinishedScript, text));
+        } else if input == Input::PowerLoss
+            && let Some(pod) = self.pod_mut(host.index)
+        {
+            // After a reboot the kubelet keeps a pod's volumes, but runs its init containers again.
+            pod.finished_init_containers = 0;
+        }
+        Ok(input == Input::Terminate && self.terminate(host, context)?)
     }
 
-    /// Begins to stop the node. Returns `false` if its server must get `SIGTERM` at once.
+    /// Begins to stop the server. Returns `false` if it must get `SIGTERM` at once.
     fn terminate(
         &mut self,
         host: &mut ScriptHost<'_>,
         context: &mut Context<'_>,
     ) -> Result<bool, ServerError> {
-        if let Some(script) = self.running.get_mut(&host.index) {
-            if script.kind == NodeScriptKind::Start {
+        if let Some(pod) = self.pod_mut(host.index) {
+            pod.is_deleted = true;
+            pod.set_ready(false, host.servers, context);
+        }
+        if let Some(script) = self.foreground(host.index) {
+            if script.phase != ScriptPhase::PreStop {
                 script.is_terminated = true;
                 script.machine.terminate();
             }
-        } else if self.retries.contains_key(&host.index) {
+        } else if self.resumptions.contains_key(&host.index) {
             context.effects.push(Effect::Exited(true));
+        } else if let Some(hook) = self
+            .pod(host.index)
+            .and_then(|pod| pod.pre_stop_command(host.index))
+        {
+            self.launch_in_pod(host, hook, context)?;
         } else {
             return self.launch(host, NodeScriptKind::PreStop, context);
         }
@@ -149,169 +310,84 @@ impl NodeScriptRunner {
     }
 
     pub(super) fn kill(&mut self, index: usize) {
-        self.running.remove(&index);
-        self.retries.remove(&index);
+        self.running.retain(|(owner, _)| *owner != index);
+        self.resumptions.remove(&index);
+        if let Some(pod) = self.pod_mut(index) {
+            (pod.is_ready, pod.ready_at) = (false, None);
+        }
     }
 
-    /// Returns the world's time at which a script of the node at `index` needs a turn.
+    /// Applies the pod's restart policy to a node whose turn has ended with `SHUTDOWN`.
+    pub(super) fn restart_after_shutdown(
+        &self,
+        servers: &RealServers,
+        index: usize,
+        effects: &mut [Effect],
+    ) {
+        if let Some(last @ Effect::Exited(true)) = effects.last_mut()
+            && servers[index].node().is_some()
+            && self
+                .pod(index)
+                .is_some_and(|pod| pod.spec().restarts_servers && !pod.is_deleted)
+        {
+            *last = Effect::Restart;
+        }
+    }
+
+    /// Returns the world's time at which the scripts of the server at `index` need a turn.
     pub(super) fn next_turn(&self, index: usize, clock: RunClock) -> Time {
-        let own = self
-            .running
-            .get(&index)
-            .map(|script| script.next_turn(clock));
-        own.or_else(|| self.retries.get(&index).copied())
-            .unwrap_or(Time::NEVER)
+        let own = self.running.iter().filter(|(owner, _)| *owner == index);
+        own.map(|(_, script)| script.next_turn(clock))
+            .chain(self.resumptions.get(&index).copied())
+            .chain(self.pod(index).and_then(|pod| pod.ready_at))
+            .fold(Time::NEVER, Time::min)
     }
 
-    /// Runs the node's script, if its turn is due.
+    /// Runs one script of the server, if one is due.
     pub(super) fn run_turn(
         &mut self,
         host: &mut ScriptHost<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
-        if self.next_turn(host.index, host.servers.clock()) > context.now {
+        let (index, now, clock) = (host.index, context.now, host.servers.clock());
+        if let Some(pod) = self.pod_mut(index)
+            && pod.ready_at.is_some_and(|at| at <= now)
+        {
+            pod.set_ready(true, host.servers, context);
+            host.log("(the pod is ready)", context.effects);
+        }
+        if self.resumptions.get(&index).is_some_and(|at| *at <= now) {
+            self.resumptions.remove(&index);
+            self.resume_start(host, context)?;
+        }
+        let Some(due) = self
+            .running
+            .iter()
+            .position(|(owner, script)| *owner == index && script.next_turn(clock) <= now)
+        else {
             return Ok(None);
-        }
-        if self.retries.remove(&host.index).is_some() {
-            self.start(host, context)?;
-        }
-        let mut script = self.running.remove(&host.index).expect("a script is due");
+        };
+        self.carry_rewrites_over(host)?;
+        let (_, mut script) = self.running.remove(due);
         let end = script
             .run(host, context)
-            .map_err(|error| cannot_run(host, script.kind, &error))?;
-        let Some(end) = end else {
-            self.running.insert(host.index, script);
-            return Ok(None);
-        };
-        for warning in script.machine.warnings() {
-            host.servers.binaries().warn_once_each(&warning);
-        }
+            .map_err(|error| cannot_run(host, &script.label, error))?;
+        outcome::report_missing_files(host, &script, end.as_ref(), context)?;
         match end {
-            ScriptEnd::ServerExec(arguments) => {
-                self.configure_server(host, &script, &arguments, context)
+            Some(end) => self.on_end(host, script, end, context),
+            None => {
+                self.running.push((index, script));
+                Ok(None)
             }
-            ScriptEnd::Exited(exit) => self.on_exit(host, &script, exit, context),
         }
     }
 
-    fn on_exit(
-        &mut self,
-        host: &mut ScriptHost<'_>,
-        script: &ScriptProcess,
-        exit: ProgramExit,
-        context: &mut Context<'_>,
-    ) -> Result<Option<AfterScript>, ServerError> {
-        let cause = match exit {
-            ProgramExit::Code(0) => Cause::UnfinishedScript,
-            ProgramExit::Code(_) => Cause::ExitCode,
-            ProgramExit::Signal(_) => Cause::FatalSignal,
-        };
-        match script.kind {
-            NodeScriptKind::Start if script.is_terminated => {
-                context.effects.push(Effect::Exited(true))
-            }
-            NodeScriptKind::Start => {
-                let what = format!("{exit} without executing valkey-server or redis-server");
-                self.fail_start(host, script, cause, &what, context)?;
-            }
-            NodeScriptKind::PreStop => {
-                host.log(
-                    &format!("(the pre-stop script {exit}, and the server gets its SIGTERM now)"),
-                    context.effects,
-                );
-                if exit != ProgramExit::Code(0) {
-                    let text =
-                        script.describe_failure(host.servers[host.index].name(), &exit.to_string());
-                    context.effects.push(Effect::Violation(cause, text));
-                }
-                return Ok(Some(AfterScript::TerminateServer));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Reports a start script that has ended without a server, and plans its next attempt.
-    ///
-    /// # Errors
-    /// During the warm-up, because the scenario cannot begin.
-    fn fail_start(
-        &mut self,
-        host: &mut ScriptHost<'_>,
-        script: &ScriptProcess,
-        cause: Cause,
-        what: &str,
-        context: &mut Context<'_>,
-    ) -> Result<(), ServerError> {
-        let text = script.describe_failure(host.servers[host.index].name(), what);
-        if !host.servers.clock().in_scenario() {
-            return Err(initial_start_error(&text));
-        }
-        host.log(
-            &format!("(the start script {what}; it runs again in {RETRY_DELAY})"),
-            context.effects,
-        );
-        context.effects.push(Effect::Violation(cause, text));
-        self.retries.insert(host.index, context.now + RETRY_DELAY);
-        Ok(())
-    }
-
-    /// Writes the configuration file for the server that a start script has executed.
-    fn configure_server(
-        &mut self,
-        host: &mut ScriptHost<'_>,
-        script: &ScriptProcess,
-        arguments: &[String],
-        context: &mut Context<'_>,
-    ) -> Result<Option<AfterScript>, ServerError> {
-        let read_file = |path: &str| script.machine.read_file(path);
-        let configuration =
-            match ScriptedConfiguration::read(arguments.get(1..).unwrap_or_default(), &read_file) {
-                Ok(configuration) => configuration,
-                Err(what) => {
-                    self.fail_start(host, script, Cause::UnfinishedScript, &what, context)?;
-                    return Ok(None);
-                }
-            };
-        host.log("(the start script executes the server)", context.effects);
-        if !configuration.ignored.is_empty() {
-            let names = Vec::from_iter(configuration.ignored.iter().map(String::as_str)).join(", ");
-            host.servers.binaries().warn_once_each(&format!(
-                "these settings of the start script are ignored, because Rebound or the scenario decides them: {names}"
-            ));
-        }
-        let volume = host.servers.directory_of(host.index);
-        let text = configuration.file_text(host.plan, &host.servers[host.index]);
-        let target = configuration.file.and_then(|file| {
-            RewriteTarget::find(&volume, Path::new(&file), &read_file(&file).ok()?, &text)
-        });
-        self.rewrite_targets
-            .extend(target.map(|it| (host.index, it)));
-        rewrites::write_config_file(&volume, &text).map_err(|error| write_error(&error))?;
-        Ok(Some(AfterScript::StartServer))
-    }
-
+    /// Returns whether no server waits for a script.
     pub(super) fn is_idle(&self) -> bool {
-        self.running.is_empty()
+        self.resumptions.is_empty()
+            && self
+                .running
+                .iter()
+                .all(|(_, script)| script.phase == ScriptPhase::Background)
     }
-
-    /// Kills all scripts, and describes the start scripts that seem to hang.
-    pub(super) fn stop(&mut self, servers: &RealServers, now: Time) -> Vec<String> {
-        self.retries.clear();
-        let scripts = std::mem::take(&mut self.running).into_iter();
-        let hanging = scripts
-            .filter(|(_, it)| it.kind == NodeScriptKind::Start && now >= it.started_at + MIN_HANG);
-        let describe = |(index, script): (usize, ScriptProcess)| {
-            let elapsed = Duration::millis(now.since(script.started_at).as_nanos() / 1_000_000);
-            let what = format!("had not executed the server after {elapsed}, when the run ended");
-            script.describe_failure(servers[index].name(), &what)
-        };
-        hanging.map(describe).collect()
-    }
-}
-
-/// Returns the error for a start script that fails during the warm-up.
-pub(super) fn initial_start_error(failure: &str) -> ServerError {
-    ServerError::new(format!(
-        "--start-script: the nodes did not come up before the scenario's start. {failure}"
-    ))
 }

@@ -9,13 +9,14 @@ use rebound_sim::real::{Context, Effect, Input};
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel;
 
+use super::missing_files::missing_name;
 use crate::hosted::addresses;
 use crate::hosted::launch::{RealServers, RunClock};
 use crate::hosted::observe::Observers;
 use crate::hosted::relay::Relay;
 use crate::kernel::FileId;
 use crate::programs::{ProgramError, ProgramExit, ProgramMachine, ProgramOutput, ProgramSocket};
-use crate::selection::NodeScriptKind;
+use crate::script_folder::IMAGE_DIRECTORY;
 
 /// The parts of a deployment that a script of the node at `index` uses.
 pub(crate) struct ScriptHost<'a> {
@@ -35,7 +36,7 @@ impl ScriptHost<'_> {
     }
 
     /// Returns the listener that a script means. As in a pod, the loopback address is the node's
-    /// own, and Sentinel N is a sidecar of node N.
+    /// own. Sentinel N is a sidecar of node N, unless a machine or a folder of scripts says otherwise.
     fn destination(&self, mut to: SocketAddrV4) -> SocketAddrV4 {
         if to.ip().is_loopback() {
             to.set_ip(*self.servers[self.index].address().ip());
@@ -43,8 +44,11 @@ impl ScriptHost<'_> {
         let nodes = self.servers.iter().take(self.plan.nodes.len());
         let mut pods = nodes.zip(self.servers.iter().skip(self.plan.nodes.len()));
         let pod = pods.find(|(node, _)| node.address().ip() == to.ip() && node.address() != to);
-        pod.filter(|_| to.port() == sentinel::PORT)
-            .map_or(to, |(_, sidecar)| sidecar.address())
+        let has_pods = self.servers.binaries().script_folder.is_some();
+        pod.filter(|_| {
+            to.port() == sentinel::PORT && !has_pods && self.servers.destination_of(to).is_none()
+        })
+        .map_or(to, |(_, sidecar)| sidecar.address())
     }
 }
 
@@ -55,9 +59,23 @@ pub(super) enum ScriptEnd {
     Exited(ProgramExit),
 }
 
+/// The part that a script plays in the life of its server.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum ScriptPhase {
+    Init,
+    Start,
+    PreStop,
+    /// A sidecar, a post-start hook, or the rest of a start script. Nothing waits for it.
+    Background,
+}
+
 /// A running script. Dropping it kills its processes.
 pub(super) struct ScriptProcess {
-    pub(super) kind: NodeScriptKind,
+    pub(super) phase: ScriptPhase,
+    /// Its name in reports, such as `start script`.
+    pub(super) label: String,
+    /// The files and programs that its shell has not found.
+    missing: Vec<String>,
     pub(super) machine: ProgramMachine,
     pub(super) started_at: Time,
     /// True if it has been sent `SIGTERM`.
@@ -70,9 +88,16 @@ pub(super) struct ScriptProcess {
 }
 
 impl ScriptProcess {
-    pub(super) fn new(kind: NodeScriptKind, machine: ProgramMachine, now: Time) -> ScriptProcess {
+    pub(super) fn new(
+        phase: ScriptPhase,
+        label: String,
+        machine: ProgramMachine,
+        now: Time,
+    ) -> ScriptProcess {
         ScriptProcess {
-            kind,
+            phase,
+            label,
+            missing: Vec::new(),
             machine,
             started_at: now,
             is_terminated: false,
@@ -84,7 +109,7 @@ impl ScriptProcess {
 
     /// Returns the sentences that report a failure. `what` continues the script's name.
     pub(super) fn describe_failure(&self, node: &str, what: &str) -> String {
-        let mut text = format!("The {} of {node} {what}.", self.kind);
+        let mut text = format!("The {} of {node} {what}.", self.label);
         if let Some(line) = &self.last_line {
             text += &format!(
                 " Its last output was {:?}.",
@@ -99,6 +124,35 @@ impl ScriptProcess {
             );
         }
         text
+    }
+
+    /// Describes the files and programs that the script of the server at `index` has lacked, if any.
+    pub(super) fn describe_missing(&self, servers: &RealServers, index: usize) -> Option<String> {
+        self.missing.first()?;
+        let advice = match &servers.binaries().script_folder {
+            Some(folder) => format!(
+                "Copy each file from the container's image to the same path below {}",
+                folder.path.join(IMAGE_DIRECTORY).display()
+            ),
+            None => "Install what is missing, or run the deployment with --scripts".to_owned(),
+        };
+        Some(format!(
+            "The {} of {} did not find {}. {advice}.",
+            self.label,
+            servers[index].name(),
+            self.missing.join(", ")
+        ))
+    }
+
+    fn note_missing(&mut self, line: &str) {
+        const MAX_NAMES: usize = 8;
+        // A file on a volume would be missing in the real deployment too.
+        if let Some(name) = missing_name(line).filter(|name| !self.machine.is_mounted(name)) {
+            let name = format!("{:?}", truncate(name, 200));
+            if self.missing.len() < MAX_NAMES && !self.missing.contains(&name) {
+                self.missing.push(name);
+            }
+        }
     }
 
     /// Returns the world's time of its next turn.
@@ -140,7 +194,7 @@ impl ScriptProcess {
         }
     }
 
-    /// Runs the script until it waits. If it has ended instead, closes its connections.
+    /// Runs the script until it waits, and returns the first way in which it has ended.
     pub(super) fn run(
         &mut self,
         host: &mut ScriptHost<'_>,
@@ -152,18 +206,24 @@ impl ScriptProcess {
         {
             self.machine.answer_dns(socket, &response);
         }
+        let mut end = None;
         for output in self
             .machine
             .run(host.servers.clock().kernel_time(context.now))?
         {
-            if let Some(end) = self.carry_out(host, output, context) {
-                while let Some(&socket) = self.sockets.keys().next() {
-                    self.close(host, socket, false, context.effects);
-                }
-                return Ok(Some(end));
-            }
+            end = end.or(self.carry_out(host, output, context));
         }
-        Ok(None)
+        Ok(end)
+    }
+
+    pub(super) fn close_connections(
+        &mut self,
+        host: &mut ScriptHost<'_>,
+        effects: &mut Vec<Effect>,
+    ) {
+        while let Some(&socket) = self.sockets.keys().next() {
+            self.close(host, socket, false, effects);
+        }
     }
 
     fn carry_out(
@@ -207,7 +267,8 @@ impl ScriptProcess {
                     .push((context.now + latency, socket, response));
             }
             ProgramOutput::Line(line) => {
-                host.log(&format!("{}: {line}", self.kind), effects);
+                self.note_missing(&line);
+                host.log(&format!("{}: {line}", self.label), effects);
                 self.last_line = Some(addresses::with_names(host.plan, &line));
             }
             ProgramOutput::ServerExec { arguments } => {

@@ -7,10 +7,10 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use rebound_preload::abi::DATA_DIRECTORY;
 use tempfile::NamedTempFile;
 
 use crate::hosted::launch::config::CONFIG_FILE;
+use crate::kernel::directory::require_no_symlinks;
 
 /// Replaces a file, and does not follow a link that a script has put in its place.
 fn replace(volume: &Path, path: &Path, contents: &[u8]) -> io::Result<()> {
@@ -25,44 +25,25 @@ pub(super) fn write_config_file(volume: &Path, text: &str) -> io::Result<()> {
     replace(volume, &volume.join(CONFIG_FILE), text.as_bytes())
 }
 
-/// A script's configuration file on the volume.
+/// A script's configuration file that outlasts the script.
 pub(super) struct RewriteTarget {
-    path: PathBuf,
-    /// The confined copy before any rewrite.
-    initial_copy: String,
+    /// The canonical real path.
+    pub(super) path: PathBuf,
+    /// The confined copy when it was last compared.
+    pub(super) known_copy: Vec<u8>,
 }
 
 impl RewriteTarget {
-    /// Returns the target for the `file` in which the script sees `contents`, unless that is not on
-    /// the volume.
-    pub(super) fn find(
-        volume: &Path,
-        file: &Path,
-        contents: &[u8],
-        copy: &str,
-    ) -> Option<RewriteTarget> {
-        let target = RewriteTarget {
-            path: volume.join(file.strip_prefix(DATA_DIRECTORY).unwrap_or(file)),
-            initial_copy: copy.to_owned(),
-        };
-        (target.exists_on(volume) && fs::read(&target.path).ok()? == contents).then_some(target)
-    }
-
-    fn exists_on(&self, volume: &Path) -> bool {
-        let real_paths = self
-            .path
-            .canonicalize()
-            .ok()
-            .zip(volume.canonicalize().ok());
-        self.path.starts_with(volume)
-            && real_paths.is_some_and(|(path, volume)| path.starts_with(volume))
-    }
-
-    /// Gives the file the contents of the copy, if the server has rewritten that.
-    pub(super) fn update(&self, volume: &Path) -> io::Result<()> {
-        let copy = fs::read(volume.join(CONFIG_FILE)).ok();
-        let rewritten =
-            copy.filter(|it| it != self.initial_copy.as_bytes() && self.exists_on(volume));
-        rewritten.map_or(Ok(()), |contents| replace(volume, &self.path, &contents))
+    /// Gives the file the contents of the copy in `volume`, if the server has rewritten that.
+    pub(super) fn update(&mut self, volume: &Path) -> io::Result<()> {
+        if let Ok(copy) = fs::read(volume.join(CONFIG_FILE))
+            && copy != self.known_copy
+            && self.path.is_file()
+            && require_no_symlinks(&self.path).is_ok()
+        {
+            replace(volume, &self.path, &copy)?;
+            self.known_copy = copy;
+        }
+        Ok(())
     }
 }

@@ -370,7 +370,7 @@ impl Turn<'_> {
             observer.mark_stale();
             self.checks.on_log_line(self.index);
         }
-        let event = observer.read_log_line(self.plan, line.text);
+        let event = observer.read_log_line(self.plan, self.servers, line.text);
         context.effects.extend(event.map(Effect::Record));
     }
 

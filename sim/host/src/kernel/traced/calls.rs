@@ -94,6 +94,9 @@ impl TracedKernel {
     fn machine_call(&mut self, number: Sysno, arguments: [u64; 6]) -> Option<TracedCallResult> {
         Some(match number {
             Sysno::prctl => self.prctl(arguments),
+            Sysno::getuid | Sysno::geteuid | Sysno::getgid | Sysno::getegid => {
+                Ok(CallDisposition::Return(self.user?.into()))
+            }
             // The call returns 20 minus the nice value.
             Sysno::getpriority => Ok(CallDisposition::Return(20)),
             // Callers fall back to `read` and `write`.

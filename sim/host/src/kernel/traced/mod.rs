@@ -51,6 +51,7 @@ use super::affinity::CpuPin;
 use super::memory::ProcessMemory;
 use super::system::SeededEntropy;
 use super::{FileId, KernelOutput, OpenFileTable, UPTIME, process};
+use crate::container::ContainerView;
 
 /// The parameters of a new [`TracedKernel`].
 pub(crate) struct TracedKernelOptions<'a> {
@@ -59,6 +60,8 @@ pub(crate) struct TracedKernelOptions<'a> {
     pub(crate) arguments: &'a [OsString],
     pub(crate) environment: &'a [OsString],
     pub(crate) directories: RealDirectories<'a>,
+    /// Replaces `directories`.
+    pub(crate) container: Option<&'a ContainerView>,
     pub(crate) seed: u64,
     pub(crate) address: Ipv4Addr,
     pub(crate) host_name: &'a str,
@@ -112,6 +115,8 @@ pub(crate) struct TracedKernel {
     schedule: SeededEntropy,
     costs: CallCostMeter,
     host_name: String,
+    /// The account of a container. Any other program asks Linux for the caller's.
+    user: Option<u32>,
     intercepted_programs: &'static [&'static str],
     output: Vec<TracedOutput>,
     pub(crate) history: ProgramHistory,
@@ -132,7 +137,12 @@ impl TracedKernel {
         let image = exec::find_image(&filesystem, WORKING_DIRECTORY.as_ref(), options.program)
             .map_err(TracedKernelError::of_spawn)?;
         let arguments = image.arguments(options.arguments);
-        let (tracer, tracee) = Tracer::spawn(&image.real_path, &arguments, options.environment)?;
+        let (tracer, tracee) = Tracer::spawn(
+            &image.real_path,
+            &arguments,
+            options.environment,
+            options.container.is_some(),
+        )?;
         let mut entropy = SeededEntropy::new(options.seed);
         // Programs use their ID to seed generators and to name themselves, so it varies by seed.
         let pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
@@ -160,6 +170,7 @@ impl TracedKernel {
             entropy,
             costs: CallCostMeter::default(),
             host_name: options.host_name.to_owned(),
+            user: options.container.map(|container| container.user),
             intercepted_programs: options.intercepted_programs,
             output: Vec::new(),
             history: ProgramHistory::default(),
@@ -167,6 +178,12 @@ impl TracedKernel {
             warnings: BTreeSet::new(),
             _pin: pin,
         };
+        if let Some(container) = options.container {
+            kernel
+                .process_mut()
+                .working_directory
+                .clone_from(&container.working_directory);
+        }
         kernel.history.on_exec(pid, options.arguments);
         kernel.prepare_image(image.path)?;
         if !process::has_fixed_addresses(tracee.real_id()) {

@@ -32,10 +32,11 @@ impl Tracer {
         program: &Path,
         arguments: &[OsString],
         environment: &[OsString],
+        traps_account: bool,
     ) -> Result<(Tracer, Tracee), TracedKernelError> {
         let watchdog = SpinWatchdog::start().map_err(TracedKernelError::Spawn)?;
-        let tracee =
-            spawn_traced(program, arguments, environment).map_err(TracedKernelError::of_spawn)?;
+        let tracee = spawn_traced(program, arguments, environment, traps_account)
+            .map_err(TracedKernelError::of_spawn)?;
         let mut tracer = Tracer {
             group_leader: tracee,
             alive: BTreeSet::from([tracee]),

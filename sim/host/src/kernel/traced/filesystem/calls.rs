@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
@@ -138,13 +137,13 @@ impl TracedKernel {
                 filesystem.create_directory(&at(first, second, Keep)?, third as u32)?
             }
             Sysno::fchmodat => filesystem.set_mode(&at(first, second, Follow)?, third as u32)?,
-            Sysno::symlinkat => symlink(
-                self.read_path(first)?,
-                filesystem.prepare_new(&at(second, third, Keep)?)?,
-            )?,
+            Sysno::symlinkat => {
+                filesystem.create_symlink(&self.read_path(first)?, &at(second, third, Keep)?)?
+            }
             Sysno::linkat => {
-                let original = filesystem.copy_up(&at(first, second, Keep)?)?;
-                fs::hard_link(original, filesystem.prepare_new(&at(third, fourth, Keep)?)?)?;
+                let (from, to) = (at(first, second, Keep)?, at(third, fourth, Keep)?);
+                filesystem.check_same_mount(&from, &to)?;
+                fs::hard_link(filesystem.copy_up(&from)?, filesystem.prepare_new(&to)?)?;
             }
             Sysno::truncate => {
                 let copy = filesystem.copy_up(&at(CWD, first, Follow)?)?;
@@ -208,13 +207,34 @@ impl TracedKernel {
             .resolve(&self.substitute_own_executable(path), last)
     }
 
-    /// Reads a regular file as the process that ran last sees it.
-    pub(crate) fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
+    /// Resolves a path as the process that ran last sees it.
+    fn resolve_for_last_process(&self, path: &Path) -> io::Result<ResolvedPath> {
         let process = self.processes.get(&self.current_pid);
         let directory = process.map_or(Path::new(WORKING_DIRECTORY), |process| {
             &process.working_directory
         });
-        let file = self.filesystem.resolve(&directory.join(path), Follow)?;
+        self.filesystem.resolve(&directory.join(path), Follow)
+    }
+
+    /// Returns the canonical real path of a file that is writable and outlasts the machine.
+    pub(crate) fn lasting_path(&self, path: &Path) -> Option<PathBuf> {
+        let file = self.resolve_for_last_process(path).ok()?;
+        let lasts = match self.filesystem.volume_of(&file.host_path) {
+            Some(volume) => !volume.is_read_only,
+            None => file.is_private && self.filesystem.visible.is_some(),
+        };
+        lasts.then(|| self.filesystem.copy_up(&file).ok()?.canonicalize().ok())?
+    }
+
+    pub(crate) fn is_mounted(&self, path: &Path) -> bool {
+        self.filesystem
+            .volume_of(&self.filesystem.host_path(path))
+            .is_some()
+    }
+
+    /// Reads a regular file as the process that ran last sees it.
+    pub(crate) fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let file = self.resolve_for_last_process(path)?;
         if !file.metadata()?.is_file() {
             return Err(io::Error::other("it is not a regular file"));
         }
@@ -234,8 +254,12 @@ impl TracedKernel {
             return Ok(self.descriptor(fd).map(drop)?);
         }
         let file = self.resolve(path, last_symlink_of(flags))?;
+        let volume = self.filesystem.volume_of(&file.host_path);
+        if mode as i32 & libc::W_OK != 0 && volume.is_some_and(|volume| volume.is_read_only) {
+            return Err(Errno::ROFS.into());
+        }
         if !file.metadata()?.is_symlink() {
-            // Every file can be written, as a private copy.
+            // Every other file can be written, as a private copy.
             access(
                 &file.real_path,
                 Access::from_bits_truncate(mode as _) - Access::WRITE_OK,

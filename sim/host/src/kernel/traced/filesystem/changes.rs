@@ -8,14 +8,55 @@ use std::path::{Path, PathBuf};
 use rustix::io::Errno;
 
 use super::{LastSymlink, OverlayFileSystem, ResolvedPath};
-use crate::kernel::directory::create_subdirectories;
+use crate::kernel::directory::{create_subdirectories, require_no_symlinks};
+use crate::script_folder::leads_downward;
 
 /// The permissions that every directory keeps, so that the simulator can remove it.
 const OWNER_ACCESS: u32 = 0o700;
 
 impl OverlayFileSystem {
+    /// Fails unless the program may change its own version of the file at `host_path`.
+    fn check_writable(&self, host_path: &Path) -> io::Result<()> {
+        if self
+            .volume_of(host_path)
+            .is_some_and(|volume| volume.is_read_only)
+        {
+            return Err(Errno::ROFS.into());
+        }
+        // Containers share directories, so another may have replaced one that this one has looked up.
+        if self.visible.is_some()
+            && let Some(parent) = self.private_path(host_path).parent()
+        {
+            require_no_symlinks(parent)?;
+        }
+        Ok(())
+    }
+
+    /// Fails unless both names are on one mount, as `rename` and `link` require.
+    pub(super) fn check_same_mount(
+        &self,
+        from: &ResolvedPath,
+        to: &ResolvedPath,
+    ) -> io::Result<()> {
+        let mount =
+            |file: &ResolvedPath| self.volume_of(&file.host_path).map(|volume| &volume.source);
+        if mount(from) != mount(to) {
+            return Err(Errno::XDEV.into());
+        }
+        Ok(())
+    }
+
+    pub(super) fn create_symlink(&self, target: &Path, file: &ResolvedPath) -> io::Result<()> {
+        let volume = self.volume_of(&file.host_path);
+        if volume.is_some_and(|volume| volume.is_server_directory) && !leads_downward(target) {
+            return Err(Errno::PERM.into());
+        }
+        symlink(target, self.prepare_new(file)?)
+    }
+
     /// Returns the private path for `host_path`, after creating its parent.
     pub(super) fn prepare_private_path(&self, host_path: &Path) -> io::Result<PathBuf> {
+        self.check_writable(host_path)?;
         let path = self.private_path(host_path);
         path.parent().map_or(Ok(()), create_subdirectories)?;
         Ok(path)
@@ -45,6 +86,7 @@ impl OverlayFileSystem {
     pub(super) fn copy_up(&self, file: &ResolvedPath) -> io::Result<PathBuf> {
         let kind = file.metadata()?.file_type();
         if file.is_private {
+            self.check_writable(&file.host_path)?;
             return Ok(file.real_path.clone());
         }
         let copy = self.prepare_private_path(&file.host_path)?;
@@ -89,7 +131,9 @@ impl OverlayFileSystem {
 
     /// Serves `rmdir` if `is_directory`, and otherwise `unlink`.
     pub(super) fn remove(&mut self, file: &ResolvedPath, is_directory: bool) -> io::Result<()> {
-        match (is_directory, file.metadata()?.is_dir()) {
+        let metadata = file.metadata()?;
+        self.check_writable(&file.host_path)?;
+        match (is_directory, metadata.is_dir()) {
             (false, true) => return Err(Errno::ISDIR.into()),
             (true, false) => return Err(Errno::NOTDIR.into()),
             (true, true) if !self.list(&file.host_path).is_empty() => {
@@ -112,6 +156,7 @@ impl OverlayFileSystem {
         if from.host_path == to.host_path {
             return Ok(());
         }
+        self.check_same_mount(from, to)?;
         // As on overlayfs, the caller must copy a directory that is not entirely private.
         if is_directory && self.has_original(from) {
             return Err(Errno::XDEV.into());

@@ -7,7 +7,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
-use crate::kernel::directory::create_subdirectories;
 use crate::kernel::traced::{TracedKernel, TracedKernelOptions};
 
 /// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
@@ -116,7 +115,7 @@ fn anonymize_mappings(maps: &str) -> String {
 
 impl OverlayFileSystem {
     /// Creates or replaces the file at a virtual path, and returns its real path.
-    fn write_machine_file(&self, path: &Path, contents: &[u8]) -> io::Result<PathBuf> {
+    pub(super) fn write_machine_file(&self, path: &Path, contents: &[u8]) -> io::Result<PathBuf> {
         let file = self.resolve(path, super::LastSymlink::Keep)?;
         let real_path = self.prepare_private_path(&file.host_path)?;
         if file.is_private && file.metadata.is_some() {
@@ -132,10 +131,18 @@ impl OverlayFileSystem {
             "/proc/self",
             "/sys/devices/system/cpu",
         ] {
-            create_subdirectories(&self.private_path(directory.as_ref()))?;
+            // Preparing any name in the directory creates it.
+            self.prepare_private_path(&Path::new(directory).join("file"))?;
         }
         let host_name = format!("{}\n", options.host_name);
-        let hosts = format!("127.0.0.1 localhost\n{} {host_name}", options.address);
+        let dns_name = options
+            .container
+            .and_then(|container| container.dns_name.as_ref());
+        let canonical = dns_name.map(|name| format!("{name} ")).unwrap_or_default();
+        let hosts = format!(
+            "127.0.0.1 localhost\n{} {canonical}{host_name}",
+            options.address
+        );
         let own = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
         for (path, text) in FIXED_FILES.into_iter().chain(own) {
             self.write_machine_file(path.as_ref(), text.as_bytes())?;

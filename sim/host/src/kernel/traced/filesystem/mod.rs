@@ -6,6 +6,7 @@
 
 mod calls;
 mod changes;
+mod container;
 mod export;
 mod machine_files;
 mod metadata;
@@ -23,6 +24,7 @@ use rustix::io::Errno;
 
 pub(super) use self::opening::OpenRealFile;
 use super::{TracedKernelError, TracedKernelOptions};
+use crate::container::VolumeBinding;
 use crate::kernel::directory::RunTempDir;
 
 /// The virtual path of Rebound's working directory, whose real name must not influence a run. Each
@@ -74,8 +76,10 @@ pub(super) struct OverlayFileSystem {
     /// The root of the changed files, by host path.
     private_root: PathBuf,
     /// Virtual prefixes with their host paths, longest first.
-    aliases: Vec<(&'static Path, PathBuf)>,
-    volume: Option<PathBuf>,
+    aliases: Vec<(PathBuf, PathBuf)>,
+    volumes: Vec<VolumeBinding>,
+    /// The real directories that a container sees. Any other program sees all.
+    visible: Option<Vec<PathBuf>>,
     /// The host paths that the program has removed. Only private files exist at and below them.
     removed: BTreeSet<PathBuf>,
     /// Caches the virtual paths that are directories, so that a lookup inspects only its last name.
@@ -102,25 +106,33 @@ impl OverlayFileSystem {
         .zip(ancestors)
         .chain(home.map(|home| (HOME_DIRECTORY.as_ref(), home)))
         .chain(volume.map(|volume| (VOLUME_DIRECTORY.as_ref(), volume)));
-        let filesystem = OverlayFileSystem {
+        let mut filesystem = OverlayFileSystem {
             private_root: directory.path().join("root"),
             aliases: aliases
-                .map(|(prefix, host)| (prefix, host.to_owned()))
+                .map(|(prefix, host)| (prefix.to_owned(), host.to_owned()))
                 .collect(),
-            volume: volume.map(Path::to_owned),
+            volumes: Vec::from_iter(volume.map(|source| VolumeBinding {
+                path: VOLUME_DIRECTORY.into(),
+                source: source.to_owned(),
+                is_read_only: false,
+                is_server_directory: true,
+            })),
+            visible: None,
             removed: BTreeSet::new(),
             known_directories: Default::default(),
             written_bytes: 0,
             _directory: directory,
         };
-        filesystem
-            .create_machine_files(options)
-            .map_err(TracedKernelError::Spawn)?;
+        match options.container {
+            Some(container) => filesystem.enter_container(container, options),
+            None => filesystem.create_machine_files(options),
+        }
+        .map_err(TracedKernelError::Spawn)?;
         Ok(filesystem)
     }
 
     fn host_path(&self, path: &Path) -> PathBuf {
-        let expand = |(prefix, host): &(&Path, PathBuf)| {
+        let expand = |(prefix, host): &(PathBuf, PathBuf)| {
             Some(host.iter().chain(path.strip_prefix(prefix).ok()?).collect())
         };
         self.aliases
@@ -129,13 +141,18 @@ impl OverlayFileSystem {
             .unwrap_or_else(|| path.to_owned())
     }
 
+    /// Returns the innermost volume that holds a file.
+    fn volume_of(&self, host_path: &Path) -> Option<&VolumeBinding> {
+        let holders = self
+            .volumes
+            .iter()
+            .filter(|volume| host_path.starts_with(&volume.source));
+        holders.max_by_key(|volume| (volume.source.as_os_str().len(), !volume.is_read_only))
+    }
+
     /// Returns where the program's own version of a file belongs.
     fn private_path(&self, host_path: &Path) -> PathBuf {
-        if self
-            .volume
-            .as_ref()
-            .is_some_and(|volume| host_path.starts_with(volume))
-        {
+        if self.volume_of(host_path).is_some() {
             return host_path.to_owned();
         }
         let mut path = self.private_root.clone();
@@ -146,6 +163,10 @@ impl OverlayFileSystem {
     /// Returns whether the program sees the real machine's file at this path.
     fn shows_original(&self, host_path: &Path) -> bool {
         !machine_files::is_hidden(host_path)
+            && self
+                .visible
+                .as_ref()
+                .is_none_or(|visible| container::shows(visible, host_path))
             && (self.removed.is_empty()
                 || !host_path
                     .ancestors()

@@ -33,7 +33,11 @@ impl NodeAddressMap {
             let node = plan
                 .addresses
                 .node(addresses::addr_of(plan, *address.ip())?)?;
-            Some(addresses::of_process(plan, InstanceId::Node(node)))
+            Some(initial_address(
+                plan,
+                InstanceId::Node(node),
+                address.port(),
+            ))
         });
         initial.unwrap_or(address)
     }
@@ -50,6 +54,14 @@ impl NodeAddressMap {
         if let DnsTarget::LoadBalancer(address) = record.target {
             return Some(SocketAddrV4::new(simulated_ip(address), port));
         }
-        Some(addresses::of_process(plan, record.process()?))
+        Some(initial_address(plan, record.process()?, port))
     }
+}
+
+/// Returns the initial address of the listener at `port` on the machine of `process`.
+fn initial_address(plan: &Plan, process: InstanceId, port: u16) -> SocketAddrV4 {
+    addresses::of_process(
+        plan,
+        addresses::sidecar_at(plan, process, port).unwrap_or(process),
+    )
 }

@@ -1,5 +1,7 @@
 //! One real node or Sentinel: its directory, its disk, its log and its current process.
 
+mod scripted;
+
 use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -15,6 +17,8 @@ use rebound_sim::valkey::{Config, NodeId, Persistence};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use self::scripted::ScriptedIdentity;
+pub(crate) use self::scripted::StartMethod;
 use super::access::ServerAccess;
 use super::binary::VerifiedServerBinary;
 use super::clock::RunClock;
@@ -106,6 +110,7 @@ pub(crate) struct RealServerInstance {
     next_file: FileId,
     starts: u32,
     script_sockets: u32,
+    scripted: ScriptedIdentity,
     /// The number of times that it has lost its volume.
     incarnation: u32,
     /// The address of its last process.
@@ -155,6 +160,7 @@ impl RealServerInstance {
             next_file: first_file,
             starts: 0,
             script_sockets: 0,
+            scripted: ScriptedIdentity::default(),
             incarnation: 0,
             last_address: address,
         }
@@ -166,6 +172,7 @@ impl RealServerInstance {
         self.log.clear();
         self.log_folder = LogFolder::default();
         self.script_sockets = 0;
+        self.scripted = ScriptedIdentity::default();
         self.reached_lines.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
@@ -276,23 +283,43 @@ impl RealServerInstance {
 
     /// Writes the configuration on an empty volume. Before any other start, deletes the data if the
     /// scenario says that none persist. A node without data gets the padding.
-    fn prepare_directory(&mut self, plan: &Plan, directory: &Path) -> io::Result<()> {
+    fn prepare_directory(
+        &mut self,
+        plan: &Plan,
+        directory: &Path,
+        method: StartMethod,
+    ) -> io::Result<()> {
         let changes_address =
             std::mem::replace(&mut self.last_address, self.address) != self.address;
-        let loses_volume = self.starts > 0 && plan.loses_volume(self.id, changes_address);
+        let (loses_volume, loses_data) = match method {
+            StartMethod::Container { loses_volume } => (loses_volume, false),
+            StartMethod::Direct | StartMethod::Script => (
+                plan.loses_volume(self.id, changes_address),
+                self.config.persistence == Persistence::None,
+            ),
+        };
+        let loses_volume = self.starts > 0 && loses_volume;
         if loses_volume {
             // A later power loss must not bring back the old files.
             self.idle_disk.write_back();
             fs::remove_dir_all(directory)?;
-            self.incarnation += 1;
+            if method == StartMethod::Direct {
+                self.incarnation += 1;
+            } else {
+                self.forget_identity();
+            }
         }
         if self.starts == 0 || loses_volume {
             fs::create_dir(directory)?;
-            for (name, text) in config::initial_files(plan, self.id, self.incarnation, &self.binary)
-            {
-                fs::write(directory.join(name), text)?;
+            // A script finds an empty volume, as it does in a new deployment.
+            if method == StartMethod::Direct {
+                for (name, text) in
+                    config::initial_files(plan, self.id, self.incarnation, &self.binary)
+                {
+                    fs::write(directory.join(name), text)?;
+                }
             }
-        } else if self.config.persistence == Persistence::None {
+        } else if loses_data {
             for entry in fs::read_dir(directory)? {
                 let path = entry?.path();
                 if path.is_dir() {
@@ -321,8 +348,9 @@ impl RealServerInstance {
         &mut self,
         plan: &Plan,
         directory: &Path,
+        method: StartMethod,
     ) -> Result<(), ServerError> {
-        self.prepare_directory(plan, directory)
+        self.prepare_directory(plan, directory, method)
             .map_err(|error| write_error(&error))?;
         self.starts += 1;
         Ok(())
