@@ -27,5 +27,7 @@ pub mod process;
 #[doc(hidden)]
 pub mod report;
 #[doc(hidden)]
+pub mod scripts;
+#[doc(hidden)]
 pub mod source;
 mod template;

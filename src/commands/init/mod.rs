@@ -5,6 +5,7 @@
 mod all_drills;
 mod options;
 mod report;
+mod scripts;
 
 use std::path::Path;
 
@@ -123,11 +124,21 @@ fn build(
 ) -> Result<InitReport, Failure> {
     let options = arguments.import_options()?;
     let (deployment, mut notes) = read_deployment(arguments, &options)?;
+    let has_scripts =
+        arguments.export_scripts.is_some() || arguments.servers.scripts.folder.is_some();
+    let mut script_files = None;
     let mut plan_of = |drill| {
         // A drill that does not fit leaves no notes.
         let mut own = notes.clone();
         drill::build(&deployment, drill, &options, &mut own)
-            .map(|built| built.plan)
+            .and_then(|built| {
+                if !has_scripts {
+                    return Ok(built.plan);
+                }
+                let scripted = rebound_import::scripts::export(&deployment, &built)?;
+                script_files = Some(scripted.files);
+                Ok(scripted.plan)
+            })
             .inspect(|_| notes = own)
     };
     let plan = match selection {
@@ -149,7 +160,11 @@ fn build(
         }
     }
     notes.remove_repetitions();
+    let export = arguments.export_scripts.as_ref().zip(script_files);
     Ok(InitReport {
+        script_instructions: export
+            .map(|(folder, files)| scripts::write_folder(folder, &files, arguments))
+            .transpose()?,
         schema: InitReport::SCHEMA,
         file: (arguments.out.as_ref()).map(|path| path.display().to_string()),
         inputs: notes.inputs,

@@ -50,6 +50,9 @@ pub struct Arguments {
     /// Replace the file if it exists
     #[arg(long, requires = "out")]
     pub(super) force: bool,
+    /// Write the pods' commands, hooks, mounted files and variables to this folder, for --scripts
+    #[arg(long, value_name = "DIR")]
+    pub(super) export_scripts: Option<PathBuf>,
     #[command(flatten)]
     pub(super) servers: RealServerArguments,
 }

@@ -40,6 +40,9 @@ pub struct InitReport {
     /// The reason why the model cannot judge the scenario.
     #[serde(skip)]
     pub(super) needs_real_servers: Option<String>,
+    /// The instructions for running the exported scripts.
+    #[serde(skip)]
+    pub(super) script_instructions: Option<String>,
 }
 
 impl InitReport {
@@ -80,7 +83,9 @@ impl InitReport {
                 )
             );
         }
-        if let Some(file) = &self.file {
+        if let Some(instructions) = &self.script_instructions {
+            text += instructions;
+        } else if let Some(file) = &self.file {
             let server = self
                 .needs_real_servers
                 .as_ref()

@@ -1,4 +1,4 @@
-//! `--start-script` and `--pre-stop-script`, with the files of `examples/kubernetes`.
+//! `--scripts`, `--start-script` and `--pre-stop-script`, with the files of `examples/kubernetes`.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -10,7 +10,12 @@ use super::{Workspace, assert_has, findings, server};
 fn example_workspace() -> Workspace {
     let workspace = Workspace::new();
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/kubernetes");
-    for name in ["restart.json", "start.sh", "pre-stop.sh"] {
+    for name in [
+        "restart.json",
+        "start.sh",
+        "pre-stop.sh",
+        "statefulset.yaml",
+    ] {
         std::fs::copy(examples.join(name), workspace.path().join(name)).unwrap();
     }
     workspace
@@ -203,4 +208,42 @@ fn a_kept_seed_runs_only_with_a_script_and_a_program_in_the_same_places() {
         let output = workspace.run(&line, &server);
         assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
     }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn exported_pods_get_their_mounts_accounts_and_image_files() {
+    let (workspace, server) = (example_workspace(), server("9.1.0"));
+    let init = "init statefulset.yaml --drill rolling-restart --clients 1 --set pace.closed.think=1s --out s.json --export-scripts pods";
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"))
+        .args(init.split(' '))
+        .current_dir(workspace.path())
+        .output()
+        .unwrap();
+    assert_has(
+        &String::from_utf8_lossy(&output.stdout),
+        &["--scripts pods"],
+    );
+    let pods = std::fs::read_to_string(workspace.path().join("pods/pods.json")).unwrap();
+    assert!(!pods.contains("example-secret"), "{pods}");
+    let report = workspace.json("run s.json --scripts pods", &server);
+    assert_eq!(report["verdict"], "inconclusive", "{report}");
+    assert_has(&report.to_string(), &["missing-file", "/opt/db/drain.sh"]);
+
+    let outside = workspace.path().join("outside");
+    std::fs::create_dir_all(workspace.path().join("pods/image/opt/db")).unwrap();
+    workspace.write("pods/image/opt/db/drain.sh", &format!("#!/bin/sh\nmkdir -p {0} && echo $WORD $(id -u) $(redis-cli -h db-0.db -a password-1 ping)\nln -s {0} /data/link || echo no link\n", outside.display()));
+    let story = workspace.text(
+        "replay s.json --scripts pods --env WORD=a-secret-word",
+        &server,
+    );
+    assert_has(
+        &story,
+        &[
+            "init container configure begins",
+            "${WORD} 999 PONG",
+            "no link",
+        ],
+    );
+    assert!(!outside.exists());
 }

@@ -259,7 +259,13 @@ impl RealServerDeployment {
                 // `RealServers::begin_run` has made sure that the command has words.
                 let words = request(command, self.plan.cluster.as_ref(), |addr| {
                     if command.kind() == CommandKind::Failover {
-                        addresses::announced_host_and_port(&self.plan, addr)
+                        let (host, port) = addresses::announced_host_and_port(&self.plan, addr);
+                        let scripted = self
+                            .plan
+                            .addresses
+                            .node(addr)
+                            .and_then(|node| self.servers[usize::from(node.0)].scripted_host());
+                        (scripted.unwrap_or(host), port)
                     } else {
                         addresses::host_and_port(&self.plan, addr)
                     }

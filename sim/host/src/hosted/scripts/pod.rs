@@ -48,7 +48,7 @@ pub(super) fn match_pods(
 ) -> Result<Vec<RunningPod>, ServerError> {
     let mismatch = |what: String| {
         ServerError::new(format!(
-            "--scripts: {what}: expected a scenario from `rebound init --export-scripts` or `rebound init --scripts` for the same files"
+            "--scripts: {what}: expected a scenario from `rebound init --export-scripts` for the same files"
         ))
     };
     let directory = servers

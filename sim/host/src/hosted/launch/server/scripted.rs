@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting};
+use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting, setting_name};
 use rebound_sim::sentinel::InstanceId;
 
 use super::RealServerInstance;
@@ -32,6 +32,7 @@ pub(super) struct ScriptedIdentity {
     sentinel_ids: BTreeSet<String>,
     /// Connections to these ports lead to the one that Rebound has assigned.
     ports: BTreeSet<u16>,
+    announced_host: Option<String>,
 }
 
 impl RealServerInstance {
@@ -82,11 +83,20 @@ impl RealServerInstance {
             }
         }
         self.scripted.ports.extend(port);
+        let announced = settings
+            .iter()
+            .rfind(|(name, _)| setting_name(name) == "replica-announce-ip");
+        self.scripted.announced_host = announced.map(|(_, host)| host.clone());
         let mut access = AccessSettings::default();
         access.apply(settings.iter());
         let text = config::container_file(plan, self.id, &self.binary, &settings, &access);
         self.access = ServerAccess::from_settings(access);
         text
+    }
+
+    /// Returns the `replica-announce-ip` that its container has set.
+    pub(crate) fn scripted_host(&self) -> Option<String> {
+        self.scripted.announced_host.clone()
     }
 
     pub(crate) fn has_scripted_sentinel_id(&self, id: &str) -> bool {

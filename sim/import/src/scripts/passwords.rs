@@ -1,0 +1,153 @@
+//! Replaces the passwords in exported variables, commands and files with placeholders.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use itertools::Itertools;
+use rebound_host::script_folder::ScriptPod;
+
+const PREFIX: &str = "password-";
+/// A shorter password may be a word such as `redis`, so it is replaced only where one is expected.
+const MIN_DISTINCT_BYTES: usize = 9;
+
+/// Returns whether a variable's name says that its value is a secret.
+pub(super) fn names_password(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    [
+        "PASSWORD", "PASSWD", "PASS", "_PWD", "AUTH", "TOKEN", "SECRET", "_KEY",
+    ]
+    .iter()
+    .any(|suffix| name.ends_with(suffix))
+        && !name.contains("EMPTY")
+}
+
+/// Returns the part of `word` that is a literal password, given the words `before` it in its line.
+fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
+    let back = |count| {
+        before
+            .iter()
+            .nth_back(count)
+            .map_or(String::new(), |word: &String| word.to_ascii_lowercase())
+    };
+    let has = |suffix| before.iter().any(|word| word.ends_with(suffix));
+    let follows_keyword = ["requirepass", "masterauth", "primaryauth", "sentinel-pass"]
+        .contains(&back(0).trim_start_matches('-'))
+        || back(1) == "auth-pass"
+        || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*back(0)));
+    let password = if follows_keyword {
+        word
+    } else if let Some(rest) = word.strip_prefix('>') {
+        Some(rest).filter(|rest| has("user") && !rest.starts_with(['/', '&']))?
+    } else if let Some((_, address)) = word.split_once("://") {
+        address.rsplit_once('@')?.0.split_once(':')?.1
+    } else {
+        word.split_once('=')
+            .filter(|(name, _)| names_password(name))?
+            .1
+    };
+    let is_syntax = password.starts_with(['$', '`', '%', '>', '<', '|', '.'])
+        || ["", "with", "yes", "no", "true", "false"].contains(&password);
+    (!is_syntax).then(|| password.trim_end_matches([';', ')']))
+}
+
+/// The passwords seen so far. Equal ones get the same placeholder.
+#[derive(Default)]
+pub(super) struct PasswordPlaceholders(Vec<String>);
+
+impl PasswordPlaceholders {
+    pub(super) fn replace(&mut self, password: &str) -> String {
+        let password = password.trim_end_matches('\n');
+        if password.is_empty()
+            || password
+                .strip_prefix(PREFIX)
+                .is_some_and(|number| number.parse::<u8>().is_ok())
+        {
+            return password.to_owned();
+        }
+        let index = self
+            .0
+            .iter()
+            .position(|known| known == password)
+            .unwrap_or_else(|| {
+                self.0.push(password.to_owned());
+                self.0.len() - 1
+            });
+        format!("{PREFIX}{}", index + 1)
+    }
+
+    /// Masks the words of a command. A word with spaces may itself be a script or a setting.
+    fn mask_words(&mut self, words: &[String]) -> Vec<String> {
+        let mask = |(index, word): (usize, &String)| match password_in(&words[..index], word)
+            .filter(|password| password.len() + 1 >= word.len() || !word.contains([' ', '\n']))
+        {
+            Some(password) => word
+                .rsplitn(2, password)
+                .collect_vec()
+                .into_iter()
+                .rev()
+                .join(&self.replace(password)),
+            None if words.len() > 1 && word.contains([' ', '\n']) => self.mask_text(word),
+            None => word.clone(),
+        };
+        words.iter().enumerate().map(mask).collect()
+    }
+
+    fn mask_text(&mut self, text: &str) -> String {
+        let mut masked = String::new();
+        for mut rest in text.split_inclusive('\n') {
+            let words = shell_words::split(rest.trim_end()).unwrap_or_else(|_| {
+                rest.split_whitespace()
+                    .map(|word| word.trim_matches(['"', '\'']).to_owned())
+                    .collect()
+            });
+            for (old, new) in words.iter().zip(self.mask_words(&words)) {
+                // The value of an assignment may be in quotes, so its name is no part of the search.
+                let (old, new) = old
+                    .split_once('=')
+                    .zip(new.split_once('='))
+                    .filter(|(old, new)| old.0 == new.0)
+                    .map_or((&**old, &*new), |(old, new)| (old.1, new.1));
+                if let Some((head, tail)) = rest.split_once(old) {
+                    masked.extend([head, new]);
+                    rest = tail;
+                }
+            }
+            masked += rest;
+        }
+        masked
+    }
+
+    /// Masks the places that expect a password, and then every other occurrence of a long one.
+    pub(super) fn mask_all(
+        &mut self,
+        pods: &mut [ScriptPod],
+        files: &mut BTreeMap<PathBuf, String>,
+    ) {
+        let mut texts = files.values_mut().collect_vec();
+        for container in pods.iter_mut().flat_map(|pod| &mut pod.containers) {
+            for words in [
+                &mut container.command,
+                &mut container.post_start,
+                &mut container.pre_stop,
+            ] {
+                *words = self.mask_words(words);
+                texts.extend(words);
+            }
+            texts.extend(container.variables.values_mut());
+        }
+        for text in &mut texts {
+            **text = self.mask_text(text);
+        }
+        let distinct = self
+            .0
+            .clone()
+            .into_iter()
+            .filter(|password| password.len() >= MIN_DISTINCT_BYTES);
+        for password in distinct.sorted_by_key(String::len).rev() {
+            let placeholder = self.replace(&password);
+            for text in &mut texts {
+                **text = text.replace(&password, &placeholder);
+            }
+        }
+    }
+}
